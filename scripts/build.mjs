@@ -59,11 +59,15 @@ function fingerprint() {
     "scripts/bundle-entries.json",
   ])
     hash.update(readFileSync(join(root, name)));
-  for (const name of readdirSync(join(root, "src"), { recursive: true }).sort()) {
-    const path = join(root, "src", name);
+  return withFiles(hash, join(root, "src")).digest("hex");
+}
+
+function withFiles(hash, folder) {
+  for (const name of readdirSync(folder, { recursive: true }).sort()) {
+    const path = join(folder, name);
     if (statSync(path).isFile()) hash.update(`\0${name}\0`).update(readFileSync(path));
   }
-  return hash.digest("hex");
+  return hash;
 }
 
 /** What a compiled module depends on beside its source: the compiler's own text, and the versions of its packages. */
@@ -71,9 +75,7 @@ function compilerVersion() {
   const hash = createHash("sha256");
   const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   hash.update(JSON.stringify(dependencies));
-  const folder = join(root, "src/compile");
-  for (const name of readdirSync(folder).sort()) hash.update(`\0${name}\0`).update(readFileSync(join(folder, name)));
-  return hash.digest("hex").slice(0, 12);
+  return withFiles(hash, join(root, "src/compile")).digest("hex").slice(0, 12);
 }
 
 /** Two commands may be started at once: a file is made by one of them only. One whose maker was killed is taken away. */

@@ -86,7 +86,7 @@ function readCounts(from) {
 
 function report(room, counts) {
   const rows = [];
-  for (const name of readdirSync(join(root, "dist", room)).sort()) {
+  for (const name of readdirSync(join(root, "dist", room), { recursive: true }).sort()) {
     if (!name.endsWith(".js")) continue;
     const path = join(root, "dist", room, name);
     const branches = branchesOf(readFileSync(path, "utf8"));

@@ -8,10 +8,11 @@ import { pathToFileURL } from "node:url";
 import { MaceKenError } from "../base/error.ts";
 import { AppDefinition, notAnApp } from "../service/app.ts";
 import { isOfAnotherCopy } from "../base/other-copy.ts";
+import { buildUrl } from "../base/package-place-node.ts";
 import { missingModule } from "./missing-module.ts";
 
 /** The folder of this package's own code. The loader's errors are thrown there, but their cause is elsewhere. */
-const ownFiles = new URL("../", import.meta.url).href;
+const ownFiles = buildUrl.href;
 
 /** Checks that the file exists, before anything else is done, and returns its real path. Errors: MK_FILE_NOT_FOUND. */
 export function demandFile(file: string): string {

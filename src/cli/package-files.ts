@@ -1,6 +1,7 @@
 /** Files of this package that commands use, such as the pages of docs/errors. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { packageUrl } from "../base/package-place-node.ts";
 
 export function version(): string {
   return (JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as { version: string }).version;
@@ -16,5 +17,5 @@ export function errorPage(code: string): string | undefined {
 }
 
 export function packageFile(name: string): string {
-  return fileURLToPath(new URL(`../../${name}`, import.meta.url));
+  return fileURLToPath(packageUrl(name));
 }

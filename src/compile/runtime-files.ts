@@ -3,10 +3,10 @@
  * run through it, and the packages that the compiler uses. The service library is part of the build, which has already
  * compiled it.
  */
-import { dirname, sep } from "node:path";
 import { fileURLToPath } from "node:url";
+import { buildUrl } from "../base/package-place-node.ts";
 
-const ownBuild = dirname(dirname(fileURLToPath(import.meta.url))) + sep;
+const ownBuild = fileURLToPath(buildUrl);
 const compilerPackages =
   /[\\/]node_modules[\\/](?:oxc-parser|oxc-transform|@oxc-(?:parser|transform|project)|magic-string|@jridgewell)[\\/]/;
 

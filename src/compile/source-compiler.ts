@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename } from "node:path";
+import { buildUrl } from "../base/package-place-node.ts";
 import type { CompileCache } from "./cache.ts";
 import { classPathOf } from "./class-path.ts";
 import type { CompiledModule } from "./compile-module.ts";
@@ -14,8 +15,7 @@ import { earlierMapOf, mapChecksum } from "./earlier-map.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "./module-format.ts";
 import { isMisread } from "./source-encoding.ts";
 
-type CompileModule = typeof import("./compile-module.ts");
-type DetectFormat = typeof import("./detect-format.ts");
+type Compiler = typeof import("./compiler.ts");
 
 export interface RunnableSource {
   readonly format: ModuleFormat;
@@ -40,7 +40,7 @@ export class SourceCompiler {
   readonly #version: string;
   readonly #dependencyMaps: boolean;
   readonly #earlierMaps: boolean;
-  #compiler: (CompileModule & DetectFormat) | undefined;
+  #compiler: (Compiler) | undefined;
 
   constructor(cache: CompileCache, { version, dependencyMaps, earlierMaps }: SourceCompilerOptions) {
     this.#cache = cache;
@@ -97,12 +97,8 @@ export class SourceCompiler {
   }
 }
 
-function loadCompiler(): CompileModule & DetectFormat {
-  const require = createRequire(import.meta.url);
-  return withoutWarnings(() => ({
-    ...(require("./compile-module.js") as CompileModule),
-    ...(require("./detect-format.js") as DetectFormat),
-  }));
+function loadCompiler(): Compiler {
+  return withoutWarnings(() => createRequire(import.meta.url)("./compiler.js") as Compiler);
 }
 
 /**
@@ -130,5 +126,5 @@ function sampleOf(source: string): string {
  * (scripts/build.mjs), so that it stays the same wherever the package is copied to.
  */
 export function compilerVersion(): string {
-  return readFileSync(new URL("../compiler-version", import.meta.url), "utf8");
+  return readFileSync(new URL("compiler-version", buildUrl), "utf8");
 }

@@ -1,9 +1,10 @@
 /** Shortens a stack to the parts that a program's author can use. */
 import { causedBy, nameAndMessageOf, stackOf } from "../base/error.ts";
+import { buildUrl, packageUrl } from "../base/package-place-node.ts";
 
-const ownBuild = new URL("../", import.meta.url).href;
+const ownBuild = buildUrl.href;
 /** What source maps name in a clone of the repository. */
-const ownSources = new URL("../../src/", import.meta.url).pathname;
+const ownSources = packageUrl("src/").pathname;
 
 /**
  * The program's own frames of a stack, and of the causes below it. Without the message, and without MaceKen's frames above
