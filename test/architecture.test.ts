@@ -130,7 +130,7 @@ describe("rooms and imports", () => {
     );
     finds(
       importRule,
-      { "src/log/scan.ts": 'type Kernel = import("../kernel/kernel.ts").Kernel;' },
+      { "src/log/format/scan.ts": 'type Kernel = import("../kernel/kernel.ts").Kernel;' },
       /log may not import kernel/,
     );
     finds(importRule, { "src/base/error.ts": 'import "../index.ts";' }, /base may not import index/);
@@ -257,7 +257,7 @@ describe("the pure rooms", () => {
     assert.deepEqual(
       purityRule([
         { path: "src/node/a.ts", text: "Date.now()" },
-        { path: "src/log/disk-node.ts", text: "Date.now()" },
+        { path: "src/log/disk/disk-node.ts", text: "Date.now()" },
       ]),
       [],
     );

@@ -2,8 +2,8 @@
 import { Histogram, Histograms } from "#maceken/base/histogram.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/kernel-options.js";
-import { ArchiveHold } from "#maceken/log/archive-hold.js";
-import { noCounts } from "#maceken/log/turn-log-options.js";
+import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
+import { noCounts } from "#maceken/log/writing/turn-log-options.js";
 import { metricsText } from "#maceken/observe/metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 

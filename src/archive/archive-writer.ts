@@ -4,12 +4,12 @@
  * begins a new one, and the archive has a gap. Waits for nothing: archive-thread.ts does.
  */
 import { MaceKenError } from "../base/error.ts";
-import { readManifest } from "../log/data-directory.ts";
-import { closeFile, pathIn } from "../log/disk.ts";
-import { listLogFiles } from "../log/file-names.ts";
-import { frameHeaderBytes, getU48 } from "../log/group-format.ts";
-import { withLogErrors } from "../log/log-error.ts";
-import { LogFollower } from "../log/log-follower.ts";
+import { readManifest } from "../log/disk/data-directory.ts";
+import { closeFile, pathIn } from "../log/disk/disk.ts";
+import { listLogFiles } from "../log/disk/file-names.ts";
+import { frameHeaderBytes, getU48 } from "../log/format/group-format.ts";
+import { withLogErrors } from "../log/disk/log-error.ts";
+import { LogFollower } from "../log/reading/log-follower.ts";
 import { answersObjectOf, beforeGroup, lineOf, linesIn, logPieceOf, snapshotObjectOf } from "./archive-names.ts";
 import { framesOfPiece } from "./log-pieces.ts";
 import { getChecked } from "./object-store.ts";

@@ -1,6 +1,6 @@
 /**
  * The archive of a node that runs in this process: checks where it is to be, starts the thread that writes it when the node is ready, and tells the
- * operator when it is in trouble. The log keeps what the thread has not read yet (log/archive-hold.ts).
+ * operator when it is in trouble. The log keeps what the thread has not read yet (log/disk/archive-hold.ts).
  */
 import { Worker } from "node:worker_threads";
 import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";
@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
-import { ArchiveHold } from "../log/archive-hold.ts";
+import { ArchiveHold } from "../log/disk/archive-hold.ts";
 import { openStore } from "./archive-location.ts";
 import type { FromThread, ThreadData, ToThread } from "./archive-thread.ts";
 

@@ -4,12 +4,12 @@
  * state needs.
  */
 import { turnsIn } from "../kernel/record.ts";
-import { DataDirectory, readManifest } from "../log/data-directory.ts";
-import { closeFile, pathIn, type Disk, type DiskFile } from "../log/disk.ts";
-import { answersName, segmentName } from "../log/file-names.ts";
-import { GroupBuffer } from "../log/group-buffer.ts";
-import type { Frame } from "../log/segment-walk.ts";
-import { alignFrame, frameHeaderBytes, sealFrame } from "../log/group-format.ts";
+import { DataDirectory, readManifest } from "../log/disk/data-directory.ts";
+import { closeFile, pathIn, type Disk, type DiskFile } from "../log/disk/disk.ts";
+import { answersName, segmentName } from "../log/disk/file-names.ts";
+import { GroupBuffer } from "../log/writing/group-buffer.ts";
+import type { Frame } from "../log/format/segment-walk.ts";
+import { alignFrame, frameHeaderBytes, sealFrame } from "../log/format/group-format.ts";
 import { answersObjectOf, type Moment } from "./archive-names.ts";
 import { framesOfPiece, type PieceFrame } from "./log-pieces.ts";
 import { archiveDamaged, getChecked, type ObjectStore } from "./object-store.ts";

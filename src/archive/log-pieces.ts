@@ -1,7 +1,7 @@
 /** Reads pieces of the log in an archive: whole frames, as the node wrote them, one after another. */
-import type { Disk } from "../log/disk.ts";
-import { frameHeaderBytes, getU32 } from "../log/group-format.ts";
-import { type Frame, SegmentWalk } from "../log/segment-walk.ts";
+import type { Disk } from "../log/disk/disk.ts";
+import { frameHeaderBytes, getU32 } from "../log/format/group-format.ts";
+import { type Frame, SegmentWalk } from "../log/format/segment-walk.ts";
 import { archiveDamaged } from "./object-store.ts";
 
 export interface PieceFrame {

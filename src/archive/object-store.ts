@@ -3,7 +3,7 @@
  * their names, so that whoever reads one notices every change.
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
-import { NodeDisk } from "../log/disk-node.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
 
 export interface StoredObject {
   readonly name: string;

@@ -2,7 +2,7 @@
  * Says what an archive does not need any more when every moment since a certain time can be restored: whole lines that have ended before, and in the
  * others, what lies before the last snapshot that is old enough. The newest line keeps its newest snapshot and the log behind it, however old they are.
  */
-import { answersName } from "../log/file-names.ts";
+import { answersName } from "../log/disk/file-names.ts";
 import { answersObjectOf, linesIn, logPieceOf, snapshotObjectOf, turnOfPart } from "./archive-names.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";

@@ -4,10 +4,10 @@
  * the parts; without it, they mean nothing.
  */
 import { MaceKenError } from "../base/error.ts";
-import { closeFile, pathIn, type Disk } from "../log/disk.ts";
-import { answersName, blockName, listLogFiles, snapshotName } from "../log/file-names.ts";
-import { manifestName } from "../log/manifest.ts";
-import type { SnapshotReader } from "../log/snapshot-reader.ts";
+import { closeFile, pathIn, type Disk } from "../log/disk/disk.ts";
+import { answersName, blockName, listLogFiles, snapshotName } from "../log/disk/file-names.ts";
+import { manifestName } from "../log/disk/manifest.ts";
+import type { SnapshotReader } from "../log/reading/snapshot-reader.ts";
 import { type Moment, partName, type SnapshotObject, snapshotObjectName } from "./archive-names.ts";
 import { getChecked, type ObjectStore, putChecked } from "./object-store.ts";
 

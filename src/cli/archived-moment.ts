@@ -9,9 +9,9 @@ import { type FetchedMoment, fetchAnswers, fetchMoment } from "../archive/fetch-
 import type { ObjectStore } from "../archive/object-store.ts";
 import { isSameIncarnation, type Stretch, stretchesIn, stretchWith, type Wanted } from "../archive/stretches.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { readManifest } from "../log/data-directory.ts";
-import { NodeDisk } from "../log/disk-node.ts";
-import { withLogErrors } from "../log/log-error.ts";
+import { readManifest } from "../log/disk/data-directory.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
+import { withLogErrors } from "../log/disk/log-error.ts";
 import { readDirectory } from "../observe/read-directory.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { usage } from "./parse.ts";

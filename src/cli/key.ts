@@ -5,9 +5,9 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { lockDirectory } from "../log/directory-lock-node.ts";
-import { ensureDirectory, readManifest, refuseStrangers } from "../log/data-directory.ts";
-import { NodeDisk } from "../log/disk-node.ts";
+import { lockDirectory } from "../log/disk/directory-lock-node.ts";
+import { ensureDirectory, readManifest, refuseStrangers } from "../log/disk/data-directory.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
 import { identityName, openIdentity } from "../transport/identity-node.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";

@@ -3,8 +3,8 @@
  * nothing.
  */
 import { MaceKenError } from "../base/error.ts";
-import { NodeDisk } from "../log/disk-node.ts";
-import { groupsOf, verifyLog, type GroupReport } from "../log/verify.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
+import { groupsOf, verifyLog, type GroupReport } from "../log/reading/verify.ts";
 import type { Change } from "../observe/patch-words.ts";
 import { Phrase } from "../observe/phrase.ts";
 import { readableBytes } from "../observe/readable-bytes.ts";

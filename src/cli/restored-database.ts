@@ -2,8 +2,8 @@
  * `maceken restore --log URL`: after a database was restored to an earlier time, all nodes whose logs it has continue as new
  * incarnations. Otherwise they would give numbers to messages that their peers have already seen, and these would be lost.
  */
-import { ensureDirectory, DataDirectory, readManifest } from "../log/data-directory.ts";
-import { withLogErrors } from "../log/log-error.ts";
+import { ensureDirectory, DataDirectory, readManifest } from "../log/disk/data-directory.ts";
+import { withLogErrors } from "../log/disk/log-error.ts";
 import { randomName } from "../node/random-name.ts";
 
 /** Returns the names of the nodes. Errors: MK_DIRECTORY_LOCKED if one of them runs, and those of a start. */

@@ -1,7 +1,7 @@
 /** `maceken status`: prints a node's state in figures. Changes nothing. */
 import { showHostPort } from "../node/host-port.ts";
 import type { HostPort } from "../transport/transport.ts";
-import { nameOfHolder } from "../log/directory-lock-node.ts";
+import { nameOfHolder } from "../log/disk/directory-lock-node.ts";
 import { ask } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";

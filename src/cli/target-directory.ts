@@ -3,8 +3,8 @@
  * until the command is done, and nothing is stored if the command fails.
  */
 import { resolve } from "node:path";
-import type { Disk } from "../log/disk.ts";
-import { NodeDisk } from "../log/disk-node.ts";
+import type { Disk } from "../log/disk/disk.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
 import type { CommandInput } from "./command.ts";
 
 export interface TargetDirectory {

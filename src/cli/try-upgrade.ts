@@ -15,7 +15,7 @@ import { RecordNames } from "../kernel/record-names.ts";
 import { readRecord } from "../kernel/record.ts";
 import { KernelLoader } from "../kernel/recovery.ts";
 import type { UpgradeFacts } from "../kernel/upgrade-facts.ts";
-import { NodeDisk } from "../log/disk-node.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { MessagesOfPeers, type RefusedMessages } from "../observe/messages-of-peers.ts";
 import { type PendingReport, pendingOf } from "../observe/pending.ts";

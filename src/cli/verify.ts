@@ -1,6 +1,6 @@
 /** `maceken verify`: reads everything in a data directory's log and reports any damage. Changes nothing. */
-import { NodeDisk } from "../log/disk-node.ts";
-import { verifyLog, type FileReport } from "../log/verify.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
+import { verifyLog, type FileReport } from "../log/reading/verify.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode, exitCodeOf } from "./exit-codes.ts";
 import { print, printError, printJson, table } from "./output.ts";

@@ -40,7 +40,7 @@ export class SourceCompiler {
   readonly #version: string;
   readonly #dependencyMaps: boolean;
   readonly #earlierMaps: boolean;
-  #compiler: (Compiler) | undefined;
+  #compiler: Compiler | undefined;
 
   constructor(cache: CompileCache, { version, dependencyMaps, earlierMaps }: SourceCompilerOptions) {
     this.#cache = cache;

@@ -2,7 +2,7 @@
  * Turns changes of files into what one statement does to the tables. A file has an id of its own, which is never used
  * again: so a rename moves no content, and the content of a removed file can go later. Pure.
  */
-import type { FileChange } from "../log/mirrored-disk.ts";
+import type { FileChange } from "../log/disk/mirrored-disk.ts";
 
 /** Names of files, with the ids of their content. */
 export type FileIds = ReadonlyMap<string, string>;

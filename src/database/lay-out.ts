@@ -3,7 +3,7 @@
  * Changes nothing in the database.
  */
 import { messageOf } from "../base/error.ts";
-import { type Disk, type DiskFile, pathIn } from "../log/disk.ts";
+import { type Disk, type DiskFile, pathIn } from "../log/disk/disk.ts";
 import type { DatabaseSession, Row } from "./session.ts";
 import { unusable } from "./working-directory.ts";
 

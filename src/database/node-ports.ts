@@ -4,7 +4,7 @@ import { performance } from "node:perf_hooks";
 import { Worker } from "node:worker_threads";
 import type * as Pg from "pg";
 import { clearTimeout, delay, setTimeout, sharedClockNs, wallMs } from "../base/timers-node.ts";
-import { NodeDisk } from "../log/disk-node.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
 import { pathOfPg } from "./path-of-pg.ts";
 import type { DatabasePorts } from "./ports.ts";
 import { clearWorkingDirectory } from "./working-directory.ts";

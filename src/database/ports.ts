@@ -3,7 +3,7 @@
  * production they are Node's (node-ports.ts). A simulated world has its own, and runs the rest of this room as it is.
  */
 import type * as Pg from "pg";
-import type { Disk } from "../log/disk.ts";
+import type { Disk } from "../log/disk/disk.ts";
 
 export interface DatabasePorts {
   /** Monotonic, in ms. */

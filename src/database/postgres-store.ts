@@ -10,7 +10,7 @@
  */
 import { assert } from "../base/assert.ts";
 import { messageOf } from "../base/error.ts";
-import type { FileChange, FileStore } from "../log/mirrored-disk.ts";
+import type { FileChange, FileStore } from "../log/disk/mirrored-disk.ts";
 import { type Claimed, noteSetBack, rolledBack } from "./claim.ts";
 import { planCommit, type CommitPlan, type FileIds } from "./commit-plan.ts";
 import type { LogUrl } from "./log-url.ts";

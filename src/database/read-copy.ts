@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { lockHolder } from "../log/directory-lock-node.ts";
+import { lockHolder } from "../log/disk/directory-lock-node.ts";
 import { hostName, processOf, withSession } from "./claim.ts";
 import { layOut } from "./lay-out.ts";
 import { parseLogUrl } from "./log-url.ts";

@@ -6,7 +6,7 @@ import { lstatSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../base/error.ts";
-import { isLockFile } from "../log/data-directory.ts";
+import { isLockFile } from "../log/disk/data-directory.ts";
 
 /** More processes than this on one machine cannot have or follow a node. */
 export const mostWorkingDirectories = 16;

@@ -7,8 +7,8 @@ import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/kernel-clock.ts";
 import type { KernelEffect } from "../kernel/kernel-effect.ts";
 import { KernelLoader } from "../kernel/recovery.ts";
-import type { Disk } from "../log/disk.ts";
-import { LogFollower } from "../log/log-follower.ts";
+import type { Disk } from "../log/disk/disk.ts";
+import { LogFollower } from "../log/reading/log-follower.ts";
 import type { FoundLog } from "./node-log.ts";
 
 export class KernelFollower {

@@ -7,12 +7,12 @@ import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/kernel-clock.ts";
 import type { KernelEffect } from "../kernel/kernel-effect.ts";
 import { KernelLoader } from "../kernel/recovery.ts";
-import { openDataDirectory, type DataDirectory, type DataDirectoryOptions } from "../log/data-directory.ts";
-import type { Disk } from "../log/disk.ts";
-import { demandAnswerFiles } from "../log/answer-files.ts";
-import { examineTurnLog, type OpenLogOptions } from "../log/recover.ts";
-import { alwaysAsynchronous } from "../log/sync-policy.ts";
-import type { TurnLog } from "../log/turn-log.ts";
+import { openDataDirectory, type DataDirectory, type DataDirectoryOptions } from "../log/disk/data-directory.ts";
+import type { Disk } from "../log/disk/disk.ts";
+import { demandAnswerFiles } from "../log/writing/answer-files.ts";
+import { examineTurnLog, type OpenLogOptions } from "../log/reading/recover.ts";
+import { alwaysAsynchronous } from "../log/writing/sync-policy.ts";
+import type { TurnLog } from "../log/writing/turn-log.ts";
 
 export interface FoundLog {
   /** There are no durable data yet: the node still has to be born. */

@@ -7,8 +7,8 @@ import type { Outcome } from "../base/rejection.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/kernel-clock.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
-import type { SnapshotPolicy } from "../log/snapshot-policy.ts";
-import type { TurnLog } from "../log/turn-log.ts";
+import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
+import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { HostPort, Transport } from "../transport/transport.ts";
 
 /** The handle of a scheduled action. Only the scheduler that created it looks inside. */

@@ -6,9 +6,9 @@
 import type { MaceKenError } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { KernelSnapshot } from "../kernel/recovery.ts";
-import { isBehind, type SnapshotPolicy } from "../log/snapshot-policy.ts";
-import type { SnapshotWriter } from "../log/snapshot-writer.ts";
-import type { TurnLog } from "../log/turn-log.ts";
+import { isBehind, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
+import type { SnapshotWriter } from "../log/writing/snapshot-writer.ts";
+import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { Scheduler } from "./ports.ts";
 
 /** How long slices are written before a pause, and the length of the pause. */

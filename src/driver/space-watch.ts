@@ -4,7 +4,7 @@
  * that the log counts on, the log is asked even while nothing is lacking.
  */
 import type { Note } from "../kernel/kernel-effect.ts";
-import type { TurnLog } from "../log/turn-log.ts";
+import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 
 /** On a full disk, each look may write a whole segment of zeros. */

@@ -6,8 +6,8 @@ import type { Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { clearTimeout, setTimeout } from "../base/timers-node.ts";
 import { hostName, processOf } from "../database/claim.ts";
-import { readManifest } from "../log/data-directory.ts";
-import { NodeDisk } from "../log/disk-node.ts";
+import { readManifest } from "../log/disk/data-directory.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
 import { openIdentity } from "../transport/identity-node.ts";
 import type { Wire } from "../transport/wire.ts";
 

@@ -5,7 +5,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { manifestName } from "../log/manifest.ts";
+import { manifestName } from "../log/disk/manifest.ts";
 
 /** The owner's number if this process can neither be nor become that user; undefined if it can. */
 export function foreignOwner(directory: string): number | undefined {

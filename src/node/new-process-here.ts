@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
-import { lockHolder } from "../log/directory-lock-node.ts";
+import { lockHolder } from "../log/disk/directory-lock-node.ts";
 import { Conversation } from "./control-socket.ts";
 import { HandOver, type NewProcess, reserve } from "./hand-over.ts";
 import type { RunningNode } from "./running-node.ts";

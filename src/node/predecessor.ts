@@ -7,7 +7,7 @@ import type { FoundLog } from "../driver/node-log.ts";
 import type { TimeOfStep } from "../kernel/kernel-clock.ts";
 import type { KernelEffect, Note } from "../kernel/kernel-effect.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { KnownSegments } from "../log/scan.ts";
+import type { KnownSegments } from "../log/format/scan.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { SubmittedRequest } from "./http-edge.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "./node-http.ts";

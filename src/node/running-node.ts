@@ -11,7 +11,7 @@ import type { Driver } from "../driver/driver.ts";
 import { heldBackOutcome, quotedKeys } from "../kernel/external.ts";
 import type { Operation } from "../kernel/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { TurnLog } from "../log/turn-log.ts";
+import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { CheckedOptions } from "./checked-options.ts";

@@ -12,10 +12,10 @@ import { clearTimeout, delay, setTimeout, wallMs } from "../base/timers-node.ts"
 import { KernelFollower, rehearse } from "../driver/kernel-follower.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { readManifest } from "../log/data-directory.ts";
-import { lockHolder } from "../log/directory-lock-node.ts";
-import { NodeDisk } from "../log/disk-node.ts";
-import { KnownSegments } from "../log/scan.ts";
+import { readManifest } from "../log/disk/data-directory.ts";
+import { lockHolder } from "../log/disk/directory-lock-node.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
+import { KnownSegments } from "../log/format/scan.ts";
 import { whileRunning } from "../observe/read-directory.ts";
 import { connectWithHandles, HandleChannel, type SocketHandle } from "./handle-channel.ts";
 import { controlLine, controlPaths } from "./control-socket.ts";

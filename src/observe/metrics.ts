@@ -6,7 +6,7 @@
 import { histogramBounds, type Histogram, type Histograms } from "../base/histogram.ts";
 import { wallMs } from "../base/timers-node.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { TurnLog } from "../log/turn-log.ts";
+import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { ProgramMetric } from "./program-metrics.ts";
 
 /** Figures that the driver has and the kernel does not. */

@@ -1,6 +1,6 @@
 /**
  * Stores consecutive messages that wait outside memory as the bytes of one block. A block is written once, and read
- * from its front. Where blocks are kept is up to log/outbox-blocks.ts, which also checks that they come back unchanged.
+ * from its front. Where blocks are kept is up to log/writing/outbox-blocks.ts, which also checks that they come back unchanged.
  */
 import { assert } from "../base/assert.ts";
 import { Reader } from "../codec/reader.ts";

@@ -2,7 +2,7 @@
  * The faults of one machine's disk, and what a power loss leaves on it. The faults are injected through the hooks of a
  * simulated disk, which is in memory-disk.ts.
  */
-import type { DiskOperation } from "../log/disk.ts";
+import type { DiskOperation } from "../log/disk/disk.ts";
 import { between, type ChoiceSource } from "./choices.ts";
 import type { Fault } from "./memory-disk.ts";
 import type { Kept, UnsyncedOperation } from "./unsynced-operations.ts";

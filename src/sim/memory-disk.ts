@@ -9,8 +9,8 @@
  * its owner sets.
  */
 import { assert } from "../base/assert.ts";
-import { crc32 } from "../log/crc32.ts";
-import { DiskError, type Disk, type DiskCallback, type DiskFile, type DiskOperation } from "../log/disk.ts";
+import { crc32 } from "../log/disk/crc32.ts";
+import { DiskError, type Disk, type DiskCallback, type DiskFile, type DiskOperation } from "../log/disk/disk.ts";
 import { FileImage } from "./file-image.ts";
 import {
   emptyInode,

@@ -2,7 +2,7 @@
  * What `maceken backup` and `maceken restore` do, on simulated disks: the node goes on from older data as a new
  * incarnation, so its peers learn that it has lost what came after.
  */
-import { DataDirectory, readManifest } from "../log/data-directory.ts";
+import { DataDirectory, readManifest } from "../log/disk/data-directory.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 
 /** Where each simulated node has its data directory. */

@@ -3,7 +3,7 @@
  * large the files of a log are.
  */
 import type { KernelLimits } from "../kernel/kernel-options.ts";
-import type { SnapshotPolicy } from "../log/snapshot-policy.ts";
+import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import { between, oneOf, type ChoiceSource } from "./choices.ts";
 import type { LogSizes } from "./simulated-process.ts";
 

@@ -2,11 +2,11 @@
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { DataDirectory, readManifest } from "../log/data-directory.ts";
-import { lockHolder } from "../log/directory-lock-node.ts";
-import { NodeDisk } from "../log/disk-node.ts";
-import { listLogFiles } from "../log/file-names.ts";
-import { withLogErrors } from "../log/log-error.ts";
+import { DataDirectory, readManifest } from "../log/disk/data-directory.ts";
+import { lockHolder } from "../log/disk/directory-lock-node.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
+import { listLogFiles } from "../log/disk/file-names.ts";
+import { withLogErrors } from "../log/disk/log-error.ts";
 import { MemoryDisk } from "../sim/memory-disk.ts";
 import { dataPath, restoredDisk } from "../sim/restored-disk.ts";
 

@@ -16,8 +16,8 @@ import { gapsBetween, stretchesIn, stretchWith, type Wanted } from "#maceken/arc
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, type MaceNode, type Messages, ref, Service, startNode } from "#maceken/index.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
-import { DataDirectory, readManifest } from "#maceken/log/data-directory.js";
-import { NodeDisk } from "#maceken/log/disk-node.js";
+import { DataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/read-directory.js";
 import { identityName } from "#maceken/transport/identity-node.js";

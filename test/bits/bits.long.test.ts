@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { verifyLog } from "#maceken/log/verify.js";
+import { verifyLog } from "#maceken/log/reading/verify.js";
 import { generator } from "../lib/generator.ts";
 import { largeDirectory, smallDirectory } from "./directories.ts";
 import { BitFlipper } from "./flips.ts";

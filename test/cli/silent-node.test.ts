@@ -12,7 +12,7 @@ import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { ask, operate } from "#maceken/cli/ask.js";
 import { exitCode } from "#maceken/cli/exit-codes.js";
-import { lockDirectory, lockHolder } from "#maceken/log/directory-lock-node.js";
+import { lockDirectory, lockHolder } from "#maceken/log/disk/directory-lock-node.js";
 import { startControlSocket } from "#maceken/node/control-socket.js";
 import { call, Folder, type Ended } from "./harness.ts";
 

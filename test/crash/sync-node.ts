@@ -3,7 +3,7 @@
  * that covers it had finished before the answer. Argument: a data directory; with "stub" behind it, syncs are only pretended.
  */
 import { app, Service, startNode, type Messages } from "#maceken/index.js";
-import { NodeDisk } from "#maceken/log/disk-node.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { watched } from "./sync-watch.ts";
 

@@ -5,7 +5,7 @@
  */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { frameMagic, getU32 } from "#maceken/log/group-format.js";
+import { frameMagic, getU32 } from "#maceken/log/format/group-format.js";
 
 export const watched = {
   /** Frames written so far. */

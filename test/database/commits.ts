@@ -14,7 +14,7 @@ import { claimLog, findLogId, withSession, type Claimed } from "#maceken/databas
 import { layOut } from "#maceken/database/lay-out.js";
 import { parseLogUrl, type LogUrl } from "#maceken/database/log-url.js";
 import { PostgresStore } from "#maceken/database/postgres-store.js";
-import type { FileChange } from "#maceken/log/mirrored-disk.js";
+import type { FileChange } from "#maceken/log/disk/mirrored-disk.js";
 import { generator } from "../lib/generator.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";

@@ -8,8 +8,8 @@ import type { MaceKenError } from "#maceken/base/error.js";
 import { Driver } from "#maceken/driver/driver.js";
 import type { DrivenNode, DriverPorts } from "#maceken/driver/ports.js";
 import type { ExternalRequest, KernelInput } from "#maceken/kernel/kernel-input.js";
-import { DiskError } from "#maceken/log/disk.js";
-import { withLogErrors } from "#maceken/log/log-error.js";
+import { DiskError } from "#maceken/log/disk/disk.js";
+import { withLogErrors } from "#maceken/log/disk/log-error.js";
 
 /** A node that wants block 7, and what it was told. `early` happens before it begins. */
 function wanting(

@@ -14,8 +14,8 @@ import { app, Service, startNode, volatile, type MaceNode, type Messages } from 
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/kernel-options.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
-import { readManifest } from "#maceken/log/data-directory.js";
-import { NodeDisk } from "#maceken/log/disk-node.js";
+import { readManifest } from "#maceken/log/disk/data-directory.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { collectGarbage } from "#maceken/node/memory-watch.js";
 import { nodeInternals } from "#maceken/node/node.js";
 

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { app, Service, startNode, type Messages, type Timer } from "#maceken/index.js";
-import type { NodeDisk as NodeDiskType } from "#maceken/log/disk-node.js";
+import type { NodeDisk as NodeDiskType } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
 import { until } from "../lib/until.ts";
@@ -172,7 +172,7 @@ test("F23: eight hours of suspend, whether the monotonic clock stood still or no
 });
 
 test("F14: while a sync takes long, timers run, what they answer waits for the disk, one group is in flight and the rest fill one other", async () => {
-  const { NodeDisk } = await import("#maceken/log/disk-node.js");
+  const { NodeDisk } = await import("#maceken/log/disk/disk-node.js");
   const node = await startNode({ app: clockApp, name: "a", data: join(root, "slow") });
   const { log, kernel } = nodeInternals(node);
   const { sync, syncNow } = NodeDisk.prototype;

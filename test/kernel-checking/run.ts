@@ -8,7 +8,7 @@ import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
-import { alwaysAsynchronous } from "#maceken/log/sync-policy.js";
+import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { BadTransport } from "./bad-transport.ts";
 import { Client, isSettled } from "./client.ts";
 import { checkLives } from "./lives.ts";

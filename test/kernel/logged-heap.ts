@@ -5,9 +5,9 @@ import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/heap-snapshot.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { openTurnLog } from "#maceken/log/recover.js";
-import type { SnapshotWriter } from "#maceken/log/snapshot-writer.js";
-import type { TurnLog } from "#maceken/log/turn-log.js";
+import { openTurnLog } from "#maceken/log/reading/recover.js";
+import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
+import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { MemoryDisk } from "#maceken/sim/memory-disk.js";
 
 export const directory = "/node";

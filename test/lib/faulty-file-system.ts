@@ -224,7 +224,7 @@ function install({
 
   process.on("exit", () => tell({ kind: "counts", counts }));
   if (snapshotAtBytes !== undefined) {
-    void import("#maceken/log/snapshot-policy.js").then(({ defaultSnapshotPolicy }) => {
+    void import("#maceken/log/writing/snapshot-policy.js").then(({ defaultSnapshotPolicy }) => {
       (defaultSnapshotPolicy as { atLeastBytes: number }).atLeastBytes = snapshotAtBytes;
     });
   }

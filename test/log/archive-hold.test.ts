@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ArchiveHold } from "#maceken/log/archive-hold.js";
-import { LogFollower } from "#maceken/log/log-follower.js";
+import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
+import { LogFollower } from "#maceken/log/reading/log-follower.js";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
 import { codeOf, directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
-import { openTurnLog, type OpenedLog } from "#maceken/log/recover.js";
-import { verifyLog } from "#maceken/log/verify.js";
+import { openTurnLog, type OpenedLog } from "#maceken/log/reading/recover.js";
+import { verifyLog } from "#maceken/log/reading/verify.js";
 import { directory, smallSegments } from "./harness.ts";
 
 const { salt } = smallSegments;

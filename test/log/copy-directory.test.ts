@@ -6,13 +6,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { clearUnfinished, copyDirectory, isUnfinished } from "#maceken/log/copy-directory.js";
-import { openDataDirectory, readManifest } from "#maceken/log/data-directory.js";
-import { DiskError } from "#maceken/log/disk.js";
-import type { Manifest } from "#maceken/log/manifest.js";
-import { frameHeaderBytes } from "#maceken/log/group-format.js";
-import { openTurnLog } from "#maceken/log/recover.js";
-import { readSegment } from "#maceken/log/scan.js";
+import { clearUnfinished, copyDirectory, isUnfinished } from "#maceken/log/reading/copy-directory.js";
+import { openDataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
+import { DiskError } from "#maceken/log/disk/disk.js";
+import type { Manifest } from "#maceken/log/disk/manifest.js";
+import { frameHeaderBytes } from "#maceken/log/format/group-format.js";
+import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { readSegment } from "#maceken/log/format/scan.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
 import { codeOf, directory, effort, generator, readAll, smallSegments, TestNode, testSeed } from "./harness.ts";
 

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
-import type { DiskFile } from "#maceken/log/disk.js";
-import { alwaysAsynchronous } from "#maceken/log/sync-policy.js";
-import { verifyLog } from "#maceken/log/verify.js";
+import type { DiskFile } from "#maceken/log/disk/disk.js";
+import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
+import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 
 /** A log with a snapshot, several segments, marks inside, and a mark at its end. */

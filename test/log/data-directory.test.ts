@@ -13,9 +13,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { openDataDirectory, readManifest } from "#maceken/log/data-directory.js";
-import { NodeDisk } from "#maceken/log/disk-node.js";
-import { openTurnLog } from "#maceken/log/recover.js";
+import { openDataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
+import { openTurnLog } from "#maceken/log/reading/recover.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
 import { codeOf } from "./harness.ts";
 

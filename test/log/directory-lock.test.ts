@@ -7,11 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { lockDirectory } from "#maceken/log/directory-lock-node.js";
+import { lockDirectory } from "#maceken/log/disk/directory-lock-node.js";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-lock-"));
 after(() => rmSync(root, { recursive: true }));
-const moduleUrl = import.meta.resolve("#maceken/log/directory-lock-node.js");
+const moduleUrl = import.meta.resolve("#maceken/log/disk/directory-lock-node.js");
 
 async function refusal(directory: string): Promise<MaceKenError | null> {
   try {

@@ -5,8 +5,8 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { DiskError, type Disk, type DiskCallback } from "#maceken/log/disk.js";
-import { NodeDisk } from "#maceken/log/disk-node.js";
+import { DiskError, type Disk, type DiskCallback } from "#maceken/log/disk/disk.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
 
 interface Subject {

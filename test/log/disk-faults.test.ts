@@ -3,7 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
-import { AdaptiveSyncPolicy, alwaysAsynchronous, alwaysBlocking, type SyncPolicy } from "#maceken/log/sync-policy.js";
+import {
+  AdaptiveSyncPolicy,
+  alwaysAsynchronous,
+  alwaysBlocking,
+  type SyncPolicy,
+} from "#maceken/log/writing/sync-policy.js";
 import { directory, TestNode, Truth } from "./harness.ts";
 
 function newDisk(): MemoryDisk {

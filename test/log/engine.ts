@@ -3,7 +3,7 @@
  * they are told, so that a test can lose or delay each of them.
  */
 import assert from "node:assert/strict";
-import { MirroredDisk, type FileChange } from "#maceken/log/mirrored-disk.js";
+import { MirroredDisk, type FileChange } from "#maceken/log/disk/mirrored-disk.js";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
 import { directory } from "./harness.ts";
 

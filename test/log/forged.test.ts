@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { pathIn, type DiskFile } from "#maceken/log/disk.js";
-import { frameHeaderBytes, sealFrame, type FrameHeader } from "#maceken/log/group-format.js";
-import { manifestName } from "#maceken/log/manifest.js";
-import { openDataDirectory, readManifest } from "#maceken/log/data-directory.js";
+import { pathIn, type DiskFile } from "#maceken/log/disk/disk.js";
+import { frameHeaderBytes, sealFrame, type FrameHeader } from "#maceken/log/format/group-format.js";
+import { manifestName } from "#maceken/log/disk/manifest.js";
+import { openDataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
 import {
   beginBytes,
   encodeBegin,
@@ -16,9 +16,9 @@ import {
   pieceHeader,
   pieceHeaderBytes,
   pieceKinds,
-} from "#maceken/log/snapshot-format.js";
-import { alwaysAsynchronous } from "#maceken/log/sync-policy.js";
-import { groupsOf, verifyLog } from "#maceken/log/verify.js";
+} from "#maceken/log/format/snapshot-format.js";
+import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
+import { groupsOf, verifyLog } from "#maceken/log/reading/verify.js";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
 import { codeOf, directory, smallSegments, TestNode, Truth } from "./harness.ts";
 

@@ -9,7 +9,7 @@ import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { RecordNames } from "#maceken/kernel/record-names.js";
 import { beginRecord, endRecord, readRecord, recordFormat } from "#maceken/kernel/record.js";
-import { verifyLog } from "#maceken/log/verify.js";
+import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, TestNode } from "./harness.ts";
 
 function build(snapshot: boolean): MemoryDisk {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GroupHalves } from "#maceken/log/group-halves.js";
+import { GroupHalves } from "#maceken/log/writing/group-timing.js";
 
 interface Flight {
   readonly turns: number;

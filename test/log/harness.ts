@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
-import type { Disk } from "#maceken/log/disk.js";
-import { openTurnLog, type OpenedLog } from "#maceken/log/recover.js";
-import type { TurnLog } from "#maceken/log/turn-log.js";
-import type { TurnLogOptions } from "#maceken/log/turn-log-options.js";
+import type { Disk } from "#maceken/log/disk/disk.js";
+import { openTurnLog, type OpenedLog } from "#maceken/log/reading/recover.js";
+import type { TurnLog } from "#maceken/log/writing/turn-log.js";
+import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
 
 export const directory = "/node";
 export const smallSegments = { segmentBytes: 1024, firstSegmentBytes: 512, sliceBytes: 256, salt: 77 };

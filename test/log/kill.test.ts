@@ -9,9 +9,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { NodeDisk } from "#maceken/log/disk-node.js";
-import { openTurnLog } from "#maceken/log/recover.js";
-import { verifyLog } from "#maceken/log/verify.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
+import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { verifyLog } from "#maceken/log/reading/verify.js";
 import { effort, generator, testSeed } from "./harness.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-kill-"));
@@ -20,8 +20,8 @@ const disk = new NodeDisk();
 const options = { segmentBytes: 65536, firstSegmentBytes: 16384, sliceBytes: 8192, salt: 3 };
 
 const child = `
-  const { NodeDisk } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/disk-node.js"))});
-  const { openTurnLog } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/recover.js"))});
+  const { NodeDisk } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/disk/disk-node.js"))});
+  const { openTurnLog } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/reading/recover.js"))});
   const { writeSync } = await import("node:fs");
   let turn = 0, snapshots = 0;
   const opened = openTurnLog(new NodeDisk(), {

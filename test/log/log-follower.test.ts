@@ -7,9 +7,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { NodeDisk } from "#maceken/log/disk-node.js";
-import { LogFollower } from "#maceken/log/log-follower.js";
-import { openTurnLog } from "#maceken/log/recover.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
+import { LogFollower } from "#maceken/log/reading/log-follower.js";
+import { openTurnLog } from "#maceken/log/reading/recover.js";
 
 it("reads what has been appended since the last call, whatever its size", async () => {
   const directory = mkdtempSync(join(tmpdir(), "maceken-follower-"));

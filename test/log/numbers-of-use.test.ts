@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { alwaysAsynchronous } from "#maceken/log/sync-policy.js";
+import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
 import { directory, TestNode, Truth } from "./harness.ts";
 

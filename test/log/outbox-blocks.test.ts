@@ -7,9 +7,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
-import { openTurnLog, type OpenedLog } from "#maceken/log/recover.js";
-import { readBlock } from "#maceken/log/outbox-blocks.js";
-import { verifyLog } from "#maceken/log/verify.js";
+import { openTurnLog, type OpenedLog } from "#maceken/log/reading/recover.js";
+import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
+import { verifyLog } from "#maceken/log/reading/verify.js";
 import { directory, smallSegments } from "./harness.ts";
 
 const { salt } = smallSegments;

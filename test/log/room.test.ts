@@ -8,9 +8,9 @@ import { test } from "node:test";
 import type { MaceKenError } from "#maceken/base/error.js";
 import { SpaceWatch } from "#maceken/driver/space-watch.js";
 import type { Note } from "#maceken/kernel/kernel-effect.js";
-import { openTurnLog } from "#maceken/log/recover.js";
-import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/sync-policy.js";
-import { verifyLog } from "#maceken/log/verify.js";
+import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/writing/sync-policy.js";
+import { verifyLog } from "#maceken/log/reading/verify.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
 import { directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 

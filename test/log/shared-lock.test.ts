@@ -22,10 +22,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { openDataDirectory } from "#maceken/log/data-directory.js";
-import { lockDirectory, lockHolder, nameOfOwner, ownerOf } from "#maceken/log/directory-lock-node.js";
-import { NodeDisk } from "#maceken/log/disk-node.js";
-import { takeSharedLock, type SharedLock } from "#maceken/log/shared-lock-node.js";
+import { openDataDirectory } from "#maceken/log/disk/data-directory.js";
+import { lockDirectory, lockHolder, nameOfOwner, ownerOf } from "#maceken/log/disk/directory-lock-node.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
+import { takeSharedLock, type SharedLock } from "#maceken/log/disk/shared-lock-node.js";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-shared-"));
 after(() => rmSync(root, { recursive: true }));
@@ -64,7 +64,7 @@ test("F13: a process in a network name space of its own is refused, and starts w
   skip: noNameSpaces,
 }, async () => {
   const directory = directoryOf();
-  const module = import.meta.resolve("#maceken/log/directory-lock-node.js");
+  const module = import.meta.resolve("#maceken/log/disk/directory-lock-node.js");
   const script = `
     const { lockDirectory } = await import(${JSON.stringify(module)});
     (await lockDirectory(${JSON.stringify(directory)}, "node")).announce();

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LogFollower } from "#maceken/log/log-follower.js";
-import { groupsOf, verifyLog } from "#maceken/log/verify.js";
-import { alwaysAsynchronous } from "#maceken/log/sync-policy.js";
+import { LogFollower } from "#maceken/log/reading/log-follower.js";
+import { groupsOf, verifyLog } from "#maceken/log/reading/verify.js";
+import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { MemoryDisk } from "#maceken/sim/memory-disk.js";
 import { decodeTurn, directory, smallSegments, TestNode } from "./harness.ts";
 

@@ -443,7 +443,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "recovery-trusts-the-cache",
-    file: "log/fresh-segment.js",
+    file: "log/reading/fresh-segment.js",
     invariant: "K8",
     find: "if (tail !== undefined && chain.lastGroup > chain.durableGroup) {",
     replace: "if (tail === null) {",
@@ -451,7 +451,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "recovery-cuts-durable",
-    file: "log/chain.js",
+    file: "log/format/chain.js",
     invariant: "K1",
     find: "if (this.durableGroup <= this.lastGroup)",
     replace: "if (this.lastGroup >= 0)",
@@ -459,7 +459,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "torn-group-accepted",
-    file: "log/segment-walk.js",
+    file: "log/format/segment-walk.js",
     invariant: "K1",
     find: "this.#disk.crc32(bytes, this.#salt, start, end) === payloadCrc",
     replace: "bytes.length >= end",
@@ -467,7 +467,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "sync-error-ignored",
-    file: "log/turn-log.js",
+    file: "log/writing/turn-log.js",
     invariant: "K1",
     find: "if (error !== null)\n                this.#fail(error);\n            else if (this.#failure === null) {\n                this.#synced(flight, ",
     replace: "if (this.#failure === null) {\n                this.#synced(flight, ",
@@ -475,7 +475,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "durable-before-sync",
-    file: "log/turn-log.js",
+    file: "log/writing/turn-log.js",
     invariant: "K1",
     find: "this.#syncInBackground(flight);\n                return;",
     replace: "this.#synced(flight);\n                return;",
@@ -483,7 +483,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "rename-not-synced",
-    file: "log/snapshot-writer.js",
+    file: "log/writing/snapshot-writer.js",
     invariant: "K1",
     find: "this.#work.syncDirectory(this.#options.directory, (error) => {",
     replace: "((_, done) => done(null))(this.#options.directory, (error) => {",
@@ -491,7 +491,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "snapshot-before-its-groups",
-    file: "log/snapshot-writer.js",
+    file: "log/writing/snapshot-writer.js",
     invariant: "K1",
     find: "if (group < this.#needed)\n            return;",
     replace: "",
@@ -499,7 +499,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "segment-freed-early",
-    file: "log/segments.js",
+    file: "log/writing/segments.js",
     invariant: "K1",
     find: "if (segment.lastGroup >= group)",
     replace: "if (segment.lastGroup >= group + 2)",
@@ -507,7 +507,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "segment-name-not-synced",
-    file: "log/segment-reserve.js",
+    file: "log/writing/segment-reserve.js",
     invariant: "K1",
     find: "if (!next.nameDurable) {\n            this.#disk.syncDirectoryNow(this.#directory);",
     replace: "if (!next.nameDurable) {",
@@ -515,7 +515,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "block-removed-while-named",
-    file: "log/outbox-blocks.js",
+    file: "log/writing/outbox-blocks.js",
     invariant: "K6",
     find: "if (!this.#snapshotUnderWay && !this.#named.has(block))",
     replace: "if (!this.#snapshotUnderWay)",
@@ -523,7 +523,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "block-not-durable",
-    file: "log/outbox-blocks.js",
+    file: "log/writing/outbox-blocks.js",
     invariant: "K6",
     find: "if (this.#kept.get(block)?.isDurable === false)",
     replace: "if (false)",
@@ -531,7 +531,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "claims-too-much-durable",
-    file: "log/group-writer.js",
+    file: "log/writing/group-writer.js",
     invariant: "K8",
     find: "lastTurn: pending.lastTurn,\n            durableGroup,",
     replace: "lastTurn: pending.lastTurn,\n            durableGroup: group,",
@@ -539,7 +539,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "epoch-stays",
-    file: "log/fresh-segment.js",
+    file: "log/reading/fresh-segment.js",
     invariant: "K8",
     find: "const use = Math.max(0, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0) + 1;",
     replace: "const use = Math.max(1, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0);",
@@ -576,7 +576,7 @@ export const ofReplicatedLogs: readonly Mutant[] = [
   },
   {
     name: "answers-before-commit",
-    file: "log/mirrored-disk.js",
+    file: "log/disk/mirrored-disk.js",
     invariant: "K2",
     find: "this.#waiting[0].upTo <= this.#durable",
     replace: "this.#waiting[0].upTo <= this.#made",

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { app, ref, Rejection, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
 import { accessOn, refusalOf } from "#maceken/node/admin-access.js";
-import { ArchiveHold } from "#maceken/log/archive-hold.js";
+import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
 import { attentionOf, lateArchive, shortDisk } from "#maceken/node/attention.js";
 import { FailingHandlers } from "#maceken/node/failing-handlers.js";
 import { nodeInternals } from "#maceken/node/node.js";

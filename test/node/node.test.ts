@@ -168,8 +168,8 @@ describe("a node", () => {
   });
 
   it("whose log fails while it starts rejects with the log's error, and does not hang", async () => {
-    const { NodeDisk } = await import("#maceken/log/disk-node.js");
-    const { DiskError } = await import("#maceken/log/disk.js");
+    const { NodeDisk } = await import("#maceken/log/disk/disk-node.js");
+    const { DiskError } = await import("#maceken/log/disk/disk.js");
     const sync = NodeDisk.prototype.sync;
     const syncNow = NodeDisk.prototype.syncNow;
     try {

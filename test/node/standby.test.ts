@@ -15,7 +15,7 @@ import { app, Service, startNode, type Messages } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/kernel-effect.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/kernel-options.js";
-import { NodeDisk } from "#maceken/log/disk-node.js";
+import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { StartAgain } from "#maceken/node/predecessor.js";
 import { Standby } from "#maceken/node/standby.js";
 

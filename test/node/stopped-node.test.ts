@@ -11,7 +11,7 @@ import { installRuntime } from "#maceken/async/install.js";
 import { findLog } from "#maceken/driver/node-log.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { KernelLoader } from "#maceken/kernel/recovery.js";
-import { readManifest } from "#maceken/log/data-directory.js";
+import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { StoppedNode } from "#maceken/node/stopped-node.js";
 import { kernelWithoutApp } from "#maceken/observe/read-directory.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";

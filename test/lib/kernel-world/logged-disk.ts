@@ -6,11 +6,11 @@
 import { assert } from "#maceken/base/assert.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { KernelLoader, KernelSnapshot } from "#maceken/kernel/recovery.js";
-import type { DiskOperation } from "#maceken/log/disk.js";
-import { examineTurnLog, type ExaminedLog } from "#maceken/log/recover.js";
-import type { SnapshotWriter } from "#maceken/log/snapshot-writer.js";
-import type { TurnLog } from "#maceken/log/turn-log.js";
-import type { TurnLogOptions } from "#maceken/log/turn-log-options.js";
+import type { DiskOperation } from "#maceken/log/disk/disk.js";
+import { examineTurnLog, type ExaminedLog } from "#maceken/log/reading/recover.js";
+import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
+import type { TurnLog } from "#maceken/log/writing/turn-log.js";
+import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
 import { MemoryDisk, type Fault } from "#maceken/sim/memory-disk.js";
 import type { DiskOutcome } from "./simulated-node.ts";
 

@@ -5,7 +5,7 @@
  */
 import { compileFunction } from "node:vm";
 import type { DatabaseClient, DatabasePorts } from "#maceken/database/ports.js";
-import { pathIn } from "#maceken/log/disk.js";
+import { pathIn } from "#maceken/log/disk/disk.js";
 import { between, chance } from "#maceken/sim/choices.js";
 import type { SimulatedProcess } from "#maceken/sim/simulated-process.js";
 import type { Timeline } from "#maceken/sim/timeline.js";

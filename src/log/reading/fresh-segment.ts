@@ -3,16 +3,16 @@
  * it the one group that nothing proves durable, and syncs it. Only then does it remove old files (K8); on a full disk
  * it first removes data that no recovery reads. Whether the log is damaged has been decided before (chain.ts).
  */
-import { assert } from "../base/assert.ts";
-import { closeFile, pathIn, type Disk, type DiskFile } from "./disk.ts";
-import type { Chain } from "./chain.ts";
-import { freeName, segmentName, type LogFiles } from "./file-names.ts";
-import { alignFrame, frameHeaderBytes, getU32, sealFrame } from "./group-format.ts";
-import { damaged, isExhaustion } from "./log-error.ts";
-import type { ScannedSegment } from "./scan.ts";
-import type { Frame } from "./segment-walk.ts";
-import type { ClosedSegment, CurrentSegment } from "./segments.ts";
-import { defaultFirstSegmentBytes, defaultSegmentBytes, type TurnLogOptions } from "./turn-log-options.ts";
+import { assert } from "../../base/assert.ts";
+import { closeFile, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import type { Chain } from "../format/chain.ts";
+import { freeName, segmentName, type LogFiles } from "../disk/file-names.ts";
+import { alignFrame, frameHeaderBytes, getU32, sealFrame } from "../format/group-format.ts";
+import { damaged, isExhaustion } from "../disk/log-error.ts";
+import type { ScannedSegment } from "../format/scan.ts";
+import type { Frame } from "../format/segment-walk.ts";
+import type { ClosedSegment, CurrentSegment } from "../writing/segments.ts";
+import { defaultFirstSegmentBytes, defaultSegmentBytes, type TurnLogOptions } from "../writing/turn-log-options.ts";
 
 export interface BegunSegment {
   readonly epoch: number;

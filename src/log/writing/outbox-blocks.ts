@@ -4,12 +4,12 @@
  * a recovery removes blocks that no snapshot names. A block that a snapshot names is kept until a snapshot without it
  * is durable (K1, K6, K8).
  */
-import { closeFile, DiskError, mayPass, pathIn, type Disk, type DiskFile } from "./disk.ts";
-import type { DiskWork } from "./disk-work.ts";
-import { blockName } from "./file-names.ts";
-import { getU32 } from "./group-format.ts";
-import { damaged, isExhaustion, withLogErrors } from "./log-error.ts";
-import { pieceCrc, pieceHeader, pieceHeaderBytes, pieceKinds, pieceMagic } from "./snapshot-format.ts";
+import { closeFile, DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import type { DiskWork } from "../disk/disk-work.ts";
+import { blockName } from "../disk/file-names.ts";
+import { getU32 } from "../format/group-format.ts";
+import { damaged, isExhaustion, withLogErrors } from "../disk/log-error.ts";
+import { pieceCrc, pieceHeader, pieceHeaderBytes, pieceKinds, pieceMagic } from "../format/snapshot-format.ts";
 
 interface Kept {
   readonly bytes: number;

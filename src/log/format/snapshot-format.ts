@@ -4,7 +4,7 @@
  * docs/internals/log-format.md. The checksum covers snapshot number, piece number and kind, so a piece in the wrong
  * place is noticed like a flipped bit.
  */
-import type { Disk } from "./disk.ts";
+import type { Disk } from "../disk/disk.ts";
 import { getU32, getU48, putU32, putU48 } from "./group-format.ts";
 
 /** "MKS1" */

@@ -3,12 +3,12 @@
  * them, and the next one in reserve. Does not sync the current segment (turn-log.ts does) and reads nothing (recovery
  * does).
  */
-import { assert } from "../base/assert.ts";
-import type { ArchiveHold } from "./archive-hold.ts";
-import { DiskError, pathIn, type Disk, type DiskFile } from "./disk.ts";
-import type { DiskWork } from "./disk-work.ts";
-import { freeName, segmentName } from "./file-names.ts";
-import { alignFrame, frameHeaderBytes } from "./group-format.ts";
+import { assert } from "../../base/assert.ts";
+import type { ArchiveHold } from "../disk/archive-hold.ts";
+import { DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import type { DiskWork } from "../disk/disk-work.ts";
+import { freeName, segmentName } from "../disk/file-names.ts";
+import { alignFrame, frameHeaderBytes } from "../format/group-format.ts";
 import { SegmentReserve, type ReserveOptions } from "./segment-reserve.ts";
 
 export interface CurrentSegment {

@@ -10,17 +10,17 @@
  * The log is read twice: once here to find its end, and once by the caller, segment by segment. It is never in memory
  * as a whole.
  */
-import { pathIn, type Disk } from "./disk.ts";
-import { Chain, type ChainAnchor } from "./chain.ts";
+import { pathIn, type Disk } from "../disk/disk.ts";
+import { Chain, type ChainAnchor } from "../format/chain.ts";
 import { beginSegment, type BegunSegment } from "./fresh-segment.ts";
-import { listLogFiles, type LogFiles } from "./file-names.ts";
-import { damaged, withLogErrors } from "./log-error.ts";
-import { blockSizes } from "./outbox-blocks.ts";
-import { type KnownSegments, readSegment, scanSegments, type ScannedSegment } from "./scan.ts";
-import { SegmentWalk, type LogEntry } from "./segment-walk.ts";
+import { listLogFiles, type LogFiles } from "../disk/file-names.ts";
+import { damaged, withLogErrors } from "../disk/log-error.ts";
+import { blockSizes } from "../writing/outbox-blocks.ts";
+import { type KnownSegments, readSegment, scanSegments, type ScannedSegment } from "../format/scan.ts";
+import { SegmentWalk, type LogEntry } from "../format/segment-walk.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
-import { TurnLog } from "./turn-log.ts";
-import type { TurnLogOptions } from "./turn-log-options.ts";
+import { TurnLog } from "../writing/turn-log.ts";
+import type { TurnLogOptions } from "../writing/turn-log-options.ts";
 
 export interface OpenLogOptions extends TurnLogOptions {
   /**

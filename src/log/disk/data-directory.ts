@@ -6,7 +6,7 @@
  * A directory that may hold durable turns never gets a new identity: log files without a manifest count as damage, and
  * so does an empty log once the manifest says `born`.
  */
-import { MaceKenError } from "../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { closeFile, DiskError, pathIn, type Disk } from "./disk.ts";
 import { isLogFile } from "./file-names.ts";
 import { damaged, remedyFor, withLogErrors } from "./log-error.ts";

@@ -13,7 +13,7 @@ import { existsSync, readFileSync, rmSync, statSync, unlinkSync, writeFileSync }
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { MaceKenError } from "../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { ownerName } from "./data-directory.ts";
 import { remedyFor } from "./log-error.ts";
 import {

@@ -4,7 +4,7 @@
  * other one runs. But where a sync takes longer than that, one group is better. The sizes repeat themselves, so while the thread waits they are chosen
  * anew now and then. Carries no invariant.
  */
-import type { Disk } from "./disk.ts";
+import type { Disk } from "../disk/disk.ts";
 
 /** Choosing costs a little: the next group is not written at once. */
 const groupsBetweenChoices = 32;

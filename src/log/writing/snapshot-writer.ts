@@ -4,12 +4,12 @@
  * leaves the old snapshot or the new one (K1, K8). The log, and not this class, then frees what the snapshot replaces.
  * A failed write, or a lack of space, ends only the snapshot; any other failed sync also stops the log.
  */
-import { assert } from "../base/assert.ts";
-import { MaceKenError } from "../base/error.ts";
-import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "./disk.ts";
-import type { DiskWork } from "./disk-work.ts";
-import { snapshotName } from "./file-names.ts";
-import { logFailure } from "./log-error.ts";
+import { assert } from "../../base/assert.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import type { DiskWork } from "../disk/disk-work.ts";
+import { snapshotName } from "../disk/file-names.ts";
+import { logFailure } from "../disk/log-error.ts";
 import {
   encodeBegin,
   encodeBlocks,
@@ -19,7 +19,7 @@ import {
   pieceKinds,
   type PieceKind,
   type SnapshotPosition,
-} from "./snapshot-format.ts";
+} from "../format/snapshot-format.ts";
 
 export interface Durability {
   /** The group that holds the last append. */

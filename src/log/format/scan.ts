@@ -2,11 +2,11 @@
  * Reads all segments for the first time: passes every frame to a chain, and keeps for each segment the facts that the
  * rest of recovery needs. Changes nothing.
  */
-import { closeFile, pathIn, type Disk, type DiskFile } from "./disk.ts";
+import { closeFile, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { Chain } from "./chain.ts";
-import type { LogFiles, NumberedFile } from "./file-names.ts";
+import type { LogFiles, NumberedFile } from "../disk/file-names.ts";
 import { frameHeaderBytes, frameMagic, getU32 } from "./group-format.ts";
-import { demandLayout } from "./log-error.ts";
+import { demandLayout } from "../disk/log-error.ts";
 import { SegmentWalk, type Frame, type SegmentText } from "./segment-walk.ts";
 
 export interface ScannedSegment extends NumberedFile {

@@ -12,7 +12,7 @@ import { closeSync, openSync, readdirSync, readlinkSync, renameSync, symlinkSync
 import { connect, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { delay } from "../base/timers-node.ts";
+import { delay } from "../../base/timers-node.ts";
 import { isLockFile, lockFilePattern } from "./data-directory.ts";
 import { isExhausted } from "./disk.ts";
 

@@ -3,9 +3,9 @@
  * for each append, in the same form as on disk. There is only one buffer, because it is written synchronously and so is
  * free again when the write returns.
  */
-import { assert } from "../base/assert.ts";
-import { Writer } from "../codec/writer.ts";
-import { frameHeaderBytes } from "./group-format.ts";
+import { assert } from "../../base/assert.ts";
+import { Writer } from "../../codec/writer.ts";
+import { frameHeaderBytes } from "../format/group-format.ts";
 
 /**
  * The initial size. The buffer grows with its groups and keeps its size, up to `keptBytes`; most nodes of a large

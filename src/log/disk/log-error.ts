@@ -2,7 +2,7 @@
  * Turns failures of the log into errors: each DiskError becomes the matching MaceKenError, and damage names file and
  * offset.
  */
-import { MaceKenError } from "../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { DiskError, mayPass } from "./disk.ts";
 
 /** Damage to durable data: the node does not start, and nothing is cut off (faults 5, 6). */

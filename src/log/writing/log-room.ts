@@ -3,7 +3,7 @@
  * it again. Such a lack can pass, and durable data are in no danger meanwhile. Calls back when the log begins to lack
  * something, and when it lacks nothing any more.
  */
-import type { DiskError } from "./disk.ts";
+import type { DiskError } from "../disk/disk.ts";
 
 /**
  * What can be missing: room for a group that waits to be written, the next segment, a block of messages, or free space

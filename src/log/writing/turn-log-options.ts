@@ -1,8 +1,8 @@
 /**
  * The options of a turn log with their defaults, its starting point after recovery, and its counters.
  */
-import type { MaceKenError } from "../base/error.ts";
-import type { ArchiveHold } from "./archive-hold.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import type { ArchiveHold } from "../disk/archive-hold.ts";
 import type { ClosedSegment, CurrentSegment } from "./segments.ts";
 import type { SyncPolicy } from "./sync-policy.ts";
 

@@ -3,12 +3,12 @@
  * since. Changes nothing. A snapshot of the writer frees segments, unless somebody keeps them (archive-hold.ts): `seesSnapshot` finds out. Whether a
  * log is damaged is decided by recovery (recover.ts): what cannot be read here counts as not written yet.
  */
-import { MaceKenError } from "../base/error.ts";
-import { closeFile, pathIn, type Disk } from "./disk.ts";
-import { listLogFiles, type NumberedFile } from "./file-names.ts";
-import { withLogErrors } from "./log-error.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { closeFile, pathIn, type Disk } from "../disk/disk.ts";
+import { listLogFiles, type NumberedFile } from "../disk/file-names.ts";
+import { withLogErrors } from "../disk/log-error.ts";
 import { anchorOf } from "./recover.ts";
-import { SegmentWalk, type Frame, type LogEntry } from "./segment-walk.ts";
+import { SegmentWalk, type Frame, type LogEntry } from "../format/segment-walk.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 
 const windowBytes = 256 * 1024;

@@ -4,11 +4,11 @@
  * or a backup always finds every file that its records name (K8). A failure with one of these files never stops the
  * log: the answer stays in memory, or cannot be read.
  */
-import { MaceKenError } from "../base/error.ts";
-import { closeFile, DiskError, pathIn, type Disk, type DiskFile } from "./disk.ts";
-import type { DiskWork } from "./disk-work.ts";
-import { answersName, listLogFiles } from "./file-names.ts";
-import { damaged, withLogErrors } from "./log-error.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { closeFile, DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import type { DiskWork } from "../disk/disk-work.ts";
+import { answersName, listLogFiles } from "../disk/file-names.ts";
+import { damaged, withLogErrors } from "../disk/log-error.ts";
 import { readPiece, writePiece } from "./outbox-blocks.ts";
 
 /** Space left free for the log and its snapshots, which the node cannot do without. */

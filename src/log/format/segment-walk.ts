@@ -4,10 +4,10 @@
  * reported separately, because the header of a torn group still proves what was durable before it. Which groups belong
  * to the log is decided in chain.ts.
  */
-import { DecodeError, Reader } from "../codec/reader.ts";
-import type { Disk } from "./disk.ts";
+import { DecodeError, Reader } from "../../codec/reader.ts";
+import type { Disk } from "../disk/disk.ts";
 import { alignFrame, frameHeaderBytes, frameMagic, getU32, getU48, type FrameHeader } from "./group-format.ts";
-import { damaged } from "./log-error.ts";
+import { damaged } from "../disk/log-error.ts";
 
 const firstMagicByte = frameMagic & 0xff;
 

@@ -4,8 +4,8 @@
  * recovery epoch. So a group that is left over in a recycled segment, or that a recovery has cut off, never counts as a
  * current one, wherever it lies (K1). Does no I/O; uses the disk only for its checksum function.
  */
-import { assert } from "../base/assert.ts";
-import type { Disk } from "./disk.ts";
+import { assert } from "../../base/assert.ts";
+import type { Disk } from "../disk/disk.ts";
 
 /** "MKG1": the digit is the version of this layout. */
 export const frameMagic = 0x31474b4d;

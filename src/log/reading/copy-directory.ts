@@ -7,15 +7,15 @@
  * again. The copy is checked in the same way as at a start. Whether the directory may be copied is for the caller to
  * decide.
  */
-import { MaceKenError } from "../base/error.ts";
-import { DataDirectory } from "./data-directory.ts";
-import { closeFile, pathIn, type Disk } from "./disk.ts";
-import { blockName, isLogFile, listLogFiles } from "./file-names.ts";
-import { frameHeaderBytes } from "./group-format.ts";
-import { damaged } from "./log-error.ts";
-import { manifestName, unfinishedName, type Manifest } from "./manifest.ts";
-import { readSegment } from "./scan.ts";
-import { SegmentWalk } from "./segment-walk.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { DataDirectory } from "../disk/data-directory.ts";
+import { closeFile, pathIn, type Disk } from "../disk/disk.ts";
+import { blockName, isLogFile, listLogFiles } from "../disk/file-names.ts";
+import { frameHeaderBytes } from "../format/group-format.ts";
+import { damaged } from "../disk/log-error.ts";
+import { manifestName, unfinishedName, type Manifest } from "../disk/manifest.ts";
+import { readSegment } from "../format/scan.ts";
+import { SegmentWalk } from "../format/segment-walk.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 import { verifyLog } from "./verify.ts";
 

@@ -5,9 +5,9 @@
  * is reported to `onLacking` and may pass. A failed sync is reported to `onFailed` and is permanent, except for lack of
  * space. segments.ts decides which segments are free.
  */
-import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "./disk.ts";
-import type { DiskWork } from "./disk-work.ts";
-import { segmentName } from "./file-names.ts";
+import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import type { DiskWork } from "../disk/disk-work.ts";
+import { segmentName } from "../disk/file-names.ts";
 
 export interface NextSegment {
   readonly use: number;

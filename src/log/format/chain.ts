@@ -7,8 +7,8 @@
  * sequence ends before the highest group named in this way, a durable group is missing, and the node must not start
  * (K1). If it ends at that group or one later, nothing that was reported durable is missing.
  */
-import type { MaceKenError } from "../base/error.ts";
-import { damaged } from "./log-error.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import { damaged } from "../disk/log-error.ts";
 import type { Frame } from "./segment-walk.ts";
 
 export interface ChainAnchor {

@@ -3,16 +3,16 @@
  * nothing. Uses the same chain as recovery, so it reports damage exactly where a start would be refused. The salt is in
  * the manifest.
  */
-import { MaceKenError } from "../base/error.ts";
-import { closeFile, pathIn, type Disk } from "./disk.ts";
-import { Chain } from "./chain.ts";
-import { blockName, listLogFiles, type LogFiles } from "./file-names.ts";
-import { frameMagic, getU32 } from "./group-format.ts";
-import { withLogErrors } from "./log-error.ts";
-import { readBlock, readPiece } from "./outbox-blocks.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { closeFile, pathIn, type Disk } from "../disk/disk.ts";
+import { Chain } from "../format/chain.ts";
+import { blockName, listLogFiles, type LogFiles } from "../disk/file-names.ts";
+import { frameMagic, getU32 } from "../format/group-format.ts";
+import { withLogErrors } from "../disk/log-error.ts";
+import { readBlock, readPiece } from "../writing/outbox-blocks.ts";
 import { anchorOf } from "./recover.ts";
-import { demandSegmentLayout, readSegment } from "./scan.ts";
-import { SegmentWalk, type Frame } from "./segment-walk.ts";
+import { demandSegmentLayout, readSegment } from "../format/scan.ts";
+import { SegmentWalk, type Frame } from "../format/segment-walk.ts";
 import { SnapshotReader } from "./snapshot-reader.ts";
 
 export interface FileReport {

@@ -2,10 +2,10 @@
  * Writes groups and marks into the current segment: chooses the position, completes the frame's header, and writes the
  * frame with a single write. Syncing and reporting are done in turn-log.ts. Throws the disk's DiskErrors unchanged.
  */
-import { assert } from "../base/assert.ts";
-import type { Disk, DiskFile } from "./disk.ts";
+import { assert } from "../../base/assert.ts";
+import type { Disk, DiskFile } from "../disk/disk.ts";
 import type { GroupBuffer } from "./group-buffer.ts";
-import { alignFrame, frameHeaderBytes, sealFrame } from "./group-format.ts";
+import { alignFrame, frameHeaderBytes, sealFrame } from "../format/group-format.ts";
 import type { CurrentSegment, Segments } from "./segments.ts";
 import type { TurnLogCounters } from "./turn-log-options.ts";
 

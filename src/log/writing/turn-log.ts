@@ -9,17 +9,17 @@
  * Carries K1 (the turns reported durable are a prefix that recovery finds) and K7 (the durable watermark never goes
  * back). K2 and K5 rely on it: it never reports anything durable that a sync has not confirmed.
  */
-import { Histogram } from "../base/histogram.ts";
-import { assert } from "../base/assert.ts";
-import type { MaceKenError } from "../base/error.ts";
-import type { ArchiveProgress } from "./archive-hold.ts";
-import { DiskError, mayPass, pathIn, type Disk } from "./disk.ts";
-import { DiskWork } from "./disk-work.ts";
+import { Histogram } from "../../base/histogram.ts";
+import { assert } from "../../base/assert.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import type { ArchiveProgress } from "../disk/archive-hold.ts";
+import { DiskError, mayPass, pathIn, type Disk } from "../disk/disk.ts";
+import { DiskWork } from "../disk/disk-work.ts";
 import { GroupBuffer } from "./group-buffer.ts";
-import { GroupHalves } from "./group-halves.ts";
-import { frameHeaderBytes } from "./group-format.ts";
+import { GroupHalves } from "./group-timing.ts";
+import { frameHeaderBytes } from "../format/group-format.ts";
 import { GroupWriter, type Flight } from "./group-writer.ts";
-import { isExhaustion, logFailure } from "./log-error.ts";
+import { isExhaustion, logFailure } from "../disk/log-error.ts";
 import { lackInWords, LogRoom } from "./log-room.ts";
 import { Segments } from "./segments.ts";
 import { AnswerFiles } from "./answer-files.ts";

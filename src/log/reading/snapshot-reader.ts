@@ -3,11 +3,11 @@
  * is returned. A snapshot gets its name only when it is whole and durable, so any error in one is damage, and never the
  * result of a crash (K1).
  */
-import type { Disk, DiskFile } from "./disk.ts";
-import { closeFile, pathIn } from "./disk.ts";
-import { snapshotName } from "./file-names.ts";
-import { getU32 } from "./group-format.ts";
-import { damaged, demandLayout, withLogErrors } from "./log-error.ts";
+import type { Disk, DiskFile } from "../disk/disk.ts";
+import { closeFile, pathIn } from "../disk/disk.ts";
+import { snapshotName } from "../disk/file-names.ts";
+import { getU32 } from "../format/group-format.ts";
+import { damaged, demandLayout, withLogErrors } from "../disk/log-error.ts";
 import {
   beginBytes,
   blocksBytes,
@@ -23,7 +23,7 @@ import {
   type PieceKind,
   type SnapshotEnd,
   type SnapshotPosition,
-} from "./snapshot-format.ts";
+} from "../format/snapshot-format.ts";
 
 export class SnapshotReader {
   readonly position: SnapshotPosition;
