@@ -4,7 +4,7 @@ import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/kernel-options.js";
 import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
-import { metricsText } from "#maceken/observe/metrics.js";
+import { metricsText } from "#maceken/observe/state/metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
 /** One that has not begun. */

@@ -2,7 +2,7 @@
 import { openStore } from "../archive/archive-location.ts";
 import { checkArchive } from "../archive/check-archive.ts";
 import { gapsBetween, type Stretch, stretchesIn } from "../archive/stretches.ts";
-import { readableBytes } from "../observe/readable-bytes.ts";
+import { readableBytes } from "../observe/words/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode, exitCodeOf } from "./exit-codes.ts";
 import { print, printError, printJson, table } from "./output.ts";

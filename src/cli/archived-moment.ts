@@ -12,7 +12,7 @@ import type { Kernel } from "../kernel/kernel.ts";
 import { readManifest } from "../log/disk/data-directory.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
-import { readDirectory } from "../observe/read-directory.ts";
+import { readDirectory } from "../observe/log/read-directory.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { usage } from "./parse.ts";
 

@@ -11,7 +11,7 @@ import { answerFromState, type ControlRequest } from "../node/control-commands.t
 import { lockHolder, nameOfHolder } from "../log/disk/directory-lock-node.ts";
 import type { Holder } from "../log/disk/shared-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
-import { demandDirectory, readDirectory, whileRunning } from "../observe/read-directory.ts";
+import { demandDirectory, readDirectory, whileRunning } from "../observe/log/read-directory.ts";
 import type { LogPlace, StoppedNode } from "../node/stopped-node.ts";
 import { foreignOwner } from "../node/directory-owner.ts";
 import { loadApp } from "./load-app.ts";

@@ -14,13 +14,13 @@ import { NodeDisk } from "../log/disk/disk-node.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
 import type { Manifest } from "../log/disk/manifest.ts";
 import { callControl } from "../node/control-socket.ts";
-import { readableBytes } from "../observe/readable-bytes.ts";
+import { readableBytes } from "../observe/words/readable-bytes.ts";
 import { identityName } from "../transport/identity-node.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";
 import { print, printJson } from "./output.ts";
 import { usage } from "./parse.ts";
-import { demandDirectory, whileRunning } from "../observe/read-directory.ts";
+import { demandDirectory, whileRunning } from "../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
   name: "backup",

@@ -1,6 +1,6 @@
 /** Puts the progress of a search into words. */
 import type { CheckProgress } from "../check/check.ts";
-import { readableBytes } from "../observe/readable-bytes.ts";
+import { readableBytes } from "../observe/words/readable-bytes.ts";
 
 export function inOneLine(progress: CheckProgress, memoryBytes: number): string {
   const { states, transitions, seconds, depth, waiting, bytesPerState } = progress;

@@ -18,7 +18,7 @@ import { loadWorld } from "./load-world.ts";
 import { print, printJson, printStyled } from "./output.ts";
 import { usage } from "./parse.ts";
 import { progressLine } from "./progress-line.ts";
-import { readDirectory, whileRunning } from "../observe/read-directory.ts";
+import { readDirectory, whileRunning } from "../observe/log/read-directory.ts";
 import { demandWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
 
 export const command: CommandSpec = {

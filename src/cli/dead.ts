@@ -4,8 +4,8 @@
  */
 import { visibleLine } from "../base/visible-text.ts";
 import type { DeadAnswer, DeadLetterReport, DeadLetterReports, DeadRequest } from "../node/dead-letters.ts";
-import { letterText } from "../observe/letter-text.ts";
-import { printView } from "../observe/print-view.ts";
+import { letterText } from "../observe/words/letter-text.ts";
+import { printView } from "../observe/words/print-view.ts";
 import { ask, operate, type Order, whether } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";

@@ -1,5 +1,5 @@
 /** `maceken frames`: lists or cancels calls that are suspended in async functions. Their frames are in the heap. */
-import { suspendedCallText, type SuspendedCallReport, type SuspendedCallReports } from "../observe/suspended.ts";
+import { suspendedCallText, type SuspendedCallReport, type SuspendedCallReports } from "../observe/state/suspended.ts";
 import { ask, operate, whether } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";

@@ -1,8 +1,8 @@
 /** `maceken inspect`: prints the state of a node's services, whether the node is running or not. Changes nothing. */
-import type { Inspection } from "../observe/inspect.ts";
-import { printPending } from "../observe/pending.ts";
-import { printService, printView } from "../observe/print-view.ts";
-import { deepest } from "../observe/view.ts";
+import type { Inspection } from "../observe/state/inspect.ts";
+import { printPending } from "../observe/state/pending.ts";
+import { printService, printView } from "../observe/words/print-view.ts";
+import { deepest } from "../observe/words/view.ts";
 import { ask } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";

@@ -5,17 +5,17 @@
 import { MaceKenError } from "../base/error.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { groupsOf, verifyLog, type GroupReport } from "../log/reading/verify.ts";
-import type { Change } from "../observe/patch-words.ts";
-import { Phrase } from "../observe/phrase.ts";
-import { readableBytes } from "../observe/readable-bytes.ts";
-import type { TurnInWords } from "../observe/turn-words.ts";
+import type { Change } from "../observe/state/patch-words.ts";
+import { Phrase } from "../observe/words/phrase.ts";
+import { readableBytes } from "../observe/words/readable-bytes.ts";
+import type { TurnInWords } from "../observe/log/turn-words.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";
 import { loadApp } from "./load-app.ts";
 import { print } from "./output.ts";
 import { suggestion } from "./parse.ts";
-import { demandDirectory } from "../observe/read-directory.ts";
-import type { TurnsRead } from "../observe/read-turns.ts";
+import { demandDirectory } from "../observe/log/read-directory.ts";
+import type { TurnsRead } from "../observe/log/read-turns.ts";
 
 export const command: CommandSpec = {
   name: "log",
@@ -56,8 +56,8 @@ async function run(input: CommandInput): Promise<number> {
     return exitCode.ok;
   }
   if (input.values["app"] !== undefined) await loadApp(input.values["app"]);
-  const { turnsInWords } = await import("../observe/read-turns.ts");
-  const { changeLine } = await import("../observe/patch-words.ts");
+  const { turnsInWords } = await import("../observe/log/read-turns.ts");
+  const { changeLine } = await import("../observe/state/patch-words.ts");
   const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt);
   if (problem !== null) throw problem;
   const first = last === undefined ? (from ?? 1) : Math.max(from ?? 1, lastTurn - last + 1);

@@ -1,5 +1,5 @@
 /** `maceken peers`: lists the peers with which a node has channels, or forgets one for good. */
-import type { PeerReport } from "../observe/peers.ts";
+import type { PeerReport } from "../observe/state/peers.ts";
 import { ask, operate, whether } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";

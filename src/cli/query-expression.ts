@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import { stripTypes } from "../compile/strip-types.ts";
-import { fieldsOf } from "../observe/view.ts";
+import { fieldsOf } from "../observe/words/view.ts";
 
 /** Errors: MK_QUERY_FAILED. */
 export function evaluate(expression: string, services: ReadonlyMap<string, object>): unknown {

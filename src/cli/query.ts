@@ -5,9 +5,9 @@
 import { installRuntime } from "../async/install.ts";
 import { visibleLine } from "../base/visible-text.ts";
 import { stopTracking } from "../heap/tracked-collections.ts";
-import { printView } from "../observe/print-view.ts";
-import { csvLine, itemsOf, plainOf, rowsOf } from "../observe/query-rows.ts";
-import { viewOf } from "../observe/view.ts";
+import { printView } from "../observe/words/print-view.ts";
+import { csvLine, itemsOf, plainOf, rowsOf } from "../observe/state/query-rows.ts";
+import { viewOf } from "../observe/words/view.ts";
 import { allServices } from "../turn/service-table.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";
@@ -15,7 +15,7 @@ import { loadApp } from "./load-app.ts";
 import { print, printJson, table } from "./output.ts";
 import { usage } from "./parse.ts";
 import { evaluate } from "./query-expression.ts";
-import { readDirectory, whileRunning } from "../observe/read-directory.ts";
+import { readDirectory, whileRunning } from "../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
   name: "query",

@@ -12,7 +12,7 @@ import { exitCode } from "./exit-codes.ts";
 import { demandFile } from "./load-app.ts";
 import { loadWorld } from "./load-world.ts";
 import { print, printJson } from "./output.ts";
-import { readDirectory } from "../observe/read-directory.ts";
+import { readDirectory } from "../observe/log/read-directory.ts";
 import { stepThrough } from "./step-through.ts";
 import { demandWritable, exportOptions, writeExports } from "./trace-output.ts";
 

@@ -15,14 +15,14 @@ import { NodeDisk } from "../log/disk/disk-node.ts";
 import { damaged, withLogErrors } from "../log/disk/log-error.ts";
 import type { Manifest } from "../log/disk/manifest.ts";
 import { randomName } from "../node/random-name.ts";
-import { readableBytes } from "../observe/readable-bytes.ts";
+import { readableBytes } from "../observe/words/readable-bytes.ts";
 import { identityName, openIdentity } from "../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";
 import { print, printJson } from "./output.ts";
 import { logOption } from "./log-option.ts";
-import { demandDirectory, readDirectory } from "../observe/read-directory.ts";
+import { demandDirectory, readDirectory } from "../observe/log/read-directory.ts";
 import { usage } from "./parse.ts";
 import { type TargetDirectory, withTarget } from "./target-directory.ts";
 

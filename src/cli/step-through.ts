@@ -1,8 +1,8 @@
 /** Shows the steps of a trace on the whole terminal until the user quits (replay-screen.ts). */
 import { emitKeypressEvents } from "node:readline";
 import type { Explorer } from "../check/explorer.ts";
-import { printService } from "../observe/print-view.ts";
-import { viewOf } from "../observe/view.ts";
+import { printService } from "../observe/words/print-view.ts";
+import { viewOf } from "../observe/words/view.ts";
 import { ReplayScreen, type Key, type ShownSteps } from "./replay-screen.ts";
 
 const enterScreen = "\x1b[?1049h\x1b[?25l";

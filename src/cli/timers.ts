@@ -1,5 +1,5 @@
 /** `maceken timers`: lists the durable timers of a node. */
-import { rhythmOf, type TimerReport, type TimerReports } from "../observe/timers.ts";
+import { rhythmOf, type TimerReport, type TimerReports } from "../observe/state/timers.ts";
 import { ask } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode } from "./exit-codes.ts";

@@ -17,9 +17,9 @@ import { KernelLoader } from "../kernel/recovery.ts";
 import type { UpgradeFacts } from "../kernel/upgrade-facts.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import type { AppDefinition } from "../service/app.ts";
-import { MessagesOfPeers, type RefusedMessages } from "../observe/messages-of-peers.ts";
-import { type PendingReport, pendingOf } from "../observe/pending.ts";
-import { turnsInWords, type TurnsRead } from "../observe/read-turns.ts";
+import { MessagesOfPeers, type RefusedMessages } from "../observe/log/messages-of-peers.ts";
+import { type PendingReport, pendingOf } from "../observe/state/pending.ts";
+import { turnsInWords, type TurnsRead } from "../observe/log/read-turns.ts";
 import {
   changesByClass,
   changesByService,
@@ -28,9 +28,9 @@ import {
   mostAlikeChanged,
   type ServiceChanges,
   UpgradeTurn,
-} from "../observe/upgrade-changes.ts";
-import { type SuspendedFate, suspendedFates } from "../observe/suspended-fates.ts";
-import { demandDirectory, demandSound, loadInto } from "../observe/read-directory.ts";
+} from "../observe/log/upgrade-changes.ts";
+import { type SuspendedFate, suspendedFates } from "../observe/log/suspended-fates.ts";
+import { demandDirectory, demandSound, loadInto } from "../observe/log/read-directory.ts";
 
 /** Of each kind of waiting work. */
 const mostWaiting = 5;

@@ -6,11 +6,11 @@ import { exitCode, exitCodeOf } from "./exit-codes.ts";
 import { loadApp } from "./load-app.ts";
 import { print, printError, printJson } from "./output.ts";
 import { usage } from "./parse.ts";
-import { suspendedFateText } from "../observe/suspended-fates.ts";
-import { readableBytes } from "../observe/readable-bytes.ts";
-import { whileRunning } from "../observe/read-directory.ts";
-import type { PendingReport } from "../observe/pending.ts";
-import type { ClassOfChanged, ServiceChanges } from "../observe/upgrade-changes.ts";
+import { suspendedFateText } from "../observe/log/suspended-fates.ts";
+import { readableBytes } from "../observe/words/readable-bytes.ts";
+import { whileRunning } from "../observe/log/read-directory.ts";
+import type { PendingReport } from "../observe/state/pending.ts";
+import type { ClassOfChanged, ServiceChanges } from "../observe/log/upgrade-changes.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 export const command: CommandSpec = {

@@ -4,7 +4,7 @@ import { verifyLog, type FileReport } from "../log/reading/verify.ts";
 import type { CommandInput, CommandSpec } from "./command.ts";
 import { exitCode, exitCodeOf } from "./exit-codes.ts";
 import { print, printError, printJson, table } from "./output.ts";
-import { demandDirectory } from "../observe/read-directory.ts";
+import { demandDirectory } from "../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
   name: "verify",

@@ -1,9 +1,9 @@
 /** The state as a tree that is read as far as it is opened: as it is now, or as it was after an earlier turn. With a search. */
 import { useEffect, useState } from "preact/hooks";
 import { askNode } from "./ask.ts";
-import type { Inspection } from "../observe/inspect.ts";
-import type { FoundPlace } from "../observe/search-state.ts";
-import type { ContainerView, Sized } from "../observe/view.ts";
+import type { Inspection } from "../observe/state/inspect.ts";
+import type { FoundPlace } from "../observe/state/search-state.ts";
+import type { ContainerView, Sized } from "../observe/words/view.ts";
 import { announce } from "./hear.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { isContainer, kindText, partsIn, previewText, Value, type Part } from "./value.tsx";

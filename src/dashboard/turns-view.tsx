@@ -1,7 +1,7 @@
 /** The timeline: what each turn consumed, changed and sent, the latest first. The node's log is read for it beside the node. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { TurnsFound } from "../node/dashboard-data.ts";
-import type { TurnInWords } from "../observe/turn-words.ts";
+import type { TurnInWords } from "../observe/log/turn-words.ts";
 import { announce, useKeptFocus } from "./hear.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { linkTo } from "./state-view.tsx";

@@ -1,6 +1,6 @@
 /** A part of the state as text, coloured by kind. Longer containers are opened by tree.tsx; this shows what it is given. */
-import { fieldText } from "../observe/field-text.ts";
-import type { ContainerView, View } from "../observe/view.ts";
+import { fieldText } from "../observe/words/field-text.ts";
+import type { ContainerView, View } from "../observe/words/view.ts";
 import { bytesText, shown } from "./words.ts";
 
 export function isContainer(view: View): view is ContainerView {

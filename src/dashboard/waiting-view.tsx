@@ -2,10 +2,10 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { DeadLetterReports } from "../node/dead-letters.ts";
-import type { EffectReport, EffectReports } from "../observe/effects.ts";
-import { letterText } from "../observe/letter-text.ts";
-import type { SuspendedCallReports } from "../observe/suspended.ts";
-import type { TimerReports } from "../observe/timers.ts";
+import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
+import { letterText } from "../observe/words/letter-text.ts";
+import type { SuspendedCallReports } from "../observe/state/suspended.ts";
+import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./hear.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { useAnswer, type Asked } from "./use-answer.ts";

@@ -5,7 +5,7 @@ import { durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
 import type { KernelLimits, KernelOptions, Peering } from "../kernel/kernel-options.ts";
-import { notesToStderr, warningsToStderr } from "../observe/note-output.ts";
+import { notesToStderr, warningsToStderr } from "../observe/words/note-output.ts";
 import { leastMaxMessageBytes } from "../protocol/frame.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { HostPort } from "../transport/transport.ts";

@@ -4,7 +4,7 @@
  */
 import { errorCodes } from "../base/error-codes.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
-import { rareNotes } from "../observe/rare-notes.ts";
+import { rareNotes } from "../observe/words/rare-notes.ts";
 
 const longestPauseMs = 10 * 60_000;
 

@@ -1,6 +1,6 @@
 /** What a node tells its dashboard (src/dashboard), beside the answers to an operator's commands. Only types. */
-import type { PeerReport } from "../observe/peers.ts";
-import type { TurnInWords } from "../observe/turn-words.ts";
+import type { PeerReport } from "../observe/state/peers.ts";
+import type { TurnInWords } from "../observe/log/turn-words.ts";
 
 /** Something that an operator should know of. */
 export interface Attention {

@@ -7,7 +7,7 @@ import { nearestName } from "../base/near-names.ts";
 import type { Operation } from "../kernel/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { canRetry } from "../kernel/operations.ts";
-import { effectsOf, type FoundEffect } from "../observe/effects.ts";
+import { effectsOf, type FoundEffect } from "../observe/state/effects.ts";
 import type { OutsideEffects } from "./outside-effects.ts";
 
 export interface EffectRequest {

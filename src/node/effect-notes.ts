@@ -4,7 +4,7 @@
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
-import { rareNotes } from "../observe/rare-notes.ts";
+import { rareNotes } from "../observe/words/rare-notes.ts";
 import type { EffectPorts, FailedTry } from "./outside-effects.ts";
 
 export function effectNotes(onNote: (note: Note) => void): FailedTry {

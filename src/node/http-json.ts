@@ -5,7 +5,7 @@
 import { isUtf8 } from "node:buffer";
 import { MaceKenError } from "../base/error.ts";
 import { copyArguments } from "../turn/payload.ts";
-import { fieldText } from "../observe/field-text.ts";
+import { fieldText } from "../observe/words/field-text.ts";
 import { findChangedNumber, type ChangedNumber } from "./json-numbers.ts";
 
 /**

@@ -6,7 +6,7 @@
 import { nameAndMessageOf } from "../base/error.ts";
 import { refAddress } from "../codec/ref-value.ts";
 import { codecOf, shownAs } from "../codec/value-codec.ts";
-import { fieldText } from "../observe/field-text.ts";
+import { fieldText } from "../observe/words/field-text.ts";
 
 /**
  * How many steps it may take to look at an answer. An object that occurs in several places is written out in each, so a

@@ -5,9 +5,9 @@
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { DriverFigures } from "../observe/metrics.ts";
-import type { ProgramMetric } from "../observe/program-metrics.ts";
-import { rareNotes } from "../observe/rare-notes.ts";
+import type { DriverFigures } from "../observe/state/metrics.ts";
+import type { ProgramMetric } from "../observe/state/program-metrics.ts";
+import { rareNotes } from "../observe/words/rare-notes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { classOfService } from "../service/service-class.ts";
 import { demandEntry, entryOf } from "../turn/dispatch.ts";
@@ -49,8 +49,8 @@ export class LateHttp {
     const { app, kernel, figures, dashboard, ...options } = this.#options;
     const [{ NodeHttp }, { metricsOf }, { programMetrics }] = await Promise.all([
       import("./node-http.ts"),
-      import("../observe/metrics.ts"),
-      import("../observe/program-metrics.ts"),
+      import("../observe/state/metrics.ts"),
+      import("../observe/state/program-metrics.ts"),
     ]);
     const note = rareNotes(options.onNote ?? (() => {}));
     const loadDashboard =

@@ -5,9 +5,9 @@
 import { pending } from "../async/durable-promise.ts";
 import { idOf } from "../heap/mark.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { effectReports, type EffectReports } from "../observe/effects.ts";
-import { suspendedCallReport, type SuspendedCallReports } from "../observe/suspended.ts";
-import { timerReports, type TimerReports } from "../observe/timers.ts";
+import { effectReports, type EffectReports } from "../observe/state/effects.ts";
+import { suspendedCallReport, type SuspendedCallReports } from "../observe/state/suspended.ts";
+import { timerReports, type TimerReports } from "../observe/state/timers.ts";
 import { effectOf } from "../turn/held-calls.ts";
 import type { NodeState } from "../turn/node-state.ts";
 import { waitingCallsByStep } from "../turn/suspended-call.ts";

@@ -12,7 +12,7 @@ import { isBackup, readManifest } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
-import { kernelWithoutApp, neverStarted } from "../observe/read-directory.ts";
+import { kernelWithoutApp, neverStarted } from "../observe/log/read-directory.ts";
 import { controlHandler } from "./control-commands.ts";
 import { writeAsOwner } from "./directory-owner.ts";
 import { randomName, randomUint32 } from "./random-name.ts";

@@ -16,7 +16,7 @@ import { readManifest } from "../log/disk/data-directory.ts";
 import { lockHolder } from "../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { KnownSegments } from "../log/format/scan.ts";
-import { whileRunning } from "../observe/read-directory.ts";
+import { whileRunning } from "../observe/log/read-directory.ts";
 import { connectWithHandles, HandleChannel, type SocketHandle } from "./handle-channel.ts";
 import { controlLine, controlPaths } from "./control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "./node-http.ts";

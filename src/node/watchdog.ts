@@ -14,7 +14,7 @@ import { errorCodes } from "../base/error-codes.ts";
 import { messageOf } from "../base/error.ts";
 import { clearInterval, setImmediate, setInterval } from "../base/timers-node.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
-import { programFrames } from "../observe/program-frames.ts";
+import { programFrames } from "../observe/words/program-frames.ts";
 
 /**
  * The exit code that a supervisor sees, see docs/reference/commands.md. It is 137 (SIGKILL) if the loop is in native code.

@@ -2,7 +2,7 @@
  * The line of the test from which a system was asked for something. Errors arise later, where the test's line is not on
  * the stack any more.
  */
-import { programFrames } from "../observe/program-frames.ts";
+import { programFrames } from "../observe/words/program-frames.ts";
 
 export class TestLine {
   declare readonly stack?: string;

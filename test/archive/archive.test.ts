@@ -19,7 +19,7 @@ import type { Kernel } from "#maceken/kernel/kernel.js";
 import { DataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { readDirectory } from "#maceken/observe/read-directory.js";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { identityName } from "#maceken/transport/identity-node.js";
 import { releases } from "../fixtures/releases.ts";
 import { effort, generator, testSeed } from "../log/harness.ts";

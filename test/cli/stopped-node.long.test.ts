@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { chownSync, cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { EffectReport } from "#maceken/observe/effects.js";
+import type { EffectReport } from "#maceken/observe/state/effects.js";
 import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "./harness.ts";
 

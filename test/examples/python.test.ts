@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { typedArrayNumber, viewLength } from "#maceken/codec/built-in.js";
 import { refAddress } from "#maceken/codec/ref-value.js";
-import { readDirectory } from "#maceken/observe/read-directory.js";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { call, Folder, Started, withoutSlowTurns } from "../cli/harness.ts";
 import { eventually } from "../compatibility/installation.ts";
 import "../fixtures/everything-app.ts";

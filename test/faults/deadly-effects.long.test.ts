@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, Service, type MaceKenError, type Messages } from "#maceken/index.js";
 import { runOf } from "#maceken/kernel/input-names.js";
-import { effectReports } from "#maceken/observe/effects.js";
+import { effectReports } from "#maceken/observe/state/effects.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";

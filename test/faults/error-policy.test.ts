@@ -15,7 +15,7 @@ import {
   type Messages,
   type Outcome,
 } from "#maceken/index.js";
-import { suspendedCallReports, suspendedCallText } from "#maceken/observe/suspended.js";
+import { suspendedCallReports, suspendedCallText } from "#maceken/observe/state/suspended.js";
 import type { DeadLetter } from "#maceken/turn/node-state.js";
 import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";

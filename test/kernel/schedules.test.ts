@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, nodeOf, ref, Service, serviceOf, type Duration, type Messages, type Schedule } from "#maceken/index.js";
-import { timerReports } from "#maceken/observe/timers.js";
+import { timerReports } from "#maceken/observe/state/timers.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
 
 class Diary extends Service {

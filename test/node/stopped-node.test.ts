@@ -13,7 +13,7 @@ import type { Kernel } from "#maceken/kernel/kernel.js";
 import { KernelLoader } from "#maceken/kernel/recovery.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { StoppedNode } from "#maceken/node/stopped-node.js";
-import { kernelWithoutApp } from "#maceken/observe/read-directory.js";
+import { kernelWithoutApp } from "#maceken/observe/log/read-directory.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";

@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inspectState } from "#maceken/observe/inspect.js";
-import { printService, printView } from "#maceken/observe/print-view.js";
-import { printPending } from "#maceken/observe/pending.js";
-import type { ContainerView } from "#maceken/observe/view.js";
+import { inspectState } from "#maceken/observe/state/inspect.js";
+import { printService, printView } from "#maceken/observe/words/print-view.js";
+import { printPending } from "#maceken/observe/state/pending.js";
+import type { ContainerView } from "#maceken/observe/words/view.js";
 import { TestWorld, type TestNode } from "../lib/lone-node.ts";
 import { programVersion } from "../lib/program-version.ts";
 

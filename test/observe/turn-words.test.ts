@@ -8,7 +8,7 @@ import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/kernel-options.js";
 import { KernelLoader } from "#maceken/kernel/recovery.js";
 import { span } from "#maceken/base/span.js";
-import { TurnWords, type TurnInWords } from "#maceken/observe/turn-words.js";
+import { TurnWords, type TurnInWords } from "#maceken/observe/log/turn-words.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld, type TestNode } from "../lib/lone-node.ts";
 import { programVersion } from "../lib/program-version.ts";

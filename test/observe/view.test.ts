@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ref } from "#maceken/index.js";
-import { inspectState } from "#maceken/observe/inspect.js";
-import { printView } from "#maceken/observe/print-view.js";
-import { viewOf } from "#maceken/observe/view.js";
+import { inspectState } from "#maceken/observe/state/inspect.js";
+import { printView } from "#maceken/observe/words/print-view.js";
+import { viewOf } from "#maceken/observe/words/view.js";
 import { NodeState } from "#maceken/turn/node-state.js";
 
 class Account {

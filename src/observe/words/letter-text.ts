@@ -1,5 +1,5 @@
 /** Describes the message of a dead letter with its arguments on one line, for the command line and the dashboard. */
-import { visibleLine } from "../base/visible-text.ts";
+import { visibleLine } from "../../base/visible-text.ts";
 import { long, phrase } from "./phrase.ts";
 
 const leastArguments = 12;

@@ -3,8 +3,8 @@
  * never waits: if the reader is slow or gone, notes are dropped, but turns go on (fault 40). Notes do not wait until
  * their turn is durable, and nothing depends on them.
  */
-import { visibleLine, visibleText } from "../base/visible-text.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import { visibleLine, visibleText } from "../../base/visible-text.ts";
+import type { Note } from "../../kernel/kernel-effect.ts";
 import { programFrames } from "./program-frames.ts";
 
 export interface NoteOutput {

@@ -3,9 +3,9 @@
  * remembers one place that holds it, and checks that place when the path is requested. Iterative everywhere, because a
  * graph may be a chain of a million objects.
  */
-import { isDense } from "../codec/built-in.ts";
-import { fieldText } from "./field-text.ts";
-import { classNameOf, fieldsOf, isArrayKey, keyText } from "./view.ts";
+import { isDense } from "../../codec/built-in.ts";
+import { fieldText } from "../words/field-text.ts";
+import { classNameOf, fieldsOf, isArrayKey, keyText } from "../words/view.ts";
 
 /** A place in a container: a field, a key or index, or an item of a Set. */
 type Step =

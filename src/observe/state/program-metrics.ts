@@ -2,13 +2,13 @@
  * The metrics of the program (service/metric-options.ts), read from the state between two turns. One that throws, or gives no
  * number, is left out and noted. Changes nothing: a write would throw.
  */
-import { messageOf } from "../base/error.ts";
-import { keyOfName, nameOfKey } from "../base/service-key.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
-import type { AppDefinition } from "../service/app.ts";
-import type { MetricValue } from "../service/metric-options.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { programStack } from "./program-frames.ts";
+import { messageOf } from "../../base/error.ts";
+import { keyOfName, nameOfKey } from "../../base/service-key.ts";
+import type { Note } from "../../kernel/kernel-effect.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { MetricValue } from "../../service/metric-options.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { programStack } from "../words/program-frames.ts";
 
 export type ProgramMetric = readonly [name: string, value: MetricValue];
 

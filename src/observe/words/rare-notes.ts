@@ -3,8 +3,8 @@
  * printed at once, then at most one in each pause, with the number left out. The last note of a flood is printed too,
  * at the end of its pause. While the flood lasts, the pauses double, up to a limit. No invariant depends on it.
  */
-import { setTimeout } from "../base/timers-node.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import { setTimeout } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/kernel-effect.ts";
 
 export interface RareNotesOptions {
   /** Default 10 s. */

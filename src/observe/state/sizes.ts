@@ -3,9 +3,9 @@
  * object counts only where it is reached first. Iterative, and limited so that it does not block a running node for
  * long.
  */
-import type { Heap } from "../heap/heap.ts";
-import { ImageMeter } from "../heap/image-meter.ts";
-import type { Sized } from "./view.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { ImageMeter } from "../../heap/image-meter.ts";
+import type { Sized } from "../words/view.ts";
 
 interface Frame {
   readonly references: readonly object[];

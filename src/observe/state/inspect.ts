@@ -3,16 +3,16 @@
  * Reads the heap between turns and changes nothing. Brackets hold the key of a Map, a property, or a position in an
  * array or Set.
  */
-import { MaceKenError } from "../base/error.ts";
-import { nearestName } from "../base/near-names.ts";
-import type { Heap } from "../heap/heap.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { fieldText } from "./field-text.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { nearestName } from "../../base/near-names.ts";
+import type { Heap } from "../../heap/heap.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { fieldText } from "../words/field-text.ts";
 import { pendingOf, type PendingReport } from "./pending.ts";
 import { say } from "./patch-words.ts";
 import { measureParts } from "./sizes.ts";
-import { classNameOf, defaultBounds, fieldsOf, viewOf, type Sized, type View, type ViewBounds } from "./view.ts";
-import { allServices, findService } from "../turn/service-table.ts";
+import { classNameOf, defaultBounds, fieldsOf, viewOf, type Sized, type View, type ViewBounds } from "../words/view.ts";
+import { allServices, findService } from "../../turn/service-table.ts";
 
 export interface Inspection {
   /** The path as requested; empty for the list of services. */

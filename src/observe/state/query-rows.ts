@@ -2,10 +2,10 @@
  * The result of a query as rows: one for each item, with a column for each field, private ones too. Also what JSON and CSV
  * show of a value: plain data, without classes. Reads, and changes nothing.
  */
-import { MaceKenError } from "../base/error.ts";
-import { builtInOf } from "../codec/built-in.ts";
-import { refAddress } from "../codec/ref-value.ts";
-import { deepest, fieldsOf } from "./view.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { builtInOf } from "../../codec/built-in.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { deepest, fieldsOf } from "../words/view.ts";
 
 export interface QueryRows {
   readonly columns: readonly string[];

@@ -3,10 +3,10 @@
  * the format has not changed in ten years (docs/decisions/0006-metrics-text.md). Changes nothing, and nothing depends
  * on it.
  */
-import { histogramBounds, type Histogram, type Histograms } from "../base/histogram.ts";
-import { wallMs } from "../base/timers-node.ts";
-import type { Kernel } from "../kernel/kernel.ts";
-import type { TurnLog } from "../log/writing/turn-log.ts";
+import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
+import { wallMs } from "../../base/timers-node.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { ProgramMetric } from "./program-metrics.ts";
 
 /** Figures that the driver has and the kernel does not. */

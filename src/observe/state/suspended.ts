@@ -2,12 +2,12 @@
  * Describes suspended calls for operators: their functions, lines and variables, the things they wait for, and since
  * when. Reads the heap between turns.
  */
-import type { CallFrame } from "../async/call-frame.ts";
-import type { DurablePromise } from "../async/durable-promise.ts";
-import { describeFrame, framesBelow } from "../async/suspended-calls.ts";
-import { idOf } from "../heap/mark.ts";
-import { EventState, ReplyState, TimerState, type NodeState } from "../turn/node-state.ts";
-import { waitingCalls, type WaitingCall } from "../turn/suspended-call.ts";
+import type { CallFrame } from "../../async/call-frame.ts";
+import type { DurablePromise } from "../../async/durable-promise.ts";
+import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
+import { idOf } from "../../heap/mark.ts";
+import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/node-state.ts";
+import { waitingCalls, type WaitingCall } from "../../turn/suspended-call.ts";
 import { say } from "./patch-words.ts";
 
 export interface SuspendedFunctionReport {

@@ -3,14 +3,14 @@
  * input, so the input is inferred, as far as possible, from the entries that the turn removed from the system's tables.
  * Changes nothing.
  */
-import { DurablePromise } from "../async/durable-promise.ts";
-import { operation } from "../heap/keyed-changes.ts";
-import type { LogWatch } from "../kernel/recovery.ts";
-import { span } from "../base/span.ts";
-import type { Attempt } from "../kernel/crash-note.ts";
-import type { LifeEvent } from "../kernel/life-ledger.ts";
-import type { RecordHead } from "../kernel/record.ts";
-import { decodeAnswer } from "../turn/kept-answers.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
+import { operation } from "../../heap/keyed-changes.ts";
+import type { LogWatch } from "../../kernel/recovery.ts";
+import { span } from "../../base/span.ts";
+import type { Attempt } from "../../kernel/crash-note.ts";
+import type { LifeEvent } from "../../kernel/life-ledger.ts";
+import type { RecordHead } from "../../kernel/record.ts";
+import { decodeAnswer } from "../../turn/kept-answers.ts";
 import {
   type DeadLetter,
   DeferredState,
@@ -22,15 +22,15 @@ import {
   TimerState,
   type LocalMessage,
   type RequestMessage,
-} from "../turn/node-state.ts";
-import { SuspendedCall } from "../turn/suspended-call.ts";
-import { TimedPromise } from "../turn/timed-promises.ts";
-import { allServices } from "../turn/service-table.ts";
-import { whoWaitsFor } from "../turn/who-waits.ts";
-import { PatchWords, say, sayAll, type Change, type ChangedObjects } from "./patch-words.ts";
-import { outcomeText, payloadInWords, requestText, type PayloadInWords } from "./payload-words.ts";
-import { rhythmOf } from "./timers.ts";
-import { viewOf } from "./view.ts";
+} from "../../turn/node-state.ts";
+import { SuspendedCall } from "../../turn/suspended-call.ts";
+import { TimedPromise } from "../../turn/timed-promises.ts";
+import { allServices } from "../../turn/service-table.ts";
+import { whoWaitsFor } from "../../turn/who-waits.ts";
+import { PatchWords, say, sayAll, type Change, type ChangedObjects } from "../state/patch-words.ts";
+import { outcomeText, payloadInWords, requestText, type PayloadInWords } from "../state/payload-words.ts";
+import { rhythmOf } from "../state/timers.ts";
+import { viewOf } from "../words/view.ts";
 
 export interface TurnInWords {
   readonly turn: number;

@@ -4,23 +4,23 @@
  * loaded.
  */
 import { resolve } from "node:path";
-import { MaceKenError } from "../base/error.ts";
-import { delay } from "../base/timers-node.ts";
-import { Kernel } from "../kernel/kernel.ts";
-import { noPeers } from "../kernel/kernel-options.ts";
-import { KernelLoader } from "../kernel/recovery.ts";
-import { isUnfinished } from "../log/reading/copy-directory.ts";
-import { readManifest, unfinished } from "../log/disk/data-directory.ts";
-import { lockHolder } from "../log/disk/directory-lock-node.ts";
-import { DiskError, type Disk } from "../log/disk/disk.ts";
-import { NodeDisk } from "../log/disk/disk-node.ts";
-import { logFailure, withLogErrors } from "../log/disk/log-error.ts";
-import { LogFollower } from "../log/reading/log-follower.ts";
-import type { Manifest } from "../log/disk/manifest.ts";
-import { verifyLog } from "../log/reading/verify.ts";
-import { AppDefinition } from "../service/app.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import { Kernel } from "../../kernel/kernel.ts";
+import { noPeers } from "../../kernel/kernel-options.ts";
+import { KernelLoader } from "../../kernel/recovery.ts";
+import { isUnfinished } from "../../log/reading/copy-directory.ts";
+import { readManifest, unfinished } from "../../log/disk/data-directory.ts";
+import { lockHolder } from "../../log/disk/directory-lock-node.ts";
+import { DiskError, type Disk } from "../../log/disk/disk.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
+import { LogFollower } from "../../log/reading/log-follower.ts";
+import type { Manifest } from "../../log/disk/manifest.ts";
+import { verifyLog } from "../../log/reading/verify.ts";
+import { AppDefinition } from "../../service/app.ts";
 // The state may contain refs. Here, no program is loaded that would import the module that creates them.
-import "../service/ref.ts";
+import "../../service/ref.ts";
 
 export interface DirectoryState {
   readonly kernel: Kernel;

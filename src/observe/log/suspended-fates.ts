@@ -2,15 +2,15 @@
  * Says what becomes of each suspended function when this version of the program starts on the data: for
  * `maceken upgrade --dry-run`. Reads the state as it was loaded, before the first turn.
  */
-import type { CallFrame } from "../async/call-frame.ts";
-import { describeFrame, framesBelow } from "../async/suspended-calls.ts";
-import { classOfInstance } from "../heap/class-registry.ts";
-import { isOfRetiredModule } from "../heap/retired-classes.ts";
-import type { AppDefinition } from "../service/app.ts";
-import { outdatedHeldFrames } from "../turn/held-calls.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { fateOf, isSuspended } from "../turn/outdated-frames.ts";
-import { waitingCalls } from "../turn/suspended-call.ts";
+import type { CallFrame } from "../../async/call-frame.ts";
+import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
+import { classOfInstance } from "../../heap/class-registry.ts";
+import { isOfRetiredModule } from "../../heap/retired-classes.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { outdatedHeldFrames } from "../../turn/held-calls.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { fateOf, isSuspended } from "../../turn/outdated-frames.ts";
+import { waitingCalls } from "../../turn/suspended-call.ts";
 
 export interface SuspendedFate {
   /** `Bank.transfer` */

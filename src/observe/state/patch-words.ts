@@ -3,15 +3,15 @@
  * the patch but compares each object before and after, so it is right for every form of patch. turn-words.ts describes
  * changes of the system's own tables.
  */
-import { isDense } from "../codec/built-in.ts";
-import { operation, type KeyedOperation } from "../heap/keyed-changes.ts";
-import type { LoaderWatch } from "../heap/loader-watch.ts";
-import { idOf, unnumbered } from "../heap/mark.ts";
-import type { Shape } from "../heap/shapes.ts";
+import { isDense } from "../../codec/built-in.ts";
+import { operation, type KeyedOperation } from "../../heap/keyed-changes.ts";
+import type { LoaderWatch } from "../../heap/loader-watch.ts";
+import { idOf, unnumbered } from "../../heap/mark.ts";
+import type { Shape } from "../../heap/shapes.ts";
 import { eachChild, GraphPaths, stepText } from "./graph-paths.ts";
-import { long, phrase, Phrase, type Long } from "./phrase.ts";
-import { printView } from "./print-view.ts";
-import { classNameOf, fieldsOf, isArrayKey, keyText, viewOf, type View } from "./view.ts";
+import { long, phrase, Phrase, type Long } from "../words/phrase.ts";
+import { printView } from "../words/print-view.ts";
+import { classNameOf, fieldsOf, isArrayKey, keyText, viewOf, type View } from "../words/view.ts";
 
 export interface Change {
   readonly path: string;

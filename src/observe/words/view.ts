@@ -4,11 +4,11 @@
  * `encode` functions of values, and no getters or toString. It is not an encoding: the value cannot be restored from
  * it.
  */
-import { bigintText } from "../base/bigint-text.ts";
-import { builtInOf, typedArrays, viewLength } from "../codec/built-in.ts";
-import { refAddress } from "../codec/ref-value.ts";
-import { shownAs } from "../codec/value-codec.ts";
-import { classOfInstance } from "../heap/class-registry.ts";
+import { bigintText } from "../../base/bigint-text.ts";
+import { builtInOf, typedArrays, viewLength } from "../../codec/built-in.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { shownAs } from "../../codec/value-codec.ts";
+import { classOfInstance } from "../../heap/class-registry.ts";
 import { fieldText } from "./field-text.ts";
 
 /** Strings, booleans, null and the finite numbers but -0 stand for themselves; everything else has its kind in `$`. */

@@ -2,12 +2,12 @@
  * Describes outside effects for operators: those that wait or run, and those that failed at every try and of which the
  * program has not learned. How the tries went is known to the running process only.
  */
-import { callsOf, firstLine } from "../base/error.ts";
-import { runOf } from "../kernel/input-names.ts";
-import { triesOf } from "../turn/failed-effects.ts";
-import { effectOf } from "../turn/held-calls.ts";
-import type { EffectState, NodeState } from "../turn/node-state.ts";
-import type { LostCall } from "../turn/turn-input.ts";
+import { callsOf, firstLine } from "../../base/error.ts";
+import { runOf } from "../../kernel/input-names.ts";
+import { triesOf } from "../../turn/failed-effects.ts";
+import { effectOf } from "../../turn/held-calls.ts";
+import type { EffectState, NodeState } from "../../turn/node-state.ts";
+import type { LostCall } from "../../turn/turn-input.ts";
 import { sayAll } from "./patch-words.ts";
 
 export interface EffectReport {

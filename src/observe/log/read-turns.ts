@@ -2,14 +2,14 @@
  * Describes the turns of a data directory in words, one after another, while it reads the log. Applies every turn to a
  * copy of the state in memory, because a change can only be described if the state before it is known.
  */
-import type { Disk } from "../log/disk/disk.ts";
-import { Kernel } from "../kernel/kernel.ts";
-import { noPeers } from "../kernel/kernel-options.ts";
-import { KernelLoader } from "../kernel/recovery.ts";
-import { LogFollower } from "../log/reading/log-follower.ts";
-import type { Manifest } from "../log/disk/manifest.ts";
+import type { Disk } from "../../log/disk/disk.ts";
+import { Kernel } from "../../kernel/kernel.ts";
+import { noPeers } from "../../kernel/kernel-options.ts";
+import { KernelLoader } from "../../kernel/recovery.ts";
+import { LogFollower } from "../../log/reading/log-follower.ts";
+import type { Manifest } from "../../log/disk/manifest.ts";
 import { TurnWords, type TurnInWords } from "./turn-words.ts";
-import { AppDefinition } from "../service/app.ts";
+import { AppDefinition } from "../../service/app.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;

@@ -2,12 +2,12 @@
  * Finds a text in a node's state: in names, keys and values. Looks at every object once, those near the services first. It
  * takes a second or two for a million objects, so it is for a copy of the state and not for a running node.
  */
-import { refAddress } from "../codec/ref-value.ts";
-import { allServices } from "../turn/service-table.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { fieldText } from "./field-text.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { allServices } from "../../turn/service-table.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { fieldText } from "../words/field-text.ts";
 import { say } from "./patch-words.ts";
-import { keyText, containerParts, type Parts } from "./view.ts";
+import { keyText, containerParts, type Parts } from "../words/view.ts";
 
 export interface FoundPlace {
   /** As `inspect` takes it, such as `bank.accounts["anna"]`. */

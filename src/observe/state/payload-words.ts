@@ -2,10 +2,10 @@
  * Describes a message between nodes in words: one that the log says was sent, or one that a dead letter says never
  * arrived. Changes nothing. Bytes that are not a message are reported as unreadable.
  */
-import { messageOf } from "../base/error.ts";
-import { readPayload, type Payload } from "../turn/payload.ts";
+import { messageOf } from "../../base/error.ts";
+import { readPayload, type Payload } from "../../turn/payload.ts";
 import { say, sayAll } from "./patch-words.ts";
-import { viewOf, type View } from "./view.ts";
+import { viewOf, type View } from "../words/view.ts";
 
 export interface PayloadInWords {
   readonly kind: Payload["kind"] | "unreadable";
