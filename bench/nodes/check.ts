@@ -2,7 +2,7 @@
 import { check, type CheckOptions, type WorldDefinition } from "#maceken/check/check.js";
 import { fileURLToPath } from "node:url";
 import { explore } from "#maceken/check/explore.js";
-import { coresFor } from "#maceken/cli/check-cores.js";
+import { coresFor } from "#maceken/cli/check/check-cores.js";
 import { chordWorld, fiveNodes } from "../../examples/chord/world.ts";
 import twoTerms from "../../examples/raft/two-terms.ts";
 import { commitWorld } from "../../examples/two-phase-commit/world.ts";

@@ -11,7 +11,7 @@ import type { Cores, HelperThread } from "#maceken/check/cores.js";
 import { explore as exploreShared } from "#maceken/check/explore.js";
 import { traceOf } from "#maceken/check/trace.js";
 import { modelOf, walkActions } from "#maceken/check/trace-walk.js";
-import { coresFor } from "#maceken/cli/check-cores.js";
+import { coresFor } from "#maceken/cli/check/check-cores.js";
 import { checkedWorlds } from "../examples/checked-worlds.ts";
 import { explore } from "../examples/explore.ts";
 import { repository } from "../lib/consumer-project.ts";

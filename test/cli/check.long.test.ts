@@ -8,10 +8,10 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { inOneLine } from "#maceken/cli/check-progress.js";
-import { progressLine } from "#maceken/cli/progress-line.js";
-import { exitCode } from "#maceken/cli/exit-codes.js";
-import { ReplayScreen } from "#maceken/cli/replay-screen.js";
+import { inOneLine } from "#maceken/cli/check/check-progress.js";
+import { progressLine } from "#maceken/cli/common/progress-line.js";
+import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { ReplayScreen } from "#maceken/cli/check/replay-screen.js";
 import type { TraceFile } from "#maceken/check/trace-file.js";
 import { Folder } from "./harness.ts";
 

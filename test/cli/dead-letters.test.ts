@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { listText } from "#maceken/cli/dead.js";
-import { exitCode } from "#maceken/cli/exit-codes.js";
+import { listText } from "#maceken/cli/operate/dead.js";
+import { exitCode } from "#maceken/cli/common/exit-codes.js";
 import type { DeadLetterReport } from "#maceken/node/dead-letters.js";
 import { call, Folder, type Started } from "./harness.ts";
 

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
-import { DevProcess } from "#maceken/cli/dev-process.js";
-import type { DevChildEvents } from "#maceken/cli/dev-child.js";
+import { DevProcess } from "#maceken/cli/run/dev-process.js";
+import type { DevChildEvents } from "#maceken/cli/run/dev-child.js";
 
 const most = 5;
 const longestPauseMs = 10_000;

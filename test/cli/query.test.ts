@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { evaluate } from "#maceken/cli/query-expression.js";
+import { evaluate } from "#maceken/cli/operate/query-expression.js";
 import { csvLine, plainOf, rowsOf } from "#maceken/observe/state/query-rows.js";
 import { call, Folder } from "./harness.ts";
 

@@ -8,7 +8,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { isChildOfNpm } from "#maceken/cli/stop-request.js";
+import { isChildOfNpm } from "#maceken/cli/run/stop-request.js";
 import { Folder, Started } from "./harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { tryUpgrade } from "#maceken/cli/try-upgrade.js";
+import { tryUpgrade } from "#maceken/cli/data/try-upgrade.js";
 import { startNode } from "#maceken/index.js";
 import { programVersion } from "../lib/program-version.ts";
 

@@ -2,7 +2,7 @@
  * `npm run check:examples`: explores the worlds of the examples, one line each, and compares them with checked-worlds.ts. Large worlds that a
  * file declares are shared among all cores.
  */
-import { coresFor } from "#maceken/cli/check-cores.js";
+import { coresFor } from "#maceken/cli/check/check-cores.js";
 import { campaignOptions, ProgressLine, wrong } from "../lib/campaign-command.ts";
 import { checkedWorlds, type CheckedWorld } from "./checked-worlds.ts";
 import { explore } from "./explore.ts";

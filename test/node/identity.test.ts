@@ -21,7 +21,7 @@ import {
 } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { nodeKey } from "#maceken/cli/key.js";
+import { nodeKey } from "#maceken/cli/run/key.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
 

@@ -1,0 +1,177 @@
+/** Describes the result of a search in plain sentences and a table. Prints nothing itself. */
+import { styleText } from "node:util";
+import type { CheckOptions, CheckResult } from "../../check/check.ts";
+import { traceTable } from "../../check/trace-table.ts";
+import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { everythingEnds, type WorldDefinition } from "../../sim/world-definition.ts";
+import { sharePercent, whole } from "./check-progress.ts";
+
+export interface ReportFacts {
+  readonly definition: Pick<WorldDefinition, "properties" | "constraint" | "symmetric" | "mayWaitForever">;
+  readonly options: CheckOptions;
+  readonly coloured: boolean;
+}
+
+/** Below this number, bytes per state mean nothing, because the checker's tables have a minimum size. */
+const fewStates = 10_000;
+
+/**
+ * The chance that two of this many states have the same 64-bit fingerprint, so that one of them was skipped: n squared
+ * divided by 2^65.
+ */
+export function chanceHidden(states: number): number {
+  return states ** 2 / 2 ** 65;
+}
+
+export function reportOf(result: CheckResult, facts: ReportFacts): string {
+  const { violation } = result;
+  const paint = (style: "red" | "green" | "bold", text: string): string =>
+    facts.coloured ? styleText(style, text) : text;
+  const parts = [figures(result, facts)];
+  if (violation === undefined) {
+    parts.push(
+      `${result.end === "complete" ? paint("green", "holds") : paint("bold", "no violation found")}: ${endInWords(result, facts)}\n${propertyList(facts)}${limitsInWords(result, facts)}${growthInWords(result)}${unreachedInWords(result.unreached, result.neverRan)}`,
+    );
+  } else {
+    const { property, what, trace, ...marks } = violation;
+    const [first, ...stack] = what.split("\n");
+    const told = [
+      `${paint("red", "violated")}: ${paint("bold", property)}`,
+      `  ${first!}`,
+      ...stack.map((line) => `  ${line}`),
+    ].join("\n");
+    parts.push(`${told}\n`);
+    if (trace.length === 0) return [...parts, unreachedInWords(result.unreached.slice(1), result.neverRan)].join("\n");
+    parts.push(traceTable({ steps: trace, ...marks }));
+    if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
+      parts.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
+    else parts.push(`${turns(trace.length - 1)}\n`);
+  }
+  return parts.join("\n");
+}
+
+function turns(count: number): string {
+  return count === 1 ? "1 turn" : `${whole(count)} turns`;
+}
+
+function endInWords(
+  { end, waiting, states, transitions, seconds }: CheckResult,
+  { definition, options }: ReportFacts,
+): string {
+  const open = `${whole(waiting)} states were found but not explored`;
+  switch (end) {
+    case "complete": {
+      const within = definition.constraint === undefined ? "" : " within the world's constraint";
+      const alike =
+        definition.symmetric.length === 0 ? "" : "; states that differ only by swapping identical nodes count as one";
+      const { faults = [], crashes = 1 } = options;
+      const lost = faults.length === 0 ? "" : `; with up to ${crashes} ${faults.join(" or ")}`;
+      return `every reachable state${within} was visited${alike}${lost}`;
+    }
+    case "states":
+      return `stopped after ${whole(states)} states because of --max-states; ${open}`;
+    case "depth":
+      return `stopped ${whole(options.maxDepth ?? 0)} turns from the initial state because of --max-depth; ${open}`;
+    case "walked":
+      return `${whole(transitions)} steps of random walks, seed ${options.walk?.seed}; random walks do not visit every state`;
+    default:
+      if (options.maxSeconds !== undefined && seconds >= options.maxSeconds)
+        return `stopped after ${whole(seconds)} s because of --max-seconds${options.walk === undefined ? `; ${open}` : ""}`;
+      return options.walk === undefined ? `stopped; ${open}` : `stopped, seed ${options.walk.seed}`;
+  }
+}
+
+/** What the verdict does not cover. */
+function limitsInWords({ coarse: { clock, random, order }, closer }: CheckResult, { options }: ReportFacts): string {
+  const lines: string[] = [];
+  if (random.length > 0)
+    lines.push(
+      `this.turn.random() returned only 0.25 and 0.75 (${random.join(", ")}); this.turn.choose tries every value`,
+    );
+  const differences = [
+    ...(clock.length === 0 ? [] : [`time that passes, which is read in ${clock.join(", ")}`]),
+    ...(order ? ["Maps and Sets with the same keys in another order"] : []),
+  ].join(", and ");
+  if (differences !== "" && options.closely !== true && closer?.isComplete !== true)
+    lines.push(
+      `${differences}: explored ${closer === undefined ? "not at all" : `in the first ${whole(closer.states)} states only`}; --closely explores all`,
+    );
+  return lines.length === 0 ? "" : `not fully explored:\n${lines.map((line) => `  ${line}\n`).join("")}`;
+}
+
+function growthInWords({ grows = [] }: CheckResult): string {
+  return grows.length === 0
+    ? ""
+    : `what grows from state to state, and may have no end:\n${grows.map((line) => `  ${line}\n`).join("")}`;
+}
+
+/** What the search should have seen, or might have. */
+export function unreachedInWords(unreached: readonly string[], neverRan: readonly string[]): string {
+  return [
+    ...(unreached.length === 0 ? [] : [`not reached: ${unreached.join(", ")}\n`]),
+    ...(neverRan.length === 0 ? [] : [`handlers that never ran: ${neverRan.join(", ")}\n`]),
+  ].join("");
+}
+
+function propertyList({ definition: { properties, mayWaitForever } }: ReportFacts): string {
+  const kinds = {
+    always: "always",
+    sometimes: "sometimes",
+    step: "every step",
+    linearizable: "linearizable",
+    eventually: "eventually",
+    leadsTo: "leads to",
+    eventuallyAlways: "eventually always",
+  } as const;
+  const always = ["no handler throws", ...(mayWaitForever ? [] : [everythingEnds])];
+  return [
+    ...properties.map(({ kind, name }) => `  ${kinds[kind]}: ${name}\n`),
+    ...always.map((name) => `  always: ${name}\n`),
+  ].join("");
+}
+
+function figures(result: CheckResult, { options }: ReportFacts): string {
+  const { states, transitions, depth, seconds, bytesPerState, turnsExecuted, nodeStates, cores } = result;
+  const isWalk = options.walk !== undefined;
+  const rows: [string, string, string][] = [
+    ...(isWalk
+      ? []
+      : [
+          [
+            "states",
+            whole(states),
+            `${whole(states / seconds)} a second${cores === 1 ? "" : `, on ${cores} cores`}`,
+          ] as [string, string, string],
+        ]),
+    [isWalk ? "steps" : "transitions", whole(transitions), isWalk ? `${whole(transitions / seconds)} a second` : ""],
+    ["depth", whole(depth), isWalk ? "turns in the longest walk" : "turns from the initial state"],
+    ["turns executed", whole(turnsExecuted), `${sharePercent(result)} of all turns were taken from a cache`],
+    ["node states", whole(nodeStates), "distinct states of single nodes"],
+    ["seconds", seconds.toFixed(2), ""],
+    [
+      "memory",
+      readableBytes(process.memoryUsage.rss()),
+      states < fewStates ? "" : `${bytesPerState.toFixed(1)} B for each visited state`,
+    ],
+    ...(isWalk
+      ? []
+      : [
+          [
+            "hidden",
+            chanceInWords(chanceHidden(states)),
+            "chance that a state was skipped because it has the same fingerprint as another",
+          ] as [string, string, string],
+        ]),
+  ];
+  const widths = [0, 1].map((column) => Math.max(...rows.map((row) => row[column]!.length)));
+  return rows
+    .map(
+      ([name, value, remark]) =>
+        `${name.padEnd(widths[0]!)}  ${value.padStart(widths[1]!)}  ${remark}`.trimEnd() + "\n",
+    )
+    .join("");
+}
+
+function chanceInWords(chance: number): string {
+  return chance.toExponential(0).replace("e-", "·10^-").replace("e+", "·10^");
+}

@@ -1,0 +1,269 @@
+/**
+ * `maceken check`: visits every state that a declared world can reach, or takes random walks through them. If a
+ * property is violated, writes the trace to a file, and also in any other format that was requested.
+ */
+import { randomInt } from "node:crypto";
+import { basename } from "node:path";
+import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
+import type { Counterexample } from "../../check/counterexample.ts";
+import type { StoredNode } from "../../check/stored-node.ts";
+import type { WorldDefinition } from "../../sim/world-definition.ts";
+import { chanceHidden, reportOf } from "./check-report.ts";
+import { coresFor, mostCores } from "./check-cores.ts";
+import { inOneLine } from "./check-progress.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { demandFile } from "../common/load-app.ts";
+import { loadWorld } from "../common/load-world.ts";
+import { print, printJson, printStyled } from "../common/output.ts";
+import { usage } from "../common/parse.ts";
+import { progressLine } from "../common/progress-line.ts";
+import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { demandWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
+
+export const command: CommandSpec = {
+  name: "check",
+  summary: "check every state that a world can reach",
+  description: [
+    "Tries every order of turns and checks the world's properties in each state. If one is violated, prints a shortest trace that",
+    "leads there and writes it to NAME.trace.json in the current folder, for `maceken replay`. Ctrl-C stops the search and prints",
+    "what it has found so far. Exit code 0: every reachable state was visited and nothing is violated;",
+    `${exitCode.violated}: a property is violated; ${exitCode.incomplete}: nothing was found, but some states were not visited.`,
+  ].join("\n"),
+  arguments: [
+    { name: "FILE", help: "the world's module, TypeScript or JavaScript, with world(…) as its default export" },
+  ],
+  options: {
+    "max-states": { type: "string", value: "N", help: "stop after this many states" },
+    "max-depth": { type: "string", value: "N", help: "go no further than this many turns from the initial state" },
+    "max-seconds": { type: "string", value: "N", help: "stop after this time" },
+    walk: {
+      type: "string",
+      value: "STEPS",
+      help: "for worlds that are too large: take random walks instead, this many steps in total",
+    },
+    seed: { type: "string", value: "N", help: "seed for the random walks (default: random, printed)" },
+    from: {
+      type: "string",
+      value: "DIR",
+      multiple: true,
+      help: "start with the state of the node in this data directory",
+    },
+    closely: {
+      type: "boolean",
+      help: "time passes, and the order of keys in Maps and Sets counts: many more states",
+    },
+    "without-ken": { type: "boolean", help: "nodes can crash and then lose everything; for comparison only" },
+    faults: {
+      type: "string",
+      value: "KIND",
+      multiple: true,
+      help: "also try this fault at any time: lost disk, or restored backup",
+    },
+    crashes: {
+      type: "string",
+      value: "N",
+      help: "with --without-ken or --faults: how many of them to try, over all nodes; default 1",
+    },
+    cores: {
+      type: "string",
+      value: "N",
+      help: "worker threads for large searches (default: all cores)",
+    },
+    explore: {
+      type: "boolean",
+      help: "search nothing: show what can happen, and take one turn after the other yourself",
+    },
+    trace: { type: "string", value: "OUT.json", help: "write the trace to this file instead of NAME.trace.json" },
+    "no-trace": { type: "boolean", help: "do not write the trace to a file" },
+    ...exportOptions,
+    json: { type: "boolean", help: "print JSON that includes the trace; only --trace writes a file then" },
+  },
+  example: "maceken check two-phase-commit.ts --html trace.html",
+  run,
+};
+
+const lossKinds: readonly NonNullable<CheckOptions["faults"]>[number][] = ["lost disk", "restored backup"];
+const isLoss = (kind: string): kind is (typeof lossKinds)[number] => (lossKinds as readonly string[]).includes(kind);
+
+async function run(input: CommandInput): Promise<number> {
+  const file = input.arguments["FILE"]!;
+  const json = input.flags["json"] === true;
+  const options = optionsOf(input);
+  const cores = countOf(input, "cores");
+  if (cores === 0 || (cores ?? 1) > mostCores)
+    throw usage(command, `--cores must be a whole number from 1 to ${mostCores}`);
+  demandFile(file);
+  demandWritable(input.values);
+  // Import our own modules first: once the loader's hooks are installed, each import takes longer.
+  const { explore } = await import("../../check/explore.ts");
+  const definition = await loadWorld(file);
+  const directories = new Map<string, string>();
+  const from = new Map<string, StoredNode>();
+  for (const directory of input.lists["from"]!) {
+    const { kernel, nowMs } = await whileRunning(directory, () => readDirectory(directory));
+    const { name } = kernel.options;
+    if (from.has(name)) throw usage(command, `--from: two of the directories belong to node ${name}`);
+    from.set(name, { kernel, nowMs });
+    directories.set(name, directory);
+  }
+  const exploring: CheckOptions = { ...options, ...(from.size === 0 ? {} : { from }) };
+  if (input.flags["explore"] === true) return exploreByHand(definition, exploring);
+  const progress = progressLine(process.stderr);
+  const found = await explore(
+    definition,
+    {
+      ...exploring,
+      signal: interrupted(),
+      onProgress: (figures) => progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss())),
+    },
+    coresFor(file, cores),
+  );
+  progress.clear();
+  const result =
+    found.violation === undefined || found.violation.trace.length === 0
+      ? found
+      : { ...found, violation: await walkedAgain(definition, exploring, found.violation) };
+
+  if (json)
+    await printJson({
+      ...result,
+      violation: result.violation ?? null,
+      complete: result.end === "complete",
+      chanceHidden: chanceHidden(result.states),
+      seed: options.walk?.seed ?? null,
+    });
+  else
+    await printStyled(
+      reportOf(result, { definition, options, coloured: process.stdout.isTTY && process.stdout.hasColors() }),
+    );
+  if ((result.violation?.trace.length ?? 0) > 0) {
+    const counterexample = counterexampleOf(definition, result.violation!);
+    const written: string[] = [];
+    const out =
+      input.values["trace"] ??
+      (json || input.flags["no-trace"] === true ? undefined : `${basename(file).replace(/\.\w+$/, "")}.trace.json`);
+    if (out !== undefined) {
+      writeTraceFile(out, counterexample, {
+        world: file,
+        directories,
+        ...(options.persistence === undefined ? {} : { persistence: "none" }),
+        ...(options.faults === undefined ? {} : { faults: options.faults }),
+        ...((options.persistence ?? options.faults) === undefined ? {} : { crashes: options.crashes ?? 1 }),
+      });
+      written.push(`the trace is in ${out}; to step through it: maceken replay ${out}`);
+    }
+    written.push(...(await writeExports(counterexample, input.values, basename(file))));
+    if (!json) await print(`\n${written.map((line) => `${line}\n`).join("")}`);
+  }
+  return exitOf(result);
+}
+
+async function exploreByHand(definition: WorldDefinition, options: CheckOptions): Promise<number> {
+  if (!process.stdin.isTTY || !process.stdout.isTTY) throw usage(command, "--explore needs a terminal");
+  const [{ Explorer }, { stepThrough }] = await Promise.all([
+    import("../../check/explorer.ts"),
+    import("./step-through.ts"),
+  ]);
+  const explorer = Explorer.from(definition, options);
+  await stepThrough({ nodes: [...definition.nodes.keys()], steps: explorer.steps, property: "", what: "" }, explorer);
+  return exitCode.ok;
+}
+
+function exitOf({ end, violation }: CheckResult): number {
+  if (violation !== undefined) return exitCode.violated;
+  return end === "complete" ? exitCode.ok : exitCode.incomplete;
+}
+
+function countOf(input: CommandInput, name: string): number | undefined {
+  const text = input.values[name];
+  if (text === undefined) return undefined;
+  if (!/^\d{1,15}$/.test(text)) throw usage(command, `--${name} must be a whole number, not ${JSON.stringify(text)}`);
+  return Number(text);
+}
+
+function optionsOf(input: CommandInput): CheckOptions {
+  const count = (name: string): number | undefined => countOf(input, name);
+  const [maxStates, maxSeconds, maxDepth, steps, crashes] = [
+    count("max-states"),
+    count("max-seconds"),
+    count("max-depth"),
+    count("walk"),
+    count("crashes"),
+  ];
+  const seed = count("seed");
+  if (seed !== undefined && steps === undefined) throw usage(command, "--seed needs --walk STEPS");
+  if (steps !== undefined && (maxStates ?? maxDepth) !== undefined)
+    throw usage(command, "--walk cannot be combined with --max-states or --max-depth");
+  const withoutKen = input.flags["without-ken"] === true;
+  const faults = input.lists["faults"]!;
+  const unknown = faults.find((kind) => !isLoss(kind));
+  if (unknown !== undefined)
+    throw usage(command, `--faults must be one of ${lossKinds.join(", ")}, not ${JSON.stringify(unknown)}`);
+  if (crashes !== undefined && !withoutKen && faults.length === 0)
+    throw usage(command, "--crashes needs --without-ken or --faults: otherwise an app cannot notice a crash");
+  if (input.flags["no-trace"] === true && input.values["trace"] !== undefined)
+    throw usage(command, "--no-trace cannot be combined with --trace");
+  return {
+    ...(maxStates === undefined ? {} : { maxStates }),
+    ...(maxSeconds === undefined ? {} : { maxSeconds }),
+    ...(maxDepth === undefined ? {} : { maxDepth }),
+    ...(input.flags["closely"] === true ? { closely: true } : {}),
+    ...(steps === undefined ? {} : { walk: { steps, seed: seed ?? randomInt(2 ** 31) } }),
+    ...(withoutKen ? { persistence: "none" } : {}),
+    ...(faults.length === 0 ? {} : { faults: faults.filter(isLoss) }),
+    ...(crashes === undefined ? {} : { crashes }),
+  };
+}
+
+/** The first Ctrl-C stops the search and prints the results so far. The second one ends the process. */
+function interrupted(): AbortSignal {
+  const controller = new AbortController();
+  for (const [signal, code] of [
+    ["SIGINT", 130],
+    ["SIGTERM", 143],
+  ] as const)
+    process.on(signal, () => {
+      if (controller.signal.aborted) process.exit(code);
+      controller.abort();
+    });
+  return controller.signal;
+}
+
+/**
+ * Returns the violation with the trace that a replay will produce. A search treats states that differ only in the order
+ * of a Map's keys as one, and shows the one that it met first. Taking the steps of the trace again shows the states
+ * that they really lead to.
+ */
+async function walkedAgain(
+  definition: WorldDefinition,
+  options: CheckOptions,
+  violation: PropertyViolation,
+): Promise<PropertyViolation> {
+  const [{ traceOf }, { modelOf, walkActions }, { installGuards }] = await Promise.all([
+    import("../../check/trace.ts"),
+    import("../../check/trace-walk.ts"),
+    import("../../sim/turn-guards.ts"),
+  ]);
+  const remove = installGuards();
+  const model = modelOf(definition, { ...options, closely: violation.closely === true });
+  const trace = traceOf(
+    model,
+    walkActions(
+      model,
+      violation.trace.map(({ action }) => action),
+    ),
+  );
+  remove();
+  const isSame =
+    trace.length === violation.trace.length &&
+    trace.every(
+      ({ node, what, of }, at) =>
+        node === violation.trace[at]!.node && what === violation.trace[at]!.what && of === violation.trace[at]!.of,
+    );
+  return isSame ? { ...violation, trace } : violation;
+}
+
+function counterexampleOf(definition: WorldDefinition, { trace, ...violation }: PropertyViolation): Counterexample {
+  return { nodes: [...definition.nodes.keys()], clients: [...definition.clients.keys()], ...violation, steps: trace };
+}

@@ -1,0 +1,199 @@
+/**
+ * The terminal screen of `maceken replay`, and the effect of each key. A state machine: keys in, lines out. Reads and
+ * writes nothing.
+ */
+import type { Counterexample } from "../../check/counterexample.ts";
+import type { Explorer } from "../../check/explorer.ts";
+import { stepOutcome, whatOf } from "../../check/trace-table.ts";
+
+/** A key press, as Node's readline reports it. */
+export interface Key {
+  readonly name?: string | undefined;
+  readonly sequence?: string | undefined;
+  readonly ctrl?: boolean | undefined;
+}
+
+export interface ScreenSize {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+export type ShownSteps = Omit<Counterexample, "clients">;
+
+const help =
+  "n next  p back  g N go to step N  s state of the node  Tab next node  x what can happen next  t N take it  q quit";
+/** The share of the screen that the list of steps gets. */
+const listShare = 0.4;
+
+export class ReplayScreen {
+  at = 0;
+  #trace: ShownSteps;
+  /** The whole state of a node after a step, as text. */
+  readonly #stateText: (step: number, node: string) => string;
+  /** To leave the trace for other turns that could have come. */
+  readonly #explorer: Pick<Explorer, "next" | "take"> | undefined;
+  /** Digits after `g` or `t`. */
+  #typed: string | undefined;
+  #types: "step" | "turn" = "step";
+  #showsState = false;
+  #showsNext: boolean;
+  /** The node whose state is shown. Undefined stands for the node that the current step belongs to. */
+  #node: string | undefined;
+
+  constructor(
+    trace: ShownSteps,
+    stateText: (step: number, node: string) => string,
+    explorer?: Pick<Explorer, "next" | "take">,
+  ) {
+    this.#trace = trace;
+    this.#stateText = stateText;
+    this.#explorer = explorer;
+    this.#showsNext = trace.steps.length === 1;
+  }
+
+  /** Handles a key press. Returns false if the user wants to quit. */
+  press({ name, sequence, ctrl }: Key): boolean {
+    if (ctrl === true && (name === "c" || name === "d")) return false;
+    if (this.#typed !== undefined) return this.#type(name, sequence);
+    const last = this.#trace.steps.length - 1;
+    switch (name ?? sequence) {
+      case "n":
+      case "right":
+      case "down":
+      case "return":
+      case "space":
+      case "j":
+        this.#go(this.at + 1);
+        break;
+      case "p":
+      case "left":
+      case "up":
+      case "backspace":
+      case "k":
+        this.#go(this.at - 1);
+        break;
+      case "pagedown":
+        this.#go(this.at + 10);
+        break;
+      case "pageup":
+        this.#go(this.at - 10);
+        break;
+      case "home":
+        this.#go(0);
+        break;
+      case "end":
+        this.#go(last);
+        break;
+      case "g":
+        [this.#typed, this.#types] = ["", "step"];
+        break;
+      case "t":
+        [this.#typed, this.#types] = ["", "turn"];
+        this.#showsNext = true;
+        break;
+      case "x":
+        this.#showsNext = !this.#showsNext;
+        break;
+      case "s":
+        this.#showsState = !this.#showsState;
+        break;
+      case "tab":
+        this.#nextNode();
+        break;
+      case "q":
+      case "escape":
+        return false;
+    }
+    return true;
+  }
+
+  #type(name: string | undefined, sequence: string | undefined): boolean {
+    if (/^\d$/.test(sequence ?? "")) this.#typed += sequence!;
+    else if (name === "backspace") this.#typed = this.#typed!.slice(0, -1);
+    else {
+      if (name === "return" && this.#typed !== "")
+        if (this.#types === "step") this.#go(Number(this.#typed));
+        else this.#take(Number(this.#typed));
+      this.#typed = undefined;
+    }
+    return true;
+  }
+
+  /** Takes another turn than the trace, whose later steps are gone then. */
+  #take(turn: number): void {
+    if (this.#explorer === undefined || turn < 1 || turn > this.#explorer.next(this.at).length) return;
+    const { nodes } = this.#trace;
+    this.#trace = { nodes, ...this.#explorer.take(this.at, turn - 1) };
+    this.#go(this.at + 1);
+  }
+
+  #go(step: number): void {
+    this.at = Math.min(this.#trace.steps.length - 1, Math.max(0, step));
+    this.#node = undefined;
+  }
+
+  #nextNode(): void {
+    const { nodes } = this.#trace;
+    this.#showsState = true;
+    this.#node = nodes[(nodes.indexOf(this.#shownNode) + 1) % nodes.length];
+  }
+
+  get #shownNode(): string {
+    const { node } = this.#trace.steps[this.at]!;
+    return this.#node ?? (node === "" ? this.#trace.nodes[0]! : node);
+  }
+
+  /** The lines that fit the screen. The last one explains the keys. */
+  lines({ columns, rows }: ScreenSize): string[] {
+    const { property, what, steps, circleFrom, criticalAt } = this.#trace;
+    const { node, changes } = steps[this.at]!;
+    const listed = Math.max(3, Math.min(steps.length, Math.floor((rows - 6) * listShare)));
+    const first = Math.max(0, Math.min(steps.length - listed, this.at - Math.floor(listed / 2)));
+    const marks: string[] = [];
+    if (this.at === criticalAt)
+      marks.push("  ! the critical transition: after it, the property can no longer become true");
+    if (circleFrom !== undefined && this.at === steps.length - 1)
+      marks.push(`  this state is the same as after step ${circleFrom}: the steps since then can repeat for ever`);
+    if (circleFrom === undefined && this.at === steps.length - 1 && what !== "")
+      marks.push(`  violated: ${what.split("\n", 1)[0]!}`);
+    const outcome = stepOutcome(steps[this.at]!);
+    const lines = [
+      `${property === "" ? "" : `${property}: `}step ${this.at} of ${steps.length - 1}`,
+      "",
+      ...steps.slice(first, first + listed).map((step, i) => this.#line(first + i, `${step.node} ${whatOf(step)}`)),
+      "",
+      ...marks,
+      `${node === "" ? "" : `${node}: `}${whatOf(steps[this.at]!)}`,
+      ...(outcome === "" ? [] : outcome.split("; ").map((line) => `  ${line}`)),
+      ...(changes.length === 0 ? ["  changed nothing"] : changes.map((change) => `  ${change}`)),
+      ...(this.#showsNext && this.#explorer !== undefined ? ["", ...nextInWords(this.#explorer.next(this.at))] : []),
+      ...(this.#showsState
+        ? [
+            "",
+            `${this.#shownNode} after step ${this.at}`,
+            ...this.#stateText(this.at, this.#shownNode).trimEnd().split("\n"),
+          ]
+        : []),
+    ];
+    const shown = lines.slice(0, rows - 2);
+    if (lines.length > shown.length)
+      shown[shown.length - 1] = `… ${lines.length - shown.length + 1} more lines: make the terminal higher to see them`;
+    return [
+      ...shown,
+      "",
+      this.#typed === undefined ? help : `${this.#types === "step" ? "go to step" : "take turn"} ${this.#typed}_`,
+    ].map((line) => line.slice(0, columns));
+  }
+
+  #line(at: number, text: string): string {
+    const { steps, circleFrom, criticalAt } = this.#trace;
+    const mark = at === criticalAt ? "!" : circleFrom !== undefined && at > circleFrom ? "│" : " ";
+    return `${at === this.at ? ">" : " "} ${mark} ${String(at).padStart(String(steps.length - 1).length)}  ${text}`;
+  }
+}
+
+function nextInWords(turns: readonly string[]): string[] {
+  return turns.length === 0
+    ? ["nothing can happen next"]
+    : ["what can happen next", ...turns.map((turn, at) => `  ${at + 1}  ${turn}`)];
+}

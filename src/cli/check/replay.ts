@@ -1,0 +1,57 @@
+/**
+ * `maceken replay`: takes the steps of a recorded trace again, one by one on a terminal, and fails if a step does not
+ * do what was recorded.
+ */
+import { readFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import type { StoredNode } from "../../check/stored-node.ts";
+import { readTrace } from "../../check/trace-file.ts";
+import { traceTable } from "../../check/trace-table.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { demandFile } from "../common/load-app.ts";
+import { loadWorld } from "../common/load-world.ts";
+import { print, printJson } from "../common/output.ts";
+import { readDirectory } from "../../observe/log/read-directory.ts";
+import { stepThrough } from "./step-through.ts";
+import { demandWritable, exportOptions, writeExports } from "./trace-output.ts";
+
+export const command: CommandSpec = {
+  name: "replay",
+  summary: "step through a trace written by `check`",
+  description: [
+    "Loads the world that the trace names and takes its steps again. Fails with MK_NONDETERMINISTIC at the first step that does",
+    "not do what was recorded. On a terminal, n and p (or the arrow keys) go forward and back, g N goes to step N, s shows",
+    "the whole state of a node, x what can happen next, t N takes one of these turns instead, q quits. If the output is not a",
+    "terminal, the trace is printed.",
+  ].join("\n"),
+  arguments: [{ name: "TRACE", help: "a file that `maceken check` wrote" }],
+  options: { ...exportOptions, json: { type: "boolean", help: "print the trace as JSON after checking it" } },
+  example: "maceken replay two-phase-commit.trace.json",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const file = input.arguments["TRACE"]!;
+  const trace = readTrace(readFileSync(demandFile(file), "utf8"), file);
+  demandWritable(input.values);
+  const folder = dirname(resolve(file));
+  const [{ replayTrace }, { Explorer }] = await Promise.all([
+    import("../../check/replay.ts"),
+    import("../../check/explorer.ts"),
+  ]);
+  const definition = await loadWorld(join(folder, trace.world));
+  const from = new Map<string, StoredNode>(
+    Object.entries(trace.from ?? {}).map(([node, directory]) => [node, readDirectory(join(folder, directory))]),
+  );
+  const replayed = replayTrace(definition, trace, from.size === 0 ? undefined : from);
+  const written = await writeExports(trace, input.values, basename(trace.world));
+  if (input.flags["json"] === true) await printJson(trace);
+  else if (process.stdin.isTTY && process.stdout.isTTY && written.length === 0)
+    await stepThrough(trace, new Explorer(replayed.model, replayed.taken));
+  else
+    await print(
+      `${trace.property}: ${trace.what}\n\n${traceTable(trace)}\nevery step did what was recorded\n${written.map((line) => `${line}\n`).join("")}`,
+    );
+  return exitCode.ok;
+}

@@ -1,0 +1,183 @@
+/**
+ * `maceken simulate`: runs a declared world with injected faults, seed after seed, until a property or a guarantee is
+ * violated or all seeds are done. The simulation itself is in sim/.
+ */
+import { maskedFaults, unmaskedFaults, type FaultKind } from "../../sim/fault-plan.ts";
+import { simulate, type InternalOptions, type SimulationResult, type SimulationViolation } from "../../sim/simulate.ts";
+import type { TraceLine } from "../../sim/timeline.ts";
+import type { WorldDefinition } from "../../sim/world-definition.ts";
+import { repeatingTest } from "../../testing/repeating-test.ts";
+import { unreachedInWords } from "./check-report.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { loadWorld } from "../common/load-world.ts";
+import { print, printJson, printNow } from "../common/output.ts";
+import { usage } from "../common/parse.ts";
+import { type ProgressLine, progressLine } from "../common/progress-line.ts";
+
+const kinds: readonly FaultKind[] = [...maskedFaults, ...unmaskedFaults];
+
+export const command: CommandSpec = {
+  name: "simulate",
+  summary: "run a world in the simulator, with crashes and other faults",
+  description:
+    "The default export of FILE is a world: export default world({ nodes, clients, properties }), from maceken/sim.\n" +
+    "Each seed gives a different run, and always the same one. The simulation stops with exit code 1 at the first run that\n" +
+    "violates a property or a guarantee of MaceKen; it then looks for a smaller run that fails and prints its events.\n" +
+    `Exit code ${exitCode.incomplete}: nothing was violated, but a \`sometimes\` property was never reached.`,
+  arguments: [{ name: "FILE", help: "the world's module, TypeScript or JavaScript" }],
+  options: {
+    seed: { type: "string", value: "N", help: "first seed; default 1" },
+    seeds: { type: "string", value: "M", help: "number of seeds to run; default 100, or 1 with --verbose" },
+    faults: {
+      type: "string",
+      value: "KIND",
+      multiple: true,
+      help: "only this kind of fault, or none; default: every kind that an app cannot notice",
+    },
+    "faulty-ms": {
+      type: "string",
+      value: "MS",
+      help: "how long faults occur, in simulated time; default: depends on the seed",
+    },
+    "settle-ms": {
+      type: "string",
+      value: "MS",
+      help: "time allowed afterwards to finish all pending work; default 130000",
+    },
+    "no-shrink": { type: "boolean", help: "show the failing run as it was found, without looking for a smaller one" },
+    verbose: { type: "boolean", help: "print every event of every run" },
+    json: { type: "boolean", help: "print JSON" },
+  },
+  example: "maceken simulate world.ts --seeds 1000",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const file = input.arguments["FILE"]!;
+  const json = input.flags["json"] === true;
+  const isVerbose = input.flags["verbose"] === true && !json;
+  const faults = input.lists["faults"]!;
+  const unknown = faults.find((kind) => kind !== "none" && !(kinds as readonly string[]).includes(kind));
+  if (unknown !== undefined)
+    throw usage(command, `--faults must be none or one of ${kinds.join(", ")}, not ${JSON.stringify(unknown)}`);
+  const seed = numberOf(input, "seed", 1);
+  const definition = await loadWorld(file);
+  const progress = progressLine(process.stderr);
+  const seeds = numberOf(input, "seeds", isVerbose ? 1 : 100);
+  const options = {
+    ...(faults.length === 0 ? {} : { faults: kinds.filter((kind) => faults.includes(kind)) }),
+    ...(input.values["faulty-ms"] === undefined ? {} : { faultyMs: numberOf(input, "faulty-ms", 0) }),
+    ...(input.values["settle-ms"] === undefined ? {} : { settleMs: numberOf(input, "settle-ms", 0) }),
+  };
+  const result = await simulate(definition, {
+    seed,
+    seeds,
+    ...options,
+    shrink: input.flags["no-shrink"] !== true,
+    ...(isVerbose ? { onTrace: (line: TraceLine) => printNow(`${lineOf(line, widthOf(definition))}\n`) } : {}),
+    ...(json || isVerbose ? {} : seedsShown(progress, seed, seeds)),
+  });
+  progress.clear();
+  const test = result.violation && (await repeatingTest(definition, result.violation, file, options));
+  const flags = [
+    ...faults.map((kind) => `--faults ${kind.includes(" ") ? JSON.stringify(kind) : kind}`),
+    ...["faulty-ms", "settle-ms"].flatMap((name) =>
+      input.values[name] === undefined ? [] : [`--${name} ${input.values[name]}`],
+    ),
+  ];
+  const again = ["maceken simulate", file, ...flags].join(" ");
+  if (json) await printJson({ ...asJson(result), ...(test === undefined ? {} : { test }) });
+  else await print(`${asText(result, definition, again, seed)}${test === undefined ? "" : `or as a test:\n\n${test}`}`);
+  if (result.violation !== undefined) return exitCode.failure;
+  return result.unreached.length === 0 ? exitCode.ok : exitCode.incomplete;
+}
+
+function numberOf(input: CommandInput, name: string, usual: number): number {
+  const text = input.values[name];
+  if (text === undefined) return usual;
+  const number = Number(text);
+  if (!Number.isSafeInteger(number) || number < 0)
+    throw usage(command, `--${name} must be a whole number, not ${JSON.stringify(text)}`);
+  return number;
+}
+
+/** Says which seed is running. */
+function seedsShown(line: ProgressLine, first: number, seeds: number): Pick<InternalOptions, "atWork" | "onProgress"> {
+  const begunMs = performance.now();
+  let done = 0;
+  let so = "";
+  return {
+    onProgress({ runs, turns, crashes }) {
+      done = runs;
+      so = `, ${grouped(turns)} turns, ${grouped(crashes)} crashes`;
+    },
+    atWork(seed) {
+      const what = seed < first + done ? "has failed and runs again" : "is running";
+      line.show((performance.now() - begunMs) / 1000, `seed ${seed} ${what}; ${done} of ${seeds} done${so}`);
+    },
+  };
+}
+
+function asJson({ figures, traceHash, violation, unreached, neverRan }: SimulationResult): object {
+  return { figures, traceHash, violation: violation ?? null, unreached, neverRan };
+}
+
+function asText(
+  { figures, traceHash, violation, unreached, neverRan }: SimulationResult,
+  definition: WorldDefinition,
+  command: string,
+  seed: number,
+): string {
+  const { runs, turns, turnsUndone, crashes, powerLosses, crashesInRecovery, simulatedMs, realMs, events } = figures;
+  const faults = Object.entries(figures.faults)
+    .map(([kind, count]) => `${kind} ${count}`)
+    .join(", ");
+  const summary = [
+    `seeds ${seed} to ${seed + runs - 1}: ${grouped(turns)} turns (${grouped(turnsUndone)} undone by crashes), ${grouped(events)} events, ${grouped(Math.round(simulatedMs / 1000))} s simulated in ${(realMs / 1000).toFixed(1)} s`,
+    `crashes: ${grouped(crashes)}, of which ${grouped(powerLosses)} with loss of power and ${grouped(crashesInRecovery)} during recovery`,
+    `faults: ${faults === "" ? "none" : faults}`,
+    `trace hash of the last run: ${traceHash}`,
+    "",
+  ].join("\n");
+  return violation === undefined
+    ? `${summary}nothing was violated\n${unreachedInWords(unreached, neverRan)}`
+    : `${summary}${violationText(violation, definition, command)}`;
+}
+
+function violationText(
+  { property, what, seed, faults, calls, trace }: SimulationViolation,
+  definition: WorldDefinition,
+  command: string,
+): string {
+  const width = widthOf(definition);
+  const made = Object.entries(calls).map(
+    ([client, list]) =>
+      `  ${client}: ${list.map(({ node, service, method, args }) => `${node}/${service}.${method}(${args.map((arg) => JSON.stringify(arg)).join(", ")})`).join(", ")}`,
+  );
+  return [
+    "",
+    `VIOLATION with seed ${seed}: ${property}`,
+    `  ${what}`,
+    "",
+    `faults needed: ${faults.length === 0 ? "none" : faults.join("; ")}`,
+    ...(made.length === 0 ? [] : ["calls needed:", ...made]),
+    "",
+    ...trace.map((line) => lineOf(line, width)),
+    "",
+    `to repeat it: ${command} --seed ${seed} --seeds 1`,
+    "",
+  ].join("\n");
+}
+
+function lineOf({ atMs, node, what }: TraceLine, width: number): string {
+  return `${atMs.toFixed(3).padStart(14)}  ${node.padEnd(width)}  ${what.split("\n")[0]}`;
+}
+
+function widthOf(definition: WorldDefinition): number {
+  return Math.max(...Array.from(definition.nodes.keys(), (name) => name.length));
+}
+
+function grouped(number: number): string {
+  return String(number).replace(/\B(?=(\d{3})+$)/g, ",");
+}

@@ -1,0 +1,92 @@
+/**
+ * Prints the output of commands: lines on stdout, errors on stderr as `CODE: message` and `remedy: …`. The stack is
+ * only printed if DEBUG is set or the error is a bug in maceken. If nobody reads the output any more, only the printing
+ * ends.
+ */
+import { writeSync } from "node:fs";
+import { MaceKenError } from "../../base/error.ts";
+import { visibleText } from "../../base/visible-text.ts";
+import { programFrames } from "../../observe/words/program-frames.ts";
+
+/** Writes to stdout immediately, because `process.stdout` is a stream that takes milliseconds to create. */
+export function printNow(text: string): void {
+  try {
+    writeSync(1, text);
+  } catch {
+    // stdout is closed, or a full pipe. Neither may stop the node.
+  }
+}
+
+let isWatched = false;
+
+/**
+ * Prints longer output and waits until it is written, because everything that a pipe has not taken is lost when the
+ * process exits.
+ */
+export function print(text: string): Promise<void> {
+  return printStyled(visibleText(text));
+}
+
+/** The same for text that may colour the terminal. */
+export function printStyled(text: string): Promise<void> {
+  // Each write reports its error to its own callback. But without a listener, the stream's error event would end the
+  // process.
+  // the process.
+  if (!isWatched) process.stdout.on("error", () => {});
+  isWatched = true;
+  return new Promise((resolve) => process.stdout.write(text, () => resolve()));
+}
+
+export function printJson(value: unknown): Promise<void> {
+  return print(`${JSON.stringify(value, null, 2)}\n`);
+}
+
+export function printError(error: unknown, json: boolean): void {
+  try {
+    writeSync(2, visibleText(`${json ? JSON.stringify(errorAsJson(error)) : errorAsText(error)}\n`));
+  } catch {
+    // Nobody reads stderr. The exit code still reports the failure.
+  }
+}
+
+function errorAsText(error: unknown): string {
+  if (error instanceof MaceKenError) {
+    const debug = process.env["DEBUG"] === undefined ? "" : `\n${error.stack ?? ""}`;
+    return `${error.code}: ${error.message}${placeOf(error)}\n  remedy: ${error.remedy}${debug}`;
+  }
+  const what = error instanceof Error ? (error.stack ?? `${error.name}: ${error.message}`) : String(error);
+  return `internal error: ${what}\n  remedy: This is a bug in maceken: please report it with these lines.`;
+}
+
+const codesWithPlace: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_WORLD_INVALID"]);
+
+/** The lines of the program that threw in a start, or in a function of a world. */
+function placeOf({ code, cause }: MaceKenError): string {
+  if (!codesWithPlace.has(code) || !(cause instanceof Error)) return "";
+  const frames = programFrames(cause.stack ?? "", "");
+  return frames === "" ? "" : `\n${frames}`;
+}
+
+function errorAsJson(error: unknown): object {
+  if (error instanceof MaceKenError)
+    return { code: error.code, message: error.message, remedy: error.remedy, details: error.details ?? null };
+  return {
+    code: null,
+    message: error instanceof Error ? `${error.name}: ${error.message}` : String(error),
+    remedy: "This is a bug in maceken.",
+    details: null,
+  };
+}
+
+/** Rows with aligned columns; numbers to the right. */
+export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
+  const all = [head, ...rows.map((row) => row.map(String))];
+  const widths = head.map((_, i) => Math.max(...all.map((row) => row[i]!.length)));
+  const right = head.map((_, i) => rows.length > 0 && rows.every((row) => typeof row[i] === "number"));
+  const line = (row: readonly string[]): string =>
+    row
+      .map((cell, i) => (right[i] ? cell.padStart(widths[i]!) : cell.padEnd(widths[i]!)))
+      .join("  ")
+      .trimEnd();
+  return `${all.map(line).join("\n")}\n`;
+}

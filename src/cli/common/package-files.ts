@@ -1,0 +1,21 @@
+/** Files of this package that commands use, such as the pages of docs/errors. */
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { packageUrl } from "../../base/package-place-node.ts";
+
+export function version(): string {
+  return (JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as { version: string }).version;
+}
+
+/** The page of an error code, or undefined if the package was built without the pages. */
+export function errorPage(code: string): string | undefined {
+  try {
+    return readFileSync(packageFile(`docs/errors/${code}.md`), "utf8");
+  } catch {
+    return undefined;
+  }
+}
+
+export function packageFile(name: string): string {
+  return fileURLToPath(packageUrl(name));
+}

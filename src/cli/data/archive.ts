@@ -1,0 +1,71 @@
+/** `maceken archive`: what can be restored from an archive. Changes nothing. */
+import { openStore } from "../../archive/archive-location.ts";
+import { checkArchive } from "../../archive/check-archive.ts";
+import { gapsBetween, type Stretch, stretchesIn } from "../../archive/stretches.ts";
+import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
+import { print, printError, printJson, table } from "../common/output.ts";
+
+export const command: CommandSpec = {
+  name: "archive",
+  summary: "show which turns can be restored from an archive",
+  description: [
+    "`maceken restore ARCHIVE DIR --at TURN|TIME` restores the state after any of these turns, or at any time in between.",
+    "A restored node has another incarnation, whose turns are listed separately.",
+  ].join("\n"),
+  arguments: [{ name: "ARCHIVE", help: "what the node was given with --archive: a directory, or s3://BUCKET/PREFIX" }],
+  options: {
+    verify: { type: "boolean", help: "read everything, and name what is damaged or missing" },
+    json: { type: "boolean", help: "print JSON" },
+  },
+  example: "maceken archive /mnt/backups/bank",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const store = openStore(input.arguments["ARCHIVE"]!);
+  const stretches = await stretchesIn(store);
+  const gaps = gapsBetween(stretches);
+  const problems = input.flags["verify"] === true ? await checkArchive(store, stretches) : [];
+  if (input.flags["json"] === true)
+    await printJson({
+      archive: store.shown,
+      stretches: stretches.map((each) => ({
+        name: each.node,
+        incarnation: each.incarnation,
+        from: { turn: each.from.turn, at: timeOf(each.from.ms) },
+        to: { turn: each.to.turn, at: timeOf(each.to.ms) },
+        bytes: sizeOf(each),
+      })),
+      gaps: gaps.map(({ node, after, before }) => ({
+        name: node,
+        after: { turn: after.turn, at: timeOf(after.ms) },
+        before: { turn: before.turn, at: timeOf(before.ms) },
+      })),
+      problems: problems.map(({ code, message, remedy }) => ({ code, message, remedy })),
+    });
+  else {
+    if (stretches.length === 0) await print(`there is nothing to restore in ${store.shown}\n`);
+    else await print(table(["NODE", "INCARNATION", "FROM TURN", "TO TURN", "FROM", "TO", "LOG"], stretches.map(row)));
+    for (const { node, after, before } of gaps)
+      await print(
+        `gap: turns ${after.turn + 1} to ${before.turn - 1} of ${node} are missing, ${timeOf(after.ms)} to ${timeOf(before.ms)}\n`,
+      );
+    for (const problem of problems) printError(problem, false);
+  }
+  return problems.length === 0 ? exitCode.ok : exitCodeOf(problems[0]);
+}
+
+function row(stretch: Stretch): (string | number)[] {
+  const { node, incarnation, from, to } = stretch;
+  return [node, incarnation, from.turn, to.turn, timeOf(from.ms), timeOf(to.ms), readableBytes(sizeOf(stretch))];
+}
+
+function sizeOf({ pieces }: Stretch): number {
+  return pieces.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function timeOf(ms: number): string {
+  return new Date(ms).toISOString();
+}

@@ -1,0 +1,183 @@
+/**
+ * Tries an upgrade, or the way back, on a copy: reads the data directory into memory, runs the first turn of the new code there, and
+ * throws everything away. Writes nothing and sends nothing; messages that the turn would send are only counted. The
+ * node can keep running.
+ */
+import { randomBytes } from "node:crypto";
+import { resolve } from "node:path";
+import { assert } from "../../base/assert.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Kernel } from "../../kernel/kernel.ts";
+import { noPeers } from "../../kernel/kernel-options.ts";
+import type { KernelEffect, Note } from "../../kernel/kernel-effect.ts";
+import { RecordNames } from "../../kernel/record-names.ts";
+import { readRecord } from "../../kernel/record.ts";
+import { KernelLoader } from "../../kernel/recovery.ts";
+import type { UpgradeFacts } from "../../kernel/upgrade-facts.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { MessagesOfPeers, type RefusedMessages } from "../../observe/log/messages-of-peers.ts";
+import { type PendingReport, pendingOf } from "../../observe/state/pending.ts";
+import { turnsInWords, type TurnsRead } from "../../observe/log/read-turns.ts";
+import {
+  changesByClass,
+  changesByService,
+  type ClassOfChanged,
+  findTurn,
+  mostAlikeChanged,
+  type ServiceChanges,
+  UpgradeTurn,
+} from "../../observe/log/upgrade-changes.ts";
+import { type SuspendedFate, suspendedFates } from "../../observe/log/suspended-fates.ts";
+import { demandDirectory, demandSound, loadInto } from "../../observe/log/read-directory.ts";
+
+/** Of each kind of waiting work. */
+const mostWaiting = 5;
+
+export interface UpgradeTrial {
+  readonly node: string;
+  /** The last turn of the copy. */
+  readonly turn: number;
+  readonly fromVersion: number;
+  readonly toVersion: number;
+  readonly objects: number;
+  readonly services: {
+    readonly born: readonly string[];
+    readonly removed: readonly string[];
+    readonly upgraded: readonly string[];
+  };
+  readonly classes: UpgradeFacts["changes"];
+  readonly deadLetters: readonly string[];
+  /** What becomes of the calls that are suspended in async functions. */
+  readonly suspended: readonly SuspendedFate[];
+  /**
+   * The size of the record that the turn would write. `messages` counts the messages that it would send to each peer.
+   */
+  readonly recordBytes: number;
+  readonly messages: readonly { readonly to: string; readonly count: number }[];
+  /**
+   * Peers that may have sent messages which have not arrived yet. Those are in the data of the peers and were not
+   * tried.
+   */
+  readonly peers: readonly string[];
+  /** Messages that peers have sent lately, and that this version would refuse. Not known if the start would be refused. */
+  readonly refused: readonly RefusedMessages[];
+  /** What the first turn changes in values that are there, by service. Undefined if it is not known. */
+  readonly changed: readonly ServiceChanges[] | undefined;
+  /** What the first turn changes in objects that are there, by class, with the new fields that it sets. Undefined if it is not known. */
+  readonly changedObjects: readonly ClassOfChanged[] | undefined;
+  /**
+   * For an older version: what the upgrade to the newer one changed, which stays changed. Undefined if the log does not have that turn any more.
+   */
+  readonly changedBefore?: readonly ServiceChanges[] | undefined;
+  /** The work that waits at present. What becomes of suspended calls is in `suspended`, and what is lost in `deadLetters`. */
+  readonly waiting: PendingReport;
+  /** Messages that the program logged, and warnings. */
+  readonly notes: readonly Note[];
+  /** The error with which the start would be refused, or null. */
+  readonly error: MaceKenError | null;
+}
+
+/** `takesBack`: the app may be older than the data. Throws only if the directory cannot be read. Errors in the app are part of the result. */
+export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean): UpgradeTrial {
+  const disk = new NodeDisk();
+  const { directory, manifest } = demandDirectory(disk, path);
+  demandSound(disk, directory, manifest, path);
+  const kernel = new Kernel({
+    name: manifest.name,
+    app,
+    peering: noPeers,
+    random: Math.random,
+    newIncarnation: () => randomBytes(12).toString("hex"),
+    durable: true,
+    takesBack,
+  });
+  const loader = new KernelLoader(kernel);
+  const messages = new MessagesOfPeers();
+  const upgrade = new UpgradeTurn();
+  loader.watch({
+    image: (object) => upgrade.image(object),
+    entry() {},
+    turn(head, root) {
+      messages.turn(head);
+      upgrade.turn(head, root);
+    },
+  });
+  loadInto(loader, disk, resolve(directory), manifest.salt);
+  const objects = loader.objectCount;
+  const turn = kernel.executed;
+  let effects: readonly KernelEffect[] = [];
+  let error: MaceKenError | null = null;
+  let suspended: readonly SuspendedFate[] = [];
+  let waiting: PendingReport | undefined;
+  loader.beforeCheck((state) => {
+    waiting = pendingOf(state, mostWaiting);
+    suspended = suspendedFates(state, app);
+  });
+  try {
+    effects = loader.finish({ monotonicMs: performance.now(), wallMs: Date.now() });
+  } catch (thrown) {
+    if (!(thrown instanceof MaceKenError)) throw thrown;
+    error = thrown;
+  }
+  const facts = loader.upgrade;
+  assert(facts !== undefined, "a loader that has begun to finish knows what would change");
+  const before = facts.services;
+  const isWayBack = facts.fromVersion > app.version;
+  const record = effects.find((effect) => effect.kind === "append")?.bytes;
+  const inWords = (first: number, tried?: { turn: number; record: Uint8Array }): TurnsRead =>
+    turnsInWords(disk, directory, manifest, first, {
+      mostAlike: mostAlikeChanged,
+      ...(tried && { tried }),
+    });
+  const { turnNumber } = upgrade;
+  const firstTurn = record && findTurn(inWords(turn + 1, { turn: turn + 1, record }), turn + 1);
+  const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(inWords(turnNumber), turnNumber) : undefined;
+  const names = [...app.factories.keys()];
+  return {
+    node: manifest.name,
+    turn,
+    objects,
+    error,
+    fromVersion: facts.fromVersion,
+    toVersion: app.version,
+    services: {
+      born: names.filter((name) => !before.includes(name)),
+      removed: before.filter((name) => !names.includes(name)),
+      upgraded: facts.fromVersion >= app.version ? [] : before.filter((name) => names.includes(name)),
+    },
+    classes: facts.changes,
+    deadLetters: facts.lost,
+    suspended,
+    ...whatTheTurnDid(effects, kernel),
+    changed: firstTurn && changesByService(firstTurn),
+    changedObjects: firstTurn && changesByClass(firstTurn),
+    ...(isWayBack && { changedBefore: turnBefore && changesByService(turnBefore) }),
+    waiting: waiting!,
+    peers: Array.from(kernel.channels.all(), ({ peer }) => peer),
+    refused: error === null ? messages.refusedBy(kernel.state, (index) => kernel.channels.at(index)!.peer) : [],
+    notes: effects.flatMap((effect) => (effect.kind === "note" ? [effect.note] : [])),
+  };
+}
+
+function whatTheTurnDid(
+  effects: readonly KernelEffect[],
+  kernel: Kernel,
+): Pick<UpgradeTrial, "recordBytes" | "messages"> {
+  const append = effects.find((effect) => effect.kind === "append");
+  const counts = new Map<string, number>();
+  let recordBytes = 0;
+  if (append?.kind === "append") {
+    recordBytes = append.bytes.length;
+    const reader = new Reader(append.bytes);
+    const names = new RecordNames();
+    while (!reader.done) {
+      for (const { index } of readRecord(reader, names).head.sent) {
+        const peer = kernel.channels.at(index)?.peer ?? `channel ${index}`;
+        counts.set(peer, (counts.get(peer) ?? 0) + 1);
+      }
+    }
+  }
+  return { recordBytes, messages: [...counts].map(([to, count]) => ({ to, count })) };
+}

@@ -1,0 +1,218 @@
+/** `maceken upgrade --dry-run`: shows how another version of an app would change a node's data, without changing them. */
+import { resolve } from "node:path";
+import type { ClassChange } from "../../heap/outdated-objects.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
+import { loadApp } from "../common/load-app.ts";
+import { print, printError, printJson } from "../common/output.ts";
+import { usage } from "../common/parse.ts";
+import { suspendedFateText } from "../../observe/log/suspended-fates.ts";
+import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { whileRunning } from "../../observe/log/read-directory.ts";
+import type { PendingReport } from "../../observe/state/pending.ts";
+import type { ClassOfChanged, ServiceChanges } from "../../observe/log/upgrade-changes.ts";
+import type { UpgradeTrial } from "./try-upgrade.ts";
+
+export const command: CommandSpec = {
+  name: "upgrade",
+  summary: "try a new version of an app on a copy of a node's data",
+  description: [
+    "Loads the data into memory, runs the first turn of APP on them, and reports what would change and whether APP would start.",
+    "Nothing is written, and the node can keep running. The upgrade itself happens when `maceken run` starts APP on DIR.",
+    "`changes` counts the objects that this turn would change, for instance in `upgraded`, by class, and shows the first few values.",
+    "`classes` also counts objects that the state has lost since the last snapshot.",
+    "With --take-back, APP may be older than the data: this shows what `maceken run --take-back` would do.",
+    "It names what `upgraded` has changed, as long as the log has that turn.",
+  ].join("\n"),
+  arguments: [
+    { name: "DIR", help: "the data directory" },
+    { name: "APP", help: "the module with the new version of the app" },
+  ],
+  options: {
+    "dry-run": { type: "boolean", help: "required: this command never changes the data" },
+    "take-back": { type: "boolean", help: "try an older version of the app on data of a newer one" },
+    json: { type: "boolean", help: "print JSON" },
+  },
+  example: "maceken upgrade --dry-run ./bank-data bank.ts",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  if (input.flags["dry-run"] !== true)
+    throw usage(command, "add --dry-run to try the new version; to upgrade, start it with `maceken run`");
+  const directory = input.arguments["DIR"]!;
+  const { tryUpgrade } = await import("./try-upgrade.ts");
+  const app = await loadApp(input.arguments["APP"]!);
+  await (await import("../../node/retired-modules.ts")).loadRetired(app);
+  const trial = await whileRunning(directory, () => tryUpgrade(directory, app, input.flags["take-back"] === true));
+  const { error } = trial;
+  if (input.flags["json"] === true) {
+    const told =
+      error === null
+        ? null
+        : { code: error.code, message: error.message, remedy: error.remedy, details: error.details ?? null };
+    await printJson({ directory: resolve(directory), starts: error === null, ...trial, error: told });
+  } else {
+    await print(report(trial, directory));
+    if (error !== null) printError(error, false);
+  }
+  return error === null ? exitCode.ok : exitCodeOf(error);
+}
+
+function report(trial: UpgradeTrial, directory: string): string {
+  const {
+    node,
+    turn,
+    fromVersion,
+    toVersion,
+    objects,
+    services,
+    classes,
+    deadLetters,
+    suspended,
+    recordBytes,
+    messages,
+    peers,
+    refused,
+    changedObjects,
+    changedBefore,
+    notes,
+    error,
+  } = trial;
+  const isWayBack = fromVersion > toVersion;
+  const versions =
+    fromVersion === toVersion ? `version ${toVersion}, as the data` : `version ${fromVersion} -> ${toVersion}`;
+  const lines = [`${node} in ${directory}: ${versions}, turn ${turn}, ${objects.toLocaleString("en")} objects`];
+  const section = (title: string, rows: readonly string[]): void =>
+    rows.forEach((row, i) => void lines.push(`  ${(i === 0 ? title : "").padEnd(14)}${row}`));
+  section("services", [
+    ...services.born.map((name) => `+ ${name}  born`),
+    ...services.removed.map((name) => `- ${name}  ${isWayBack ? "lost: only the newer version has it" : "removed"}`),
+    ...services.upgraded.map((name) => `  ${name}  upgraded(${fromVersion}), if it has one`),
+  ]);
+  section("classes", classes.flatMap(classRows));
+  section("changes", changedObjectRows(changedObjects ?? []));
+  if (isWayBack)
+    section(
+      "stays as is",
+      changedBefore === undefined
+        ? [`what the upgrade to version ${fromVersion} changed; the log does not have that turn any more`]
+        : changedBefore.flatMap(changeRows),
+    );
+  section("waiting", waitingRows(trial.waiting));
+  section("dead letters", deadLetters);
+  section("suspended", suspended.map(suspendedFateText));
+  section(
+    "refused",
+    refused.map(
+      ({ what, count, from }) =>
+        `${what}, sent lately by ${shortList(from)} (${count === 1 ? "once" : `${count} times`})`,
+    ),
+  );
+  section(
+    "log",
+    notes
+      .filter(({ code, message }) => code === undefined && !isOurs(message, trial))
+      .map(({ level, message }) => `${level}: ${message}`),
+  );
+  if (error === null) {
+    section(
+      "messages",
+      messages.map(({ to, count }) => `${count} to ${to}`),
+    );
+    if (fromVersion < toVersion) section("way back", wayBack(trial));
+    section("record", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in turn ${turn + 1}`]);
+  }
+  const starts = isWayBack ? "It would start with --take-back." : "It would start.";
+  lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
+  if (error === null && peers.length > 0)
+    lines.push(
+      `Not checked: messages on their way from ${shortList(peers)}. Those for a service or method that this version lacks will fail; if nobody waits for the answer, they become dead letters.`,
+    );
+  return `${lines.join("\n")}\n`;
+}
+
+const shortList = (names: readonly string[]): string =>
+  `${names.slice(0, 5).join(", ")}${names.length > 5 ? ", …" : ""}`;
+
+function classRows({ name, storedName, objects, added, uninitialised, dropped, left, unset }: ClassChange): string[] {
+  const head = `${shortClass(name)}  ${countOf(objects, "object")}`;
+  return [
+    name === storedName ? head : `${head}, stored as ${storedName}, now ${name}`,
+    ...added
+      .filter((field) => !unset.includes(field))
+      .map((field) => `  + ${field}${uninitialised.includes(field) ? "  undefined: it has no initialiser" : ""}`),
+    ...unset.map(
+      (field) =>
+        `  ! ${field}  undefined: only a constructor sets it. Write \`${field} = …\` in the class, or set it in upgraded()`,
+    ),
+    ...dropped.map((field) => `  - ${field}  its values are lost`),
+    ...left.map((field) => `  ~ ${field}  no longer declared, still stored`),
+  ];
+}
+
+const mostClasses = 10;
+
+function changedObjectRows(classes: readonly ClassOfChanged[]): string[] {
+  const rows = classes
+    .slice(0, mostClasses)
+    .flatMap(({ class: name, objects, first }) => [
+      `${name}  ${countOf(objects, "object")}`,
+      ...first.map(({ text }) => `  ${text}`),
+    ]);
+  const more = classes.length - mostClasses;
+  return more > 0 ? [...rows, `and objects of ${more} more ${more === 1 ? "class" : "classes"}: see --json`] : rows;
+}
+
+function countOf(count: number, one: string): string {
+  return `${count.toLocaleString("en")} ${one}${count === 1 ? "" : "s"}`;
+}
+
+function changeRows({ service, values, isPart, first }: ServiceChanges): string[] {
+  const count = `${isPart ? "at least " : ""}${countOf(values, "value")}`;
+  return [`${service}  ${count}`, ...first.map((line) => `  ${line}`), ...(values > first.length ? ["  …"] : [])];
+}
+
+function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }: PendingReport): string[] {
+  const counts: [number, string, string][] = [
+    [timers.count, "timer", "timers"],
+    [suspended?.count ?? 0, "suspended call", "suspended calls"],
+    [waiting.count, "continuation", "continuations"],
+    [toItself.count + deferred.count, "message", "messages"],
+    [effects.count, "effect", "effects"],
+  ];
+  const some = counts.filter(([count]) => count > 0);
+  if (some.length === 0) return [];
+  return [
+    some.map(([count, one, several]) => `${count.toLocaleString("en")} ${count === 1 ? one : several}`).join(", "),
+  ];
+}
+
+/** What can be said beforehand of `--take-back`: the older code is not there to be tried. */
+function wayBack({ fromVersion, services, classes, changed = [] }: UpgradeTrial): string[] {
+  const needed = classes.flatMap(({ name, dropped, left }) =>
+    [...dropped, ...left].map((field) => `${shortClass(name)}.${field}`),
+  );
+  return [
+    needed.length === 0
+      ? `version ${fromVersion} can go on with --take-back, unless this version has stored something that it does not know`
+      : `closed as soon as an object lacks ${shortList(needed)}, which version ${fromVersion} needs`,
+    ...services.born.map((name) => `it would lose ${name}`),
+    ...changed.map(({ service }) => `it would find ${service} as upgraded(${fromVersion}) leaves it: see "changes"`),
+  ];
+}
+
+/** `Account` of `shop/bank#Account`. */
+function shortClass(name: string): string {
+  return name.slice(name.lastIndexOf("#") + 1);
+}
+
+/** Whether the rows above already contain the information in this note. */
+function isOurs(message: string, { classes, fromVersion, toVersion }: UpgradeTrial): boolean {
+  return (
+    message === `upgraded from version ${fromVersion} to ${toVersion}` ||
+    message === `taken back from version ${fromVersion} to ${toVersion}` ||
+    /^the service \S+ of version \d+ is deleted$/.test(message) ||
+    classes.some(({ name }) => message.startsWith(`${name}: `) || message.startsWith(`${name}.`))
+  );
+}

@@ -1,0 +1,168 @@
+/**
+ * Sends a command to the node if it is running, and otherwise carries it out on the data directory: answers questions from
+ * what is on disk, and adds changes to the log.
+ */
+import { resolve } from "node:path";
+import { performance } from "node:perf_hooks";
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import { callControl } from "../../node/control-socket.ts";
+import { answerFromState, type ControlRequest } from "../../node/control-commands.ts";
+import { lockHolder, nameOfHolder } from "../../log/disk/directory-lock-node.ts";
+import type { Holder } from "../../log/disk/shared-lock-node.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import type { LogPlace, StoppedNode } from "../../node/stopped-node.ts";
+import { foreignOwner } from "../../node/directory-owner.ts";
+import { loadApp } from "../common/load-app.ts";
+
+/** By directory: the logs in databases of which it has only a copy (log-option.ts). */
+export const copiedLogs = new Map<string, Extract<LogPlace, { readonly url: string }>>();
+
+/** A node takes commands a moment after it is ready, and later where the machine is busy. */
+const reachableMs = 5_000;
+const betweenTriesMs = 50;
+
+interface Asked<T> {
+  readonly answer: T;
+  /** False when the answer was read from the directory. */
+  readonly running: boolean;
+  readonly unknownClasses: readonly string[];
+  /** The process that uses the directory although it could not be asked; absent if there is none. */
+  readonly holder?: Holder;
+}
+
+/** If the directory has to be read, `app` is loaded first, so that its classes are known. */
+export async function ask<T>(path: string, request: ControlRequest, app?: string): Promise<Asked<T>> {
+  const { directory } = demandDirectory(new NodeDisk(), path);
+  const { answer, holder } = await reach(directory, request).catch(async (error: unknown) => {
+    if (!hasEnded(error)) throw error;
+    // The node has just ended, so read its state from disk.
+    return { answer: undefined, holder: await lockHolder(directory) };
+  });
+  if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
+  if (app !== undefined) await loadApp(app);
+  // The directory's objects are tracked like a running node's.
+  const { installRuntime } = await import("../../async/install.ts");
+  installRuntime();
+  // It may belong to a node that is still starting.
+  const { kernel, unknownClasses } = await whileRunning(path, () => readDirectory(resolve(path)));
+  return {
+    answer: answerFromState(kernel, request) as T,
+    running: false,
+    unknownClasses,
+    ...(holder === undefined ? {} : { holder }),
+  };
+}
+
+/** Sends one command. Errors: all errors that the node returns, MK_NODE_SILENT. */
+export type Order = <T>(request: ControlRequest) => Promise<T>;
+
+interface Done<T> {
+  readonly result: T;
+  /** False when everything was done in the directory: what it makes ready runs when the node starts. */
+  readonly running: boolean;
+}
+
+/** For `--json`: `running` is only there if the node is not. */
+export function whether(running: boolean): { readonly running?: false } {
+  return running ? {} : { running };
+}
+
+/**
+ * Carries out commands that change something: the running node does, one after the other. On a node that does not run,
+ * either all of them are done or none. Errors: MK_NODE_SILENT, those of `Order`, and those of a start.
+ */
+export async function operate<T>(path: string, action: (order: Order) => Promise<T>): Promise<Done<T>> {
+  const { directory } = demandDirectory(new NodeDisk(), path);
+  let stopped: StoppedNode | undefined;
+  const order = async (request: ControlRequest): Promise<unknown> => {
+    while (stopped === undefined) {
+      const { answer, holder } = await reach(directory, request).catch((error: unknown) => {
+        throw asUnknown(error, request);
+      });
+      if (answer !== undefined) return answer;
+      if (holder !== undefined) throw silent(holder, path, directory);
+      stopped = await openStopped(directory);
+    }
+    return stopped.answer(request);
+  };
+  try {
+    const result = await action(order as Order);
+    await stopped?.commit();
+    return { result, running: stopped === undefined };
+  } finally {
+    await stopped?.release();
+  }
+}
+
+/** Undefined if a process has just begun to use the directory. */
+async function openStopped(directory: string): Promise<StoppedNode | undefined> {
+  const { installRuntime } = await import("../../async/install.ts");
+  installRuntime();
+  const { StoppedNode } = await import("../../node/stopped-node.ts");
+  const copied = copiedLogs.get(directory);
+  try {
+    return await StoppedNode.open(copied ?? { directory });
+  } catch (error) {
+    if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED") throw error;
+    if (copied === undefined) return undefined;
+    throw new MaceKenError("MK_NODE_NOT_RUNNING", `${copied.node} does not run on this machine: ${error.message}`);
+  }
+}
+
+function silent(holder: Holder, path: string, directory: string): MaceKenError {
+  const owner = foreignOwner(directory);
+  if (owner !== undefined)
+    return new MaceKenError(
+      "MK_NODE_SILENT",
+      `${nameOfHolder(holder)} uses ${path} and answers only the user ${owner}; nothing was done`,
+      { details: holder, remedy: "Run the command as the user who runs the node, or as root." },
+    );
+  return new MaceKenError(
+    "MK_NODE_SILENT",
+    `${nameOfHolder(holder)} uses ${path} but cannot be asked: it is starting or stopping, or could not open its control socket; nothing was done`,
+    {
+      details: holder,
+      remedy:
+        "Try again after a moment; the node's notes say if it has no control socket. If the node runs in a container, run the command there; if it is a systemd service with PrivateTmp, run the command as its user or as root.",
+    },
+  );
+}
+
+/** The answer of the node, or the process that uses the directory and cannot be asked, or neither. */
+async function reach(
+  directory: string,
+  request: ControlRequest,
+): Promise<{ readonly answer: unknown; readonly holder: Holder | undefined }> {
+  const untilMs = performance.now() + reachableMs;
+  for (;;) {
+    const answer = await callControl(directory, request);
+    if (answer !== undefined) return { answer, holder: undefined };
+    const holder = await lockHolder(directory);
+    // One without a process ID is in another container, where nobody here will reach it.
+    if (typeof holder?.pid !== "number" || performance.now() > untilMs) return { answer, holder };
+    await delay(betweenTriesMs);
+  }
+}
+
+function hasEnded(error: unknown): boolean {
+  return (
+    error instanceof MaceKenError &&
+    error.code === "MK_NODE_SILENT" &&
+    (error.details as { readonly ended?: boolean } | undefined)?.ended === true
+  );
+}
+
+/** Adds to the error that the request was already sent, so that the node may have carried it out. */
+function asUnknown(error: unknown, { command }: ControlRequest): unknown {
+  if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT") return error;
+  const look = `\`maceken ${command.split(" ")[0]!} ls DIR\``;
+  const remedy = hasEnded(error)
+    ? `Start the node again and check the result (${look}) before you repeat it.`
+    : `${error.remedy} Check the result (${look}) before you repeat it.`;
+  return new MaceKenError("MK_NODE_SILENT", `${error.message}; it is not known whether \`${command}\` was done`, {
+    details: error.details,
+    remedy,
+  });
+}

@@ -1,0 +1,44 @@
+/** `maceken explain`: prints the meaning of an error code and how to fix the error, from the pages in docs/errors. */
+import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { print, printJson } from "../common/output.ts";
+import { errorPage } from "../common/package-files.ts";
+import { suggestion } from "../common/parse.ts";
+
+export const command: CommandSpec = {
+  name: "explain",
+  summary: "explain an error code and how to fix it",
+  arguments: [{ name: "CODE", optional: true, help: "a code such as MK_PARKED or parked; default: list all codes" }],
+  options: { json: { type: "boolean", help: "print JSON" } },
+  example: "maceken explain MK_PARKED",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const given = input.arguments["CODE"];
+  if (given === undefined) {
+    const codes = Object.keys(errorCodes);
+    if (input.flags["json"] === true) await printJson(codes);
+    else await print(`${codes.join("\n")}\n`);
+    return exitCode.ok;
+  }
+  const asked = given.toUpperCase().replaceAll("-", "_");
+  const code = asked.startsWith("MK_") ? asked : `MK_${asked}`;
+  if (!Object.hasOwn(errorCodes, code)) {
+    throw new MaceKenError(
+      "MK_CODE_UNKNOWN",
+      `there is no error code ${asked}${suggestion(code, Object.keys(errorCodes), "")}`,
+    );
+  }
+  const { remedy, retriable, didNotRun } = errorCodes[code as ErrorCode];
+  const page = errorPage(code);
+  if (input.flags["json"] === true)
+    await printJson({ code, remedy, retriable, certainlyDidNotRun: didNotRun, page: page ?? null });
+  else
+    await print(
+      page ?? `# ${code}\n\nremedy: ${remedy}\nretriable: ${retriable}\ncertainly did not run: ${didNotRun}\n`,
+    );
+  return exitCode.ok;
+}

@@ -1,0 +1,56 @@
+/** `maceken frames`: lists or cancels calls that are suspended in async functions. Their frames are in the heap. */
+import {
+  suspendedCallText,
+  type SuspendedCallReport,
+  type SuspendedCallReports,
+} from "../../observe/state/suspended.ts";
+import { ask, operate, whether } from "./ask.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { print, printJson } from "../common/output.ts";
+import { usage, wholeNumber } from "../common/parse.ts";
+
+export const command: CommandSpec = {
+  name: "frames",
+  summary: "list or cancel calls that are suspended at an await",
+  description: [
+    "`ls` also works when the node is not running; give --app then to see the lines of the source.",
+    "`cancel` throws MK_CANCELLED at the `await`, so catch and finally blocks run; if the node is not running, when it starts.",
+  ].join("\n"),
+  arguments: [
+    { name: "ACTION", choices: ["ls", "cancel"], help: "ls or cancel" },
+    { name: "DIR", help: "the data directory" },
+    { name: "ID", optional: true, multiple: true, help: "numbers of calls, as shown by ls" },
+  ],
+  options: {
+    app: { type: "string", value: "FILE", help: "the app's module; only needed when the node is not running" },
+    json: { type: "boolean", help: "print JSON" },
+  },
+  example: "maceken frames cancel ./bank-data 17",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const directory = input.arguments["DIR"]!;
+  const ids = input.lists["ID"]!.map((text) => wholeNumber(command, "ID", text, { least: 1 }));
+  const isJson = input.flags["json"] === true;
+  if (input.arguments["ACTION"] === "cancel") {
+    if (ids.length === 0) throw usage(command, "frames cancel needs the ID of a call");
+    const { running } = await operate(directory, async (order) => {
+      for (const id of ids) await order({ command: "frames cancel", id });
+    });
+    if (isJson) await printJson({ cancelled: ids, ...whether(running) });
+    else await print(`cancelled ${ids.join(", ")}${running ? "" : "; they end when the node starts"}\n`);
+    return exitCode.ok;
+  }
+  const calls: SuspendedCallReport[] = [];
+  for (let more = true, after = 0; more; after = calls.at(-1)?.id ?? 0) {
+    const { answer } = await ask<SuspendedCallReports>(directory, { command: "frames ls", after }, input.values["app"]);
+    calls.push(...answer.calls);
+    more = answer.more;
+  }
+  const shown = ids.length === 0 ? calls : calls.filter(({ id }) => ids.includes(id));
+  if (isJson) await printJson(shown);
+  else await print(shown.length === 0 ? "no suspended calls\n" : shown.map(suspendedCallText).join(""));
+  return exitCode.ok;
+}

@@ -1,0 +1,61 @@
+/** `maceken inspect`: prints the state of a node's services, whether the node is running or not. Changes nothing. */
+import type { Inspection } from "../../observe/state/inspect.ts";
+import { printPending } from "../../observe/state/pending.ts";
+import { printService, printView } from "../../observe/words/print-view.ts";
+import { deepest } from "../../observe/words/view.ts";
+import { ask } from "./ask.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { print, printJson } from "../common/output.ts";
+
+export const command: CommandSpec = {
+  name: "inspect",
+  summary: "show the state of a node's services",
+  description: [
+    "Asks the node if it is running. Otherwise reads the directory from disk, which does not need the app's code.",
+    "Sizes are the number of objects below a value and their bytes in a snapshot; an object that is reached twice counts once.",
+    "It is shown once, too: further places that hold it show its path. In a running node, at most 20,000 objects are counted.",
+  ].join("\n"),
+  arguments: [
+    { name: "DIR", help: "the data directory" },
+    {
+      name: "PATH",
+      optional: true,
+      help: 'what to show, such as bank or bank.accounts["a"]; default: all services, one level deep',
+    },
+  ],
+  options: {
+    app: {
+      type: "string",
+      value: "FILE",
+      help: "the app's module, which defines its classes; only needed when the node is not running",
+    },
+    depth: { type: "number", value: "N", help: `levels to show, at most ${deepest}; default 4, or 1 for all services` },
+    limit: { type: "number", value: "N", help: "items to show for each array, Map and Set; default 20" },
+    json: { type: "boolean", help: 'print JSON: plain values as they are, everything else as {"$": kind, …}' },
+  },
+  example: "maceken inspect ./bank-data 'bank.accounts[\"a\"]'",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const path = input.arguments["PATH"] ?? "";
+  const { depth, limit: items } = input.numbers;
+  const { answer, running, unknownClasses } = await ask<Inspection>(
+    input.arguments["DIR"]!,
+    { command: "inspect", path, ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }) },
+    input.values["app"],
+  );
+  if (input.flags["json"] === true) await printJson({ ...answer, running, unknownClasses });
+  else await print(textOf(answer));
+  return exitCode.ok;
+}
+
+function textOf({ path, view, measured, pending }: Inspection): string {
+  const few = measured === false ? `// too much to count while the node is running: sizes cover only a part\n` : "";
+  if (path !== "" || typeof view !== "object" || view === null || view.$ !== "object")
+    return `${few}${printView(view)}\n`;
+  const services = (view.fields ?? []).map(([name, service]) => printService(name, service)).join("");
+  const more = view.more === undefined ? "" : `// ${view.more.toLocaleString("en")} more\n`;
+  return `${few}${services}${more}${pending === undefined ? "" : printPending(pending)}`;
+}

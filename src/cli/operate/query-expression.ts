@@ -1,0 +1,71 @@
+/**
+ * Evaluates the expression of `maceken query`: TypeScript, in which each service is a variable. Private fields can be read
+ * from outside of their class, and iterators have the methods of newer versions of Node.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { stripTypes } from "../../compile/strip-types.ts";
+import { fieldsOf } from "../../observe/words/view.ts";
+
+/** Errors: MK_QUERY_FAILED. */
+export function evaluate(expression: string, services: ReadonlyMap<string, object>): unknown {
+  supplyIteratorMethods();
+  const names = [...services.keys()].filter(canBeVariable);
+  try {
+    const { code } = stripTypes(`const $result = (${withPrivates(expression)}\n);`, "query.ts", "commonjs");
+    const run = new Function("services", ...names, `${code}\nreturn $result;`);
+    return run(services, ...names.map((name) => services.get(name)));
+  } catch (error) {
+    const [message = ""] = (error instanceof Error ? error.message : String(error)).split("\n");
+    throw new MaceKenError("MK_QUERY_FAILED", message.replace(/^query\.ts:\d+:\d+: /, ""), { cause: error });
+  }
+}
+
+/** Keyed services would be too many variables; they are in `services`. */
+function canBeVariable(name: string): boolean {
+  if (name === "services" || !/^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(name)) return false;
+  try {
+    new Function(name, '"use strict"');
+    return true;
+  } catch {
+    return false; // A word of the language.
+  }
+}
+
+/** Texts are left as they are. */
+const privateField =
+  /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`|\.(#[\p{ID_Start}$_][\p{ID_Continue}$]*)/gsu;
+const readers = new Set<string>();
+
+/** `bank.#total` as `bank["#total"]`, which every object answers. */
+function withPrivates(expression: string): string {
+  return expression.replace(privateField, (text: string, name: string | undefined) => {
+    if (name === undefined) return text;
+    if (!readers.has(name))
+      Object.defineProperty(Object.prototype, name, {
+        get(this: object) {
+          return fieldsOf(this).find(([field]) => field === name)?.[1];
+        },
+      });
+    readers.add(name);
+    return `[${JSON.stringify(name)}]`;
+  });
+}
+
+/** Node 20 lacks them. All data are finite, so lists can do the work. */
+function supplyIteratorMethods(): void {
+  const prototype = Object.getPrototypeOf(Object.getPrototypeOf([][Symbol.iterator]())) as Record<string, unknown>;
+  const supply = (name: string, run: (items: unknown[], args: never[]) => unknown): void => {
+    if (name in prototype) return;
+    const value = function (this: Iterable<unknown>, ...args: never[]): unknown {
+      return run([...this], args);
+    };
+    Object.defineProperty(prototype, name, { value, configurable: true, writable: true });
+  };
+  supply("toArray", (items) => items);
+  supply("take", (items, [count]) => items.slice(0, count).values());
+  supply("drop", (items, [count]) => items.slice(count).values());
+  for (const name of ["map", "filter", "flatMap"] as const)
+    supply(name, (items, args) => (items[name] as (...args: never[]) => unknown[])(...args).values());
+  for (const name of ["reduce", "forEach", "some", "every", "find"] as const)
+    supply(name, (items, args) => (items[name] as (...args: never[]) => unknown)(...args));
+}

@@ -1,0 +1,114 @@
+/**
+ * `maceken query`: evaluates an expression over a node's last durable state, in a process of its own. The node may be running and
+ * is not disturbed.
+ */
+import { installRuntime } from "../../async/install.ts";
+import { visibleLine } from "../../base/visible-text.ts";
+import { stopTracking } from "../../heap/tracked-collections.ts";
+import { printView } from "../../observe/words/print-view.ts";
+import { csvLine, itemsOf, plainOf, rowsOf } from "../../observe/state/query-rows.ts";
+import { viewOf } from "../../observe/words/view.ts";
+import { allServices } from "../../turn/service-table.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { loadApp } from "../common/load-app.ts";
+import { print, printJson, table } from "../common/output.ts";
+import { usage } from "../common/parse.ts";
+import { evaluate } from "./query-expression.ts";
+import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+
+export const command: CommandSpec = {
+  name: "query",
+  summary: "ask a node's state a question, also while it is running",
+  description: [
+    "EXPRESSION is TypeScript. Each service is a variable, and `services` is a Map of all, keyed ones too. A list, Map or iterator is",
+    "printed as a table with a column for each field. Reads the last durable state from disk; changes are not kept.",
+    "Private fields can be read. The command needs as much memory as the node, and delays none of its turns.",
+  ].join("\n"),
+  arguments: [
+    { name: "DIR", help: "the data directory, or a backup" },
+    { name: "EXPRESSION", help: "such as 'orders.orders.values().filter((order) => order.state === \"packing\")'" },
+  ],
+  options: {
+    app: {
+      type: "string",
+      value: "FILE",
+      help: "the app's module, so that methods and getters of its classes can be used",
+    },
+    skip: { type: "number", value: "N", least: 0, help: "leave out the first N items" },
+    limit: { type: "number", value: "N", help: "show at most N items; default 100 for a table, otherwise all" },
+    csv: { type: "boolean", help: "print CSV; texts that a spreadsheet would run begin with an apostrophe" },
+    json: { type: "boolean", help: "print JSON: dates, bigints and refs as texts" },
+  },
+  example: "maceken query ./bank-data 'bank.accounts.values().filter(({ balance }) => balance < 0)'",
+  run,
+};
+
+const tableRows = 100;
+const cellWidth = 60;
+/** So that the text of a million items is never in memory as a whole. */
+const printedAtOnce = 1_000;
+
+async function run({ arguments: given, values, numbers, flags }: CommandInput): Promise<number> {
+  if (flags["csv"] === true && flags["json"] === true) throw usage(command, "use either --csv or --json");
+  if (values["app"] !== undefined) await loadApp(values["app"]);
+  installRuntime();
+  stopTracking();
+  const directory = given["DIR"]!;
+  const { kernel } = await whileRunning(directory, () => readDirectory(directory));
+  const result = evaluate(given["EXPRESSION"]!, new Map(allServices(kernel.state)));
+  const found = itemsOf(result);
+  if (found === undefined) {
+    if (flags["csv"] === true) await print(csvLine([result]));
+    else if (flags["json"] === true) await printJson(plainOf(result) ?? null);
+    else await print(`${printView(viewOf(result))}\n`);
+    return exitCode.ok;
+  }
+  const all = [...found];
+  const isTable = flags["csv"] !== true && flags["json"] !== true;
+  const skip = numbers["skip"] ?? 0;
+  const items = all.slice(skip, skip + (numbers["limit"] ?? (isTable ? tableRows : Infinity)));
+  if (flags["json"] === true) return printItems(items);
+  const { columns, rows } = rowsOf(items, result instanceof Map);
+  if (!isTable) {
+    await print(csvLine(columns));
+    for (let at = 0; at < rows.length; at += printedAtOnce)
+      await print(
+        rows
+          .slice(at, at + printedAtOnce)
+          .map(csvLine)
+          .join(""),
+      );
+    return exitCode.ok;
+  }
+  if (rows.length > 0)
+    await print(
+      table(
+        columns,
+        rows.map((row) => row.map(cellText)),
+      ),
+    );
+  const next = skip + rows.length;
+  const more = next < all.length ? `; --skip ${next} shows the next` : "";
+  const count = rows.length === all.length ? "" : `${rows.length.toLocaleString("en")} of `;
+  await print(`${count}${all.length.toLocaleString("en")} ${all.length === 1 ? "item" : "items"}${more}\n`);
+  return exitCode.ok;
+}
+
+async function printItems(items: readonly unknown[]): Promise<number> {
+  for (let at = 0; at < items.length; at += printedAtOnce) {
+    const texts = items.slice(at, at + printedAtOnce).map((item) => JSON.stringify(plainOf(item)) ?? "null");
+    await print(`${at === 0 ? "[\n" : ",\n"}${texts.join(",\n")}`);
+  }
+  await print(items.length === 0 ? "[]\n" : "\n]\n");
+  return exitCode.ok;
+}
+
+function cellText(value: unknown): string | number {
+  if (value === undefined) return "";
+  if (typeof value === "number") return value;
+  const text =
+    typeof value === "string" ? value : printView(viewOf(value, { depth: 1, items: 5, stringUnits: 40, total: 50 }));
+  const line = visibleLine(text).replace(/ {2,}/g, " ");
+  return line.length > cellWidth ? `${line.slice(0, cellWidth - 1)}…` : line;
+}

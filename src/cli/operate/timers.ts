@@ -1,0 +1,40 @@
+/** `maceken timers`: lists the durable timers of a node. */
+import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/state/timers.ts";
+import { ask } from "./ask.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { print, printJson, table } from "../common/output.ts";
+
+export const command: CommandSpec = {
+  name: "timers",
+  summary: "list durable timers",
+  description:
+    "Lists what `this.turn.schedule` and `this.turn.every` have set, the next one first. Also works when the node is not running.",
+  arguments: [
+    { name: "ACTION", choices: ["ls"], help: "ls" },
+    { name: "DIR", help: "the data directory" },
+  ],
+  options: { json: { type: "boolean", help: "print JSON" } },
+  example: "maceken timers ls ./bank-data",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const timers: TimerReport[] = [];
+  for (let more = true, after = 0; more; after = timers.at(-1)?.id ?? 0) {
+    const { answer } = await ask<TimerReports>(input.arguments["DIR"]!, { command: "timers ls", after });
+    timers.push(...answer.timers);
+    more = answer.more;
+  }
+  timers.sort((a, b) => (a.dueAt < b.dueAt ? -1 : a.dueAt > b.dueAt ? 1 : a.id - b.id));
+  if (input.flags["json"] === true) await printJson(timers);
+  else if (timers.length === 0) await print("no timers\n");
+  else
+    await print(
+      table(
+        ["ID", "DUE", "WHAT", "NAME", "AGAIN"],
+        timers.map((timer) => [timer.id, timer.dueAt, timer.what, timer.name ?? "-", rhythmOf(timer) || "-"]),
+      ),
+    );
+  return exitCode.ok;
+}

@@ -1,0 +1,70 @@
+/**
+ * One node of `maceken dev`, in a process of its own: `maceken run`, which also describes the node to the parent process,
+ * and stops when the parent process asks it to or has ended.
+ */
+import { existsSync, readFileSync } from "node:fs";
+import { Declarations } from "../../compile/declarations.ts";
+import { isCompilable } from "../../compile/module-format.ts";
+import { programFiles } from "../../compile/reachable-modules.ts";
+import type { MaceNode } from "../../node/mace-node.ts";
+import { nodeInternals } from "../../node/node.ts";
+import { exampleCalls } from "./example-calls.ts";
+import { exitCodeOf } from "../common/exit-codes.ts";
+import { demandFile } from "../common/load-app.ts";
+import { printError } from "../common/output.ts";
+import { parseCommand } from "../common/parse.ts";
+import { command, runNode } from "./run.ts";
+import { stopRequested } from "./stop-request.ts";
+
+/** What the process sends when its node is ready. */
+export interface Ready {
+  /** Lines for a shell that call the node. */
+  readonly calls: readonly string[];
+  /** The code that gives new services their first values, by place, such as `stock.items`. */
+  readonly initialisers: Readonly<Record<string, string>>;
+}
+
+function describe(node: MaceNode<object>, file: string): Ready {
+  const declarations = new Declarations();
+  for (const each of programFiles(file))
+    if (isCompilable(each) && existsSync(each)) declarations.add(each, readFileSync(each, "utf8"));
+  const {
+    state: { services },
+    options: { app },
+  } = nodeInternals(node).kernel;
+  const initialisers = [...services].flatMap(([name, { constructor }]) => [
+    [`the call of service("${name}", …)`, String(app.factories.get(name))],
+    ...Object.entries(declarations.initialisersOf(constructor.name)).map(([key, code]) => [`${name}.${key}`, code]),
+  ]);
+  return {
+    calls: exampleCalls(services, app, declarations, `localhost:${node.address.http!.port}`),
+    initialisers: Object.fromEntries(initialisers),
+  };
+}
+
+let isReady = false;
+
+/** Any message from the parent process means that. */
+const stopOrdered = new Promise<undefined>((resolve) => {
+  const stop = (): void => {
+    // A start may take long, or never end. Nothing is lost.
+    if (!isReady) process.exit();
+    resolve(undefined);
+  };
+  process.once("message", stop);
+  process.once("disconnect", stop);
+  if (!process.connected) stop();
+});
+
+try {
+  const input = parseCommand(command, process.argv.slice(2));
+  const file = demandFile(input.arguments["APP"]!);
+  process.exitCode = await runNode(input, Promise.race([stopRequested(), stopOrdered]), (node) => {
+    isReady = true;
+    if (process.connected) process.send!(describe(node as MaceNode<object>, file));
+  });
+} catch (error) {
+  printError(error, false);
+  process.exitCode = exitCodeOf(error);
+}
+process.exit();

@@ -1,0 +1,135 @@
+/**
+ * The process of one node of `maceken dev`. A node has one process at a time: when a file is saved, a new one starts as
+ * soon as the last one has ended. One that was killed starts again, and one that has failed when its files change.
+ */
+import { programFiles } from "../../compile/reachable-modules.ts";
+import { type DevChild, startDevChild } from "./dev-child.ts";
+import type { Ready } from "./dev-node.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { FileWatch } from "./file-watch.ts";
+
+/** The pause before a process that was killed starts again. It doubles until the node is ready. */
+const leastPauseMs = 100;
+const mostPauseMs = 10_000;
+
+export interface DevOutput {
+  /** A line of the node or about it. */
+  line(text: string): void;
+  /** The node is ready, or has ended and waits for a change. `lastCode`: the last error code that it printed. */
+  settled(lastCode: string | undefined): void;
+}
+
+export class DevProcess {
+  /** How to call the node, once it was ready. */
+  calls: readonly string[] = [];
+  /** There is a process while this is "starting", "ready" or "ending". */
+  #state: "waiting" | "pausing" | "starting" | "ready" | "ending" = "waiting";
+  #child: DevChild | undefined;
+  /** Set when no other process is to start. Called when the last one has ended. */
+  #closed: (() => void) | undefined;
+  readonly #file: string;
+  readonly #args: readonly string[];
+  readonly #output: DevOutput;
+  readonly #startChild: typeof startDevChild;
+  readonly #watch = new FileWatch(() => this.changed());
+  #pause: NodeJS.Timeout | undefined;
+  #pauseMs = leastPauseMs;
+  #initialisers: Ready["initialisers"] = {};
+
+  /** `file`: the absolute path of the app's module. `args`: those of `maceken run`. */
+  constructor(file: string, args: readonly string[], output: DevOutput, startChild = startDevChild) {
+    this.#file = file;
+    this.#args = args;
+    this.#output = output;
+    this.#startChild = startChild;
+  }
+
+  /** Whether the node is ready, or has ended and waits for a change. */
+  get isSettled(): boolean {
+    return this.#state === "ready" || this.#state === "waiting";
+  }
+
+  start(): void {
+    clearTimeout(this.#pause);
+    this.#state = "starting";
+    this.#watch.watch(programFiles(this.#file));
+    let lastCode: string | undefined;
+    this.#child = this.#startChild(this.#args, {
+      line: (line) => {
+        lastCode = /^(MK_[A-Z_]+): /.exec(line)?.[1] ?? lastCode;
+        this.#output.line(line);
+      },
+      ready: (ready) => this.#ready(ready),
+      ended: (code, signal) => this.#ended(code, signal, lastCode),
+    });
+  }
+
+  /** One of the node's files is not what the process has read. */
+  changed(): void {
+    if (this.#closed !== undefined) return;
+    if (this.#child === undefined) this.start();
+    else this.#end(this.#child);
+  }
+
+  /** Ends the process for good, and resolves when it has ended. */
+  close(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#closed = resolve;
+      this.#watch.watch(new Set());
+      clearTimeout(this.#pause);
+      if (this.#child === undefined) resolve();
+      else this.#end(this.#child);
+    });
+  }
+
+  #end(child: DevChild): void {
+    const before = this.#state;
+    this.#state = "ending";
+    if (before === "ready") child.stop();
+    // A start may take long, and nothing is lost.
+    else if (before === "starting") child.kill();
+  }
+
+  #ready({ calls, initialisers }: Ready): void {
+    // It may have been sent before the process was killed.
+    if (this.#state !== "starting") return;
+    this.#compare(initialisers);
+    this.calls = calls;
+    this.#state = "ready";
+    this.#pauseMs = leastPauseMs;
+    this.#output.settled(undefined);
+  }
+
+  /** Somebody who changes an initial value and sees the old one needs to know why. */
+  #compare(initialisers: Ready["initialisers"]): void {
+    for (const [place, code] of Object.entries(initialisers))
+      if ((this.#initialisers[place] ?? code) !== code)
+        this.#output.line(
+          `${place} has changed, but the node keeps what it has stored: initial values are for new nodes. Change stored values with a message, or in upgraded()`,
+        );
+    this.#initialisers = initialisers;
+  }
+
+  #ended(code: number | null, signal: NodeJS.Signals | null, lastCode: string | undefined): void {
+    const before = this.#state;
+    this.#child = undefined;
+    if (this.#closed !== undefined) return this.#closed();
+    if (before === "ending") return this.start();
+    // After a signal that asks it to stop, a node that was ready ends cleanly.
+    if (signal !== null || (before === "ready" && code === exitCode.ok)) {
+      this.#state = "pausing";
+      this.#output.line(`the process was ${signal === null ? "stopped" : `killed (${signal})`}: it starts again`);
+      this.#pause = setTimeout(() => this.start(), this.#pauseMs);
+      this.#pauseMs = Math.min(2 * this.#pauseMs, mostPauseMs);
+      return;
+    }
+    this.#state = "waiting";
+    const how = code === exitCode.ok ? "" : ` (exit code ${code})`;
+    const next =
+      code === exitCode.addressInUse
+        ? "all nodes start again with other ports"
+        : "it starts again when you save one of its files";
+    this.#output.line(`the process has ended${how}: ${next}`);
+    this.#output.settled(lastCode);
+  }
+}

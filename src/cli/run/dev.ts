@@ -1,0 +1,156 @@
+/**
+ * `maceken dev`: runs the nodes of a program while it is being written. Each is a process of its own (dev-process.ts);
+ * here they get names, ports, keys and each other's addresses, and share one terminal.
+ */
+import { createServer } from "node:net";
+import { basename, extname, join } from "node:path";
+import { styleText } from "node:util";
+import { isName } from "../../base/address.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { DevProcess } from "./dev-process.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { nodeKey } from "./key.ts";
+import { demandFile } from "../common/load-app.ts";
+import { print } from "../common/output.ts";
+import { usage } from "../common/parse.ts";
+import { stopRequested } from "./stop-request.ts";
+
+const defaultHttpPort = 8080;
+const firstPeerPort = 7101;
+const mostPort = 65_535;
+const colours = ["cyan", "magenta", "green", "yellow", "blue"] as const;
+
+export const command: CommandSpec = {
+  name: "dev",
+  summary: "run the nodes of a program while you write it",
+  description: [
+    'Each APP becomes a node with the name of its file: shop/orders.ts is orders, and other nodes reach it with ref("orders/SERVICE").',
+    "The nodes are connected, accept HTTP requests on loopback, and start again when you save one of their files or kill them. Their state stays.",
+    "Ctrl-C stops all of them.",
+  ].join("\n"),
+  arguments: [{ name: "APP", help: "an app's module; NAME=APP gives the node another name", multiple: true }],
+  options: {
+    data: { type: "string", value: "DIR", help: "where the data directories of the nodes are; default data" },
+    http: {
+      type: "number",
+      value: "PORT",
+      most: mostPort,
+      help: `the first node's port for HTTP; the others get the next free ones. Default ${defaultHttpPort}`,
+    },
+  },
+  example: "maceken dev orders.ts stock.ts",
+  run,
+};
+
+interface DevNode {
+  readonly name: string;
+  readonly file: string;
+  readonly data: string;
+}
+
+async function run(input: CommandInput): Promise<number> {
+  const nodes = nodesOf(input.lists["APP"]!, input.values["data"] ?? "data");
+  const firstHttpPort = input.numbers["http"] ?? defaultHttpPort;
+  const stopping = stopRequested().then(() => "stop");
+  for (;;) {
+    let portTaken: (why: string) => void;
+    const taken = new Promise<string>((resolve) => (portTaken = resolve));
+    const processes = await startAll(nodes, firstHttpPort, () => portTaken("ports"));
+    const why = await Promise.race([stopping, taken]);
+    await Promise.all(processes.map((each) => each.close()));
+    if (why === "stop") return exitCode.ok;
+  }
+}
+
+function nodesOf(apps: readonly string[], parent: string): DevNode[] {
+  const nodes: DevNode[] = [];
+  for (const text of apps) {
+    const [, given, path = text] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
+    const file = demandFile(path);
+    const name = given ?? basename(path, extname(path));
+    const remedy = `name the node yourself: NAME=${path}`;
+    if (!isName(name)) throw usage(command, `${JSON.stringify(name)} is not a name for a node; ${remedy}`);
+    if (nodes.some((other) => other.name === name)) throw usage(command, `two nodes are called ${name}; ${remedy}`);
+    nodes.push({ name, file, data: join(parent, name) });
+  }
+  return nodes;
+}
+
+/** `onPortTaken`: another process took one of the ports before the node did. All nodes then need new addresses. */
+async function startAll(
+  nodes: readonly DevNode[],
+  firstHttpPort: number,
+  onPortTaken: () => void,
+): Promise<DevProcess[]> {
+  const http = await freePorts(firstHttpPort, nodes.length);
+  const listen = await freePorts(firstPeerPort, nodes.length);
+  // Nodes that know each other's keys do not have to warn about their first contact.
+  const keys = await Promise.all(nodes.map(({ data }) => nodeKey(data)));
+  const width = Math.max(...nodes.map(({ name }) => name.length));
+  const shownCalls = new Set<string>();
+  /** Then the addresses of the other nodes are soon wrong, too. */
+  let isPortTaken = false;
+  const processes: DevProcess[] = nodes.map(({ name, file, data }, i) => {
+    const peers = nodes.flatMap((peer, j) =>
+      j === i ? [] : ["--peer", `${peer.name}=127.0.0.1:${listen[j]}#${keys[j]!.key}`],
+    );
+    const args = [file, "--name", name, "--data", data, "--http", `127.0.0.1:${http[i]}`, ...peers];
+    if (nodes.length > 1) args.push("--listen", `127.0.0.1:${listen[i]}`);
+    const mark = coloured(`${name.padEnd(width)} | `, i);
+    return new DevProcess(file, args, {
+      line: (text) => void print(`${mark}${text}\n`),
+      settled(lastCode) {
+        if (lastCode !== undefined && dataDoNotFit.has(lastCode)) void print(startAfresh(nodes));
+        if (lastCode === "MK_ADDRESS_IN_USE") {
+          isPortTaken = true;
+          onPortTaken();
+        }
+        if (isPortTaken || !processes.every(({ isSettled }) => isSettled)) return;
+        const fresh = processes.flatMap(({ calls }) => calls).filter((call) => !shownCalls.has(call));
+        for (const call of fresh) shownCalls.add(call);
+        if (fresh.length > 0) void print(`\nIn another terminal:\n${fresh.map((call) => `${call}\n`).join("")}\n`);
+      },
+    });
+  });
+  for (const each of processes) each.start();
+  return processes;
+}
+
+/** Errors that can be avoided by giving up what the nodes have stored. */
+const dataDoNotFit: ReadonlySet<string> = new Set([
+  "MK_CLASS_AMBIGUOUS",
+  "MK_CLASS_MISSING",
+  "MK_FRAMES_OUTDATED",
+  "MK_METHOD_MISSING",
+  "MK_SERVICE_REMOVED",
+  "MK_UPGRADE_FAILED",
+  "MK_VERSION_LOWER",
+]);
+
+/** All of them, because nodes remember how far they have come with each other. */
+function startAfresh(nodes: readonly DevNode[]): string {
+  const directories = nodes.map(({ data }) => data).join(" ");
+  return `\nIf you do not need what the nodes have stored: press Ctrl-C, \`rm -r ${directories}\`, and start again.\n\n`;
+}
+
+function coloured(text: string, i: number): string {
+  return process.stdout.isTTY && process.stdout.hasColors() ? styleText(colours[i % colours.length]!, text) : text;
+}
+
+async function freePorts(first: number, count: number): Promise<number[]> {
+  const ports: number[] = [];
+  for (let port = first; ports.length < count; port++) {
+    if (port > mostPort) throw usage(command, `not enough ports are free from ${first} on`);
+    if ((await isFree(port, "127.0.0.1")) && (await isFree(port, "::1"))) ports.push(port);
+  }
+  return ports;
+}
+
+/** A host that this machine does not have is free. */
+function isFree(port: number, host: string): Promise<boolean> {
+  const server = createServer();
+  return new Promise((resolve) => {
+    server.once("error", (error: NodeJS.ErrnoException) => resolve(error.code !== "EADDRINUSE"));
+    server.listen(port, host, () => server.close(() => resolve(true)));
+  });
+}

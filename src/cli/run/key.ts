@@ -1,0 +1,85 @@
+/**
+ * `maceken key`: prints the fingerprint of a node's key, and makes the key if the node has none yet, so that its peers
+ * can be configured before it starts for the first time. Never replaces a key.
+ */
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { ensureDirectory, readManifest, refuseStrangers } from "../../log/disk/data-directory.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { identityName, openIdentity } from "../../transport/identity-node.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode } from "../common/exit-codes.ts";
+import { logOption } from "../common/log-option.ts";
+import { print, printJson } from "../common/output.ts";
+import { withTarget } from "../common/target-directory.ts";
+
+export const command: CommandSpec = {
+  name: "key",
+  summary: "print a node's key, also before its first start",
+  description: [
+    "Prints what other nodes need to recognise this one: --peer NAME#KEY, or --peer NAME=HOST:PORT#KEY.",
+    "If DIR does not exist or is empty, the key is made there, and the first start of the node uses it. An existing key is never",
+    "replaced.",
+  ].join("\n"),
+  arguments: [{ name: "DIR", help: "the data directory" }],
+  options: { log: logOption, json: { type: "boolean", help: "print JSON" } },
+  example: "maceken key ./bank-data",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const known = await keyInLog(input);
+  const { key, isNew } =
+    known !== undefined
+      ? { key: known, isNew: false }
+      : await withTarget(input, async ({ directory, keep }) => {
+          const found = await nodeKey(directory);
+          if (found.isNew) keep(join(directory, identityName));
+          return found;
+        });
+  if (input.flags["json"] === true) await printJson({ key, new: isNew });
+  else await print(`${key}\n`);
+  return exitCode.ok;
+}
+
+/** The key of a node whose log is in a database, which may be running; undefined if it has none yet. */
+async function keyInLog({ values: { log }, arguments: { DIR: node } }: CommandInput): Promise<string | undefined> {
+  if (log === undefined) return undefined;
+  const { readCopy } = await import("../../database/read-copy.ts");
+  try {
+    const { directory, remove } = await readCopy(log, node!);
+    const key = keyInManifest(new NodeDisk(), directory);
+    remove();
+    return key === "" ? undefined : key;
+  } catch (error) {
+    if (error instanceof MaceKenError && error.code === "MK_FILE_NOT_FOUND") return undefined;
+    throw error;
+  }
+}
+
+/**
+ * The fingerprint of the key of the node in this directory. `isNew`: it was made by this call. Errors:
+ * MK_DIRECTORY_FOREIGN, MK_DIRECTORY_LOCKED, MK_DIRECTORY_UNUSABLE, MK_IDENTITY_MISSING.
+ */
+export async function nodeKey(path: string): Promise<{ readonly key: string; readonly isNew: boolean }> {
+  const directory = resolve(path);
+  const disk = new NodeDisk();
+  ensureDirectory(disk, directory);
+  const known = keyInManifest(disk, directory);
+  if (known !== "") return { key: known, isNew: false };
+  const lock = await lockDirectory(directory);
+  try {
+    if (readManifest(disk, directory) === null) refuseStrangers(disk, { path: directory, alsoOurs: [identityName] });
+    const isNew = !existsSync(join(directory, identityName));
+    return { key: (await openIdentity(directory, undefined)).fingerprint, isNew };
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Empty if the node has not started yet. */
+function keyInManifest(disk: NodeDisk, directory: string): string {
+  return String.fromCharCode(...(readManifest(disk, directory)?.meta ?? []));
+}

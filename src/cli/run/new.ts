@@ -1,0 +1,19 @@
+/** `maceken new`: makes a new project, with the same program as `npm create maceken`. */
+import { pathToFileURL } from "node:url";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { packageFile } from "../common/package-files.ts";
+
+export const command: CommandSpec = {
+  name: "new",
+  summary: "make a project with two services, tests and settings",
+  arguments: [{ name: "FOLDER", help: "where; new or empty" }],
+  options: {},
+  example: "maceken new shop",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const program = pathToFileURL(packageFile("create-maceken/project.js")).href;
+  const { makeProject } = (await import(program)) as { makeProject(folder: string, startedAs: string): number };
+  return makeProject(input.arguments["FOLDER"]!, process.argv[1]!);
+}

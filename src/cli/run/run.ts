@@ -1,0 +1,360 @@
+/**
+ * `maceken run`: runs one node in the foreground. Mistakes that the command line alone reveals are refused before the
+ * data directory is touched. One line on stdout says that the node is ready; notes go to stderr.
+ */
+import { isName } from "../../base/address.ts";
+import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { parseHostPort, showHostPort } from "../../node/host-port.ts";
+import { parsePeerAddress } from "../../node/peer-address.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import type { CommandInput, CommandSpec } from "../common/command.ts";
+import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
+import { demandFile, loadApp } from "../common/load-app.ts";
+import { notesToStderr } from "../../observe/words/note-output.ts";
+import { programFrames } from "../../observe/words/program-frames.ts";
+import { printError, printNow } from "../common/output.ts";
+import { usage } from "../common/parse.ts";
+import { stopRequested } from "./stop-request.ts";
+
+const megabyte = 1024 * 1024;
+const mostMegabytes = 9_999_999;
+/** How long a standby may need to remove its copy of the data. */
+const longestEndMs = 5_000;
+
+export const command: CommandSpec = {
+  name: "run",
+  summary: "run an app as a node, in the foreground",
+  description: [
+    'Creates DIR if it does not exist, and then prints "a new node in DIR". A node that is already there continues where it was.',
+    "With --log, a process is a standby as long as another one has the node, and takes over when that has stopped or is lost.",
+    "SIGTERM, SIGINT and SIGHUP stop the node cleanly; a second SIGTERM or SIGINT ends it at once. Killing it loses nothing.",
+    "A node that should outlive its terminal needs setsid; nohup does not help, because Node.js undoes its setting.",
+    "Without HOST, --http and --admin listen on loopback only. Port 0 picks a free port.",
+    "--http-keep-alive-ms must be longer than a load balancer in front keeps idle connections, or some requests get a 502. The",
+    "default is enough for Google Cloud (600 s), but not for Envoy (an hour).",
+    "If MACEKEN_ADMIN_TOKEN is set, the dashboard asks for it; on other addresses than loopback it needs one.",
+  ].join("\n"),
+  arguments: [{ name: "APP", help: "the app's module, TypeScript or JavaScript, with app(…) as its default export" }],
+  options: {
+    name: { type: "string", value: "NAME", required: true, help: "the node's name, which peers use to address it" },
+    data: { type: "string", value: "DIR", help: "the data directory; either this or --log is required" },
+    log: {
+      type: "string",
+      value: "URL",
+      help: "keep the node's data in a PostgreSQL database instead: postgres://HOST,HOST/DATABASE",
+    },
+    archive: {
+      type: "string",
+      value: "DIR|URL",
+      help: "also keep the log here, to restore any turn: a directory, or s3://BUCKET/PREFIX",
+    },
+    "keep-archive": {
+      type: "string",
+      value: "TIME",
+      help: 'how long every turn can be restored, such as "30 d"; default for ever',
+    },
+    listen: {
+      type: "string",
+      value: "HOST:PORT",
+      help: "address on which other nodes connect; without it, this node can only connect to them",
+    },
+    peer: {
+      type: "string",
+      value: "NAME[=HOST:PORT][#KEY]",
+      multiple: true,
+      help: "a node to talk to; without an address, it has to connect to this one",
+    },
+    http: { type: "string", value: "[HOST:]PORT", help: "address for HTTP requests" },
+    admin: {
+      type: "string",
+      value: "[HOST:]PORT",
+      help: "address for the dashboard and, instead of --http, for /metrics, /livez and /readyz",
+    },
+    "http-keep-alive-ms": {
+      type: "number",
+      least: 0,
+      most: 2 ** 31 - 1,
+      value: "N",
+      help: "how long to keep idle HTTP connections open; default 620000, 0 means for ever",
+    },
+    accept: {
+      type: "string",
+      value: "WHO",
+      choices: ["listed", "any"],
+      help: "which nodes may connect: those listed with --peer, or any node; default listed",
+    },
+    audit: {
+      type: "string",
+      value: "HOW",
+      choices: ["full", "rolling", "off"],
+      help: "how often to look for writes that MaceKen cannot see; default rolling",
+    },
+    "outbox-quota": {
+      type: "number",
+      most: mostMegabytes,
+      value: "MB",
+      help: "limit for messages that wait for one peer; default 1024",
+    },
+    "answers-quota": {
+      type: "number",
+      most: mostMegabytes,
+      value: "MB",
+      help: "disk space for answers that are kept for idempotency keys; default 4096",
+    },
+    "keep-answers": {
+      type: "string",
+      value: "TIME",
+      help: 'how long answers to idempotency keys are kept, such as "7 d"; default "24 h"',
+    },
+    "max-message": {
+      type: "number",
+      most: mostMegabytes,
+      value: "MB",
+      help: "longest message between nodes; default 16; of two nodes, the lower limit applies",
+    },
+    "max-turn-ms": {
+      type: "number",
+      least: 0,
+      most: 2 ** 31 - 1,
+      value: "N",
+      help: "end the process (exit code 9) when a turn runs longer than this; default 30000, 0 means never",
+    },
+    wait: {
+      type: "number",
+      least: 0,
+      most: 86_400,
+      otherwise: 60,
+      value: "[SECONDS]",
+      help: "how long to wait for a process that uses DIR (60 without a number), or to be a standby",
+    },
+    "take-over": {
+      type: "boolean",
+      help: "take the node over from the process that runs it; with --log, only as another version",
+    },
+    "take-back": {
+      type: "boolean",
+      help: "let the app go on with data of a newer version; upgrade --dry-run --take-back tries it",
+    },
+    "standby-reads": {
+      type: "boolean",
+      help: "with --log: while another process has the node, answer messages that are declared readOnly",
+    },
+    "drain-frames": { type: "boolean", help: "let suspended async calls finish, start no new ones, then stop" },
+    "insecure-plaintext": {
+      type: "boolean",
+      help: "no encryption and no proof of identity between nodes; for measurements, on loopback only",
+    },
+    "without-ken": {
+      type: "boolean",
+      help: "no durability and no exactly-once delivery; for comparison, never with data that matter",
+    },
+    json: {
+      type: "boolean",
+      help: "print the ready line, notes and errors as JSON, which `pino-pretty -m message` can show",
+    },
+  },
+  example: "maceken run bank.ts --name bank --data ./bank-data --http 127.0.0.1:8080 --listen 127.0.0.1:7101",
+  run,
+};
+
+function run(input: CommandInput): Promise<number> {
+  return runNode(input, stopRequested());
+}
+
+/** Runs until `stopping` resolves, with a reason if there is one to print, or until the node fails. */
+export async function runNode(
+  input: CommandInput,
+  stopping: Promise<string | undefined>,
+  onReady: (node: object) => void = () => {},
+): Promise<number> {
+  const json = input.flags["json"] === true;
+  const file = input.arguments["APP"]!;
+  const name = input.values["name"]!;
+  if (!isName(name))
+    throw usage(command, `--name ${JSON.stringify(name)} is not a name: use letters, digits, '.', '_' and '-'`);
+  const { listen, data, log } = input.values;
+  if ((data === undefined) === (log === undefined))
+    throw usage(command, data === undefined ? "--data DIR is missing" : "give either --data or --log, not both");
+  if (listen !== undefined) parseHostPort(listen, "--listen");
+  const http = httpAddress(input, "http");
+  const admin = httpAddress(input, "admin");
+  // Not an option: everybody on the machine can read a command line.
+  const adminToken = process.env["MACEKEN_ADMIN_TOKEN"];
+  const { archive, "keep-answers": keepAnswers, "keep-archive": keepArchive } = input.values;
+  const peers = peersOf(input.lists["peer"]!, name);
+  const {
+    "outbox-quota": outboxQuota,
+    "answers-quota": answersQuota,
+    "max-message": maxMessage,
+    "max-turn-ms": maxTurnMs,
+    "http-keep-alive-ms": httpKeepAliveMs,
+    wait,
+  } = input.numbers;
+  demandFile(file);
+
+  catchStrays(json);
+  // Import our own modules first: once the loader's hooks are installed, each import takes longer.
+  const { startNode } = await import("../../node/start-node.ts");
+  const { nodeInternals } = await import("../../node/node.ts");
+  (await import("../../node/watchdog.ts")).ownProcess(json);
+  const app = await loadApp(file);
+  const onNote = notesToStderr(json);
+  let fatal: ((code: number) => void) | undefined;
+  const failed = new Promise<number>((resolve) => (fatal = resolve));
+  const ending = new AbortController();
+  const starting = startNode({
+    app: app as never,
+    signal: ending.signal,
+    name,
+    ...(data === undefined ? {} : { data }),
+    ...(log === undefined ? {} : { log }),
+    ...(archive === undefined ? {} : { archive }),
+    ...(keepArchive === undefined ? {} : { keepArchive: keepArchive as "30 d" }),
+    peers,
+    accept: input.values["accept"] === "any" ? "any" : "listed",
+    ...(input.values["audit"] === undefined ? {} : { audit: input.values["audit"] as "full" }),
+    ...(outboxQuota === undefined ? {} : { outboxQuotaBytes: outboxQuota * megabyte }),
+    ...(answersQuota === undefined ? {} : { answersQuotaBytes: answersQuota * megabyte }),
+    ...(maxMessage === undefined ? {} : { maxMessageBytes: maxMessage * megabyte }),
+    durable: input.flags["without-ken"] !== true,
+    drainFrames: input.flags["drain-frames"] === true,
+    insecurePlaintext: input.flags["insecure-plaintext"] === true,
+    onNote,
+    onFatal: (error) => {
+      printError(error, json);
+      fatal!(exitCodeOf(error));
+    },
+    ...(maxTurnMs === undefined ? {} : { maxTurnMs }),
+    ...(httpKeepAliveMs === undefined ? {} : { httpKeepAliveMs }),
+    ...(listen === undefined ? {} : { listen }),
+    ...(http === undefined ? {} : { http }),
+    ...(admin === undefined ? {} : { admin }),
+    ...(adminToken === undefined ? {} : { adminToken }),
+    ...(keepAnswers === undefined ? {} : { keepAnswers: keepAnswers as "7 d" }),
+    ...(wait === undefined ? {} : { waitForDirectoryMs: wait * 1000 }),
+    takeOver: input.flags["take-over"] === true,
+    takeBack: input.flags["take-back"] === true,
+    standbyReads: input.flags["standby-reads"] === true,
+    onTakenOver() {
+      onNote({ level: "info", message: "another process has taken over the node" });
+      fatal!(exitCode.ok);
+    },
+  });
+  const mayWait = wait !== undefined || log !== undefined;
+  const node = await (mayWait ? Promise.race([starting, stopping.then(() => undefined)]) : starting);
+  if (node === undefined) {
+    ending.abort();
+    // It may still wait for the directory. If not, it ends as if it were killed, which loses nothing.
+    if (log !== undefined)
+      await Promise.race([starting.then((late) => late.stop()).catch(() => {}), delay(longestEndMs)]);
+    return exitCode.ok;
+  }
+  printReady(node, nodeInternals(node).isNew ? (data ?? "the database") : undefined, json);
+  onReady(node);
+  // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
+  // does.
+  setInterval(() => {}, 2 ** 30);
+  const drained = input.flags["drain-frames"] === true ? [drain(nodeInternals(node).kernel, json)] : [];
+  const stopped = stopping.then((why) => {
+    if (why !== undefined) onNote({ level: "warn", message: why });
+    return exitCode.ok;
+  });
+  const code = await Promise.race([failed, stopped, ...drained]);
+  if (code === exitCode.ok) await node.stop();
+  return code;
+}
+
+const drainLookMs = 100;
+
+/** Resolves when no call is suspended any more. */
+async function drain({ state }: Kernel, json: boolean): Promise<number> {
+  while ((state.suspended?.size ?? 0) > 0) await delay(drainLookMs);
+  printNow(json ? `${JSON.stringify({ drained: true })}\n` : "maceken: no call is suspended any more\n");
+  return exitCode.ok;
+}
+
+interface Ready {
+  readonly name: string;
+  readonly key: string;
+  readonly turn: number;
+  readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
+}
+
+/** `newIn`: the data directory, if it did not contain a node before. Printing it reveals a mistyped --data. */
+function printReady(
+  { name, key, turn, address: { listen, http, admin } }: Ready,
+  newIn: string | undefined,
+  json: boolean,
+): void {
+  const ms = Math.round(performance.now());
+  // The time that Node itself needed before any of our code could run.
+  const bootMs = Math.round(performance.nodeTiming.bootstrapComplete);
+  if (json) {
+    printNow(
+      `${JSON.stringify({ ready: true, name, key, new: newIn !== undefined, listen: listen ?? null, http: http ?? null, admin: admin ?? null, turn, ms, bootMs, pid: process.pid })}\n`,
+    );
+    return;
+  }
+  const parts = [`maceken: ${name} ready`];
+  if (newIn !== undefined) parts.push(`a new node in ${newIn}`);
+  if (listen !== undefined) parts.push(`peers on ${showHostPort(listen)}`);
+  if (http !== undefined) parts.push(`http on ${showHostPort(http)}`);
+  if (admin !== undefined) parts.push(`admin on ${showHostPort(admin)}`);
+  printNow(`${[...parts, `turn ${turn}`, `${ms} ms`].join(", ")}\n`);
+}
+
+/** A port alone means loopback. To make the node reachable from other machines, the operator must name a host. */
+function httpAddress({ values }: CommandInput, option: "http" | "admin"): string | undefined {
+  const text = values[option];
+  if (text === undefined) return undefined;
+  const address = /^:?\d+$/.test(text) ? `127.0.0.1:${text.replace(":", "")}` : text;
+  parseHostPort(address, `--${option}`);
+  return address;
+}
+
+function peersOf(list: readonly string[], own: string): Record<string, string | null> {
+  const peers: Record<string, string | null> = {};
+  for (const text of list) {
+    const end = text.search(/[=#]/);
+    const peer = end < 0 ? text : text.slice(0, end);
+    const address = end < 0 ? null : text.slice(text[end] === "=" ? end + 1 : end);
+    if (!isName(peer) || address === "")
+      throw usage(command, `--peer ${JSON.stringify(text)} is not NAME=HOST:PORT, NAME#KEY or NAME=HOST:PORT#KEY`);
+    if (peer === own) throw usage(command, `--peer ${peer} is this node itself`);
+    if (Object.hasOwn(peers, peer)) throw usage(command, `--peer ${peer} was given twice`);
+    if (parsePeerAddress(address, `--peer ${peer}`).address?.port === 0)
+      throw usage(command, `--peer ${text}: give the port on which the peer listens, not 0`);
+    peers[peer] = address;
+  }
+  return peers;
+}
+
+/**
+ * Ends the process when the program throws an error outside of a turn, because the node can only keep its guarantees
+ * while its process is sound (fault 36).
+ */
+function catchStrays(json: boolean): void {
+  process.on("uncaughtException", (error: unknown, origin) => {
+    if (isBug(error)) printError(error, json);
+    else {
+      const what =
+        origin === "unhandledRejection"
+          ? "a promise was rejected and nothing handled the rejection"
+          : "an error was thrown outside of a turn";
+      const shown =
+        error instanceof Error
+          ? `${nameAndMessageOf(error)}\n${programFrames(error.stack ?? "")}`.trimEnd()
+          : String(error);
+      // An error of our own says how to avoid it; the general remedy cannot.
+      const options = error instanceof MaceKenError ? { cause: error, remedy: error.remedy } : { cause: error };
+      printError(new MaceKenError("MK_UNCAUGHT", `${what}: ${shown}`, options), json);
+    }
+    process.exit(isBug(error) ? exitCode.bug : exitCode.uncaught);
+  });
+}
+
+function isBug(error: unknown): boolean {
+  return error instanceof Error && error.name === "AssertionFailure";
+}
