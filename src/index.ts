@@ -11,8 +11,8 @@ export { app, type App, type AppOptions } from "./service/app.ts";
 export { effect, type EffectOptions } from "./service/effect.ts";
 export type { AskedMessage, HttpOptions } from "./service/http-options.ts";
 export { watch, type Watch } from "./service/aspect.ts";
-export { persistent } from "./heap/persistent.ts";
-export { volatile } from "./heap/volatile.ts";
+export { persistent } from "./heap/classes/persistent.ts";
+export { volatile } from "./heap/classes/volatile.ts";
 export { durable } from "./async/durable.ts";
 export type {
   Answer,

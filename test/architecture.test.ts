@@ -114,7 +114,7 @@ describe("rooms and imports", () => {
     holds(importRule);
     finds(
       importRule,
-      { "src/heap/heap.ts": 'import { Service } from "../service/service.ts";' },
+      { "src/heap/images/heap.ts": 'import { Service } from "../service/service.ts";' },
       /heap may not import service/,
     );
     finds(
@@ -149,7 +149,7 @@ describe("rooms and imports", () => {
   });
 
   test("packages are imported only where they belong, and none is carried for nothing", () => {
-    finds(importRule, { "src/heap/heap.ts": 'import { z } from "zod";' }, /not a package for heap/);
+    finds(importRule, { "src/heap/images/heap.ts": 'import { z } from "zod";' }, /not a package for heap/);
     finds(importRule, { "src/node/node.ts": 'import { parseSync } from "oxc-parser";' }, /not a package for node/);
     const imported = new Set(source.flatMap((file) => importsOf(file).map(({ specifier }) => specifier)));
     const carried = Object.keys(manifest.dependencies).filter(

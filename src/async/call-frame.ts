@@ -7,8 +7,8 @@
 import { currentContext, runIn } from "../base/async-context.ts";
 import { type AwaitPlace, sparesField } from "../base/frame-class.ts";
 import { pathStart } from "../codec/value-path.ts";
-import { touch } from "../heap/barrier.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import { contextAbove } from "./context-above.ts";
 import { type DurablePromise, promiseOf, resolveWith, settle, subscribe } from "./durable-promise.ts";
 import { notePassage } from "./passages.ts";

@@ -4,10 +4,10 @@
  * also one that was deleted and added again. Between turns of one process the engine's own iterator continues. After a
  * restart or an undone turn, the position is found by walking up to it.
  */
-import { touch, undoCount } from "../heap/barrier.ts";
-import { registerClass } from "../heap/class-registry.ts";
-import { isSameKey } from "../heap/keyed-changes.ts";
-import { onDelete, track } from "../heap/tracked-collections.ts";
+import { touch, undoCount } from "../heap/changes/barrier.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
+import { isSameKey } from "../heap/changes/keyed-changes.ts";
+import { onDelete, track } from "../heap/changes/tracked-collections.ts";
 
 type Collection = Map<unknown, unknown> | Set<unknown>;
 

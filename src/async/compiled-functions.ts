@@ -5,9 +5,9 @@
  */
 import type { AwaitPlace } from "../base/frame-class.ts";
 import { MaceKenError } from "../base/error.ts";
-import { isTurnOpen } from "../heap/barrier.ts";
-import { classOf, registerClass } from "../heap/class-registry.ts";
-import { successorOf } from "../heap/retired-classes.ts";
+import { isTurnOpen } from "../heap/changes/barrier.ts";
+import { classOf, registerClass } from "../heap/classes/class-registry.ts";
+import { successorOf } from "../heap/loading/retired-classes.ts";
 import { CallFrame, run, suspend, type Step } from "./call-frame.ts";
 import { spareValue } from "./spare-values.ts";
 import { closeIterator, iterate, iterateAsync } from "./durable-iterators.ts";

@@ -4,8 +4,8 @@
  * language's own iterators would visit, also when the collection changes during the loop. Iterators of the program's
  * own classes are used as they are; the heap refuses one that cannot persist (a generator).
  */
-import { touch } from "../heap/barrier.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import { CollectionCursor } from "./collection-cursor.ts";
 import { DurablePromise, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";

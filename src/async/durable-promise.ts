@@ -5,9 +5,9 @@
  */
 import { abandon } from "../base/abandon.ts";
 import { MaceKenError } from "../base/error.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import { describeAs } from "../codec/value-path.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import { enqueue, noteHandled, noteRejected, noteUnhandled, type Waiter } from "./ready-jobs.ts";
 
 export const pending = 0;

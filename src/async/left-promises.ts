@@ -2,7 +2,7 @@
  * Promises that a function stopped waiting for in this turn, before they were settled: it was cancelled, or its time limit
  * is over. turn/obsolete-effects.ts looks whether anybody still needs them.
  */
-import { turnCount } from "../heap/barrier.ts";
+import { turnCount } from "../heap/changes/barrier.ts";
 import type { DurablePromise } from "./durable-promise.ts";
 
 let turn = 0;

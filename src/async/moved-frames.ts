@@ -5,9 +5,9 @@
  * is not certain is refused, with the reason. Does not decide which frames to move.
  */
 import { type AwaitPlace, frameClassEnding, sparesField } from "../base/frame-class.ts";
-import { touch } from "../heap/barrier.ts";
-import { classesWithoutEnding, classOfInstance, type StandInRecord } from "../heap/class-registry.ts";
-import { isOfRetiredModule } from "../heap/retired-classes.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { classesWithoutEnding, classOfInstance, type StandInRecord } from "../heap/classes/class-registry.ts";
+import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
 import { CallFrame } from "./call-frame.ts";
 import { type DurablePromise, replaceWaiter } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";

@@ -3,8 +3,8 @@
  * values. A join that waits is an object of the heap, and so is each of its parts; they settle job for job as native
  * ones do.
  */
-import { touch } from "../heap/barrier.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import { DurablePromise, Forward, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 

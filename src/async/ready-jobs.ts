@@ -3,8 +3,8 @@
  * caller runs them (`runJobs`); the engine's own microtasks take no part, so a turn ends when no job is left (K1). The
  * queue belongs to one turn: it is empty when a turn commits, and the next turn drops what an undone turn has left.
  */
-import { turnCount } from "../heap/barrier.ts";
-import { isPersistent } from "../heap/mark.ts";
+import { turnCount } from "../heap/changes/barrier.ts";
+import { isPersistent } from "../heap/objects/mark.ts";
 import type { DurablePromise } from "./durable-promise.ts";
 
 /**

@@ -4,8 +4,8 @@
  * call takes much more room, or fails for a value that it has no use for.
  */
 import { refAddress } from "../codec/ref-value.ts";
-import { runningHeap } from "../heap/barrier.ts";
-import { shapeIn } from "../heap/mark.ts";
+import { runningHeap } from "../heap/changes/barrier.ts";
+import { shapeIn } from "../heap/objects/mark.ts";
 
 const textMax = 100;
 /** How many values an object may consist of, with itself and those inside it. */

@@ -3,8 +3,8 @@
  * how they are cancelled. Reads frames and nothing else of the node.
  */
 import { partsOfClassName } from "../base/frame-class.ts";
-import { touch } from "../heap/barrier.ts";
-import { classOfInstance } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { classOfInstance } from "../heap/classes/class-registry.ts";
 import { type CallFrame, frameFields } from "./call-frame.ts";
 import { DurablePromise, pending, settle, subscribe, unsubscribe, waitersOf } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";

@@ -5,8 +5,8 @@
  * Other code after the await does not run. A block that waited itself continues to its end. This file knows which
  * blocks ran in this turn, and which functions are being ended in this way.
  */
-import { turnCount } from "../heap/barrier.ts";
-import { isPersistent } from "../heap/mark.ts";
+import { turnCount } from "../heap/changes/barrier.ts";
+import { isPersistent } from "../heap/objects/mark.ts";
 import type { CallFrame } from "./call-frame.ts";
 
 /** The `catch` blocks that ran, by number in their function, each with its error. */

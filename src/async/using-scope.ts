@@ -3,8 +3,8 @@
  * each, as an object of the heap. Has the same interface and order as compile/using-helper.ts, which is for blocks that
  * do not wait.
  */
-import { touch } from "../heap/barrier.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import { DurablePromise, promiseOf, resolveWith, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 

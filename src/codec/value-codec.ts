@@ -1,6 +1,6 @@
 /**
  * Values that are stored and sent as something else: as the content that the program's own `encode` returns, from which
- * its `decode` makes an equal value. heap/persistent.ts registers their classes and finds them by name. Messages hold
+ * its `decode` makes an equal value. heap/classes/persistent.ts registers their classes and finds them by name. Messages hold
  * such a value as an object without prototype that has one property, `persistent(NAME)`. A node of the first release
  * knows nothing of this, and reads that object.
  */

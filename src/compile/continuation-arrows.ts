@@ -1,7 +1,7 @@
 /**
  * Continuations written as arrows around one method: `this.turn.when(reply, (outcome) => this.onReply(outcome, id))`. A
  * continuation must survive a restart, so it is stored as a method's name with its arguments. The runtime is told which
- * method the arrow calls and which values it adds (heap/stored-arrows.ts). Any other function is refused at run time.
+ * method the arrow calls and which values it adds (heap/classes/stored-arrows.ts). Any other function is refused at run time.
  */
 import { bare, type Node } from "./ast.ts";
 import { mutatorNames } from "./barrier-contract.ts";

@@ -1,7 +1,7 @@
 /**
  * Finds the WeakMaps and WeakSets in which a class keeps part of its objects' state: private fields, compiled for a
  * target without them, and tables written by hand, such as `slots.set(this, …)` in a constructor. The heap then stores
- * their entries like private fields (heap/side-tables.ts). What is added outside of the construction is a cache, and
+ * their entries like private fields (heap/changes/side-tables.ts). What is added outside of the construction is a cache, and
  * stays as it is.
  */
 import { bare, called, expressionsOf, forEachChild, isClass, isFunction, type Node, rootOf } from "./ast.ts";
@@ -146,7 +146,7 @@ function entriesMade(definition: Node, module: LoweredModule): FieldStatement[] 
 /**
  * The name of the private field for which a compiler made a variable. tsc writes `_Counter_value`, others `_value`. If
  * that is taken they add digits, and some remove those that the field had. Then the name ends with "~" and the digits,
- * and the heap finds the field by the rest (heap/private-names.ts).
+ * and the heap finds the field by the rest (heap/objects/private-names.ts).
  */
 function fieldName(code: string, variable: string, className: string): string {
   const prefix = `_${className.replace(/~\d+$/, "")}_`;

@@ -1,7 +1,7 @@
 /**
  * Finds initialisers of fields that give every object the same value, or an empty collection of its own: a literal, a
  * variable, an operation on these. When a class gains such a field, the heap need not write each stored object
- * (heap/growth.ts).
+ * (heap/loading/growth.ts).
  */
 import { bare, type Node } from "./ast.ts";
 

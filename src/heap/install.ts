@@ -2,16 +2,16 @@
  * Installs the write barrier where compiled modules look for it, and wraps engine functions that write into objects.
  * Done once in a process.
  */
-import { barrier } from "./barrier.ts";
-import { borrowed, installBorrowedApply } from "./borrowed-methods.ts";
-import { registerClass } from "./class-registry.ts";
-import { registerModule } from "./constants.ts";
+import { barrier } from "./changes/barrier.ts";
+import { borrowed, installBorrowedApply } from "./changes/borrowed-methods.ts";
+import { registerClass } from "./classes/class-registry.ts";
+import { registerModule } from "./classes/constants.ts";
 import { noteModuleWrite, noteStaticWrite } from "./module-writes.ts";
-import { noteConstructors } from "./constructor-functions.ts";
-import { installNativeWriters } from "./native-writers.ts";
-import { privateCell, withSideTables } from "./side-tables.ts";
-import { noteArrow } from "./stored-arrows.ts";
-import { trackSubclass } from "./tracked-collections.ts";
+import { noteConstructors } from "./classes/constructor-functions.ts";
+import { installNativeWriters } from "./changes/native-writers.ts";
+import { privateCell, withSideTables } from "./changes/side-tables.ts";
+import { noteArrow } from "./classes/stored-arrows.ts";
+import { trackSubclass } from "./changes/tracked-collections.ts";
 
 const name = "__macekenBarrier";
 

@@ -16,8 +16,8 @@ import {
 } from "../codec/built-in.ts";
 import { refAddress } from "../codec/ref-value.ts";
 import { codecOf, decodeContent, encodeValue } from "../codec/value-codec.ts";
-import { makeBare, recordOf } from "./class-registry.ts";
-import { shapeIn, stateOf } from "./mark.ts";
+import { makeBare, recordOf } from "./classes/class-registry.ts";
+import { shapeIn, stateOf } from "./objects/mark.ts";
 
 type Copy = (part: unknown) => unknown;
 

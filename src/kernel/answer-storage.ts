@@ -10,7 +10,7 @@ import type { Outcome } from "../base/rejection.ts";
 import { writeMessageValue } from "../codec/message-writer.ts";
 import { DecodeError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import {
   answersInFile,
   decodeAnswer,

@@ -1,9 +1,9 @@
 /**
- * Decides when the heap is searched for writes that the write barrier could not see (heap/heap-audit.ts). Either slice
+ * Decides when the heap is searched for writes that the write barrier could not see (heap/images/heap-audit.ts). Either slice
  * by slice between steps, where a finding is only reported; or the whole heap after each turn, where a finding ends the
  * node.
  */
-import type { Heap } from "../heap/heap.ts";
+import type { Heap } from "../heap/images/heap.ts";
 import { noteSharedObjects } from "../heap/module-writes.ts";
 import type { Note } from "./kernel-effect.ts";
 import type { KernelCounters, KernelOptions } from "./kernel-options.ts";

@@ -6,7 +6,7 @@
  * this is done, the channel is marked as ending, and a recovery continues the work (K6). protocol/handshake.ts decides
  * when a channel restarts; introductions.ts asks it.
  */
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import { endingIncarnation, type Channel } from "../protocol/channel.ts";
 import type { TurnExecutor } from "../turn/executor.ts";
 import { demandHistory, type NodeState } from "../turn/node-state.ts";

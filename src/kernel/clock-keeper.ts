@@ -4,7 +4,7 @@
  * the operator.
  */
 import { span as exactSpan } from "../base/span.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { NodeState } from "../turn/node-state.ts";
 import type { KernelClock, TimeOfStep, TimerShift } from "./kernel-clock.ts";
 import type { Note } from "./kernel-effect.ts";

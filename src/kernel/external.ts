@@ -9,7 +9,7 @@ import type { Outcome } from "../base/rejection.ts";
 import { Queue } from "../base/queue.ts";
 import { writeArguments } from "../codec/message-writer.ts";
 import { Writer } from "../codec/writer.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { decodeAnswer, forgetKey } from "../turn/kept-answers.ts";
 import { SessionState, type NodeState, withTrace } from "../turn/node-state.ts";

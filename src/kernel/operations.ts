@@ -5,8 +5,8 @@
 import { cancelCall } from "../async/suspended-calls.ts";
 import { MaceKenError } from "../base/error.ts";
 import { appended } from "../base/short-list.ts";
-import { isOfUnloadedClass } from "../heap/class-registry.ts";
-import { idOf } from "../heap/mark.ts";
+import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
+import { idOf } from "../heap/objects/mark.ts";
 import { findService } from "../turn/service-table.ts";
 import type { DeadInput, TurnInput } from "../turn/turn-input.ts";
 import { findMethod } from "../turn/continuation.ts";

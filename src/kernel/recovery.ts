@@ -1,16 +1,16 @@
 /**
  * Restores a kernel's state from a snapshot and the records after it (K1, K8). Only data is replayed, so handlers need
  * not be deterministic. This file also takes the snapshot, in slices between turns: first the channels, each in the
- * state that it has when it is written, then the heap (heap/heap-snapshot.ts). The caller reads and writes the bytes.
+ * state that it has when it is written, then the heap (heap/images/heap-snapshot.ts). The caller reads and writes the bytes.
  */
 import { assert } from "../base/assert.ts";
 import { Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
 import type { Channel } from "../protocol/channel.ts";
-import { touch } from "../heap/barrier.ts";
-import { HeapLoader } from "../heap/heap-loader.ts";
-import { HeapSnapshot } from "../heap/heap-snapshot.ts";
-import type { LoaderWatch } from "../heap/loader-watch.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { HeapLoader } from "../heap/loading/heap-loader.ts";
+import { HeapSnapshot } from "../heap/images/heap-snapshot.ts";
+import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../turn/node-state.ts";
 import { applyFates, frameInWords } from "../turn/outdated-frames.ts";
 import { callOf } from "../turn/payload.ts";

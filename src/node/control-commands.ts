@@ -8,7 +8,7 @@ import type { Outcome } from "../base/rejection.ts";
 import { delay } from "../base/timers-node.ts";
 import type { Operation } from "../kernel/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { idOf } from "../heap/mark.ts";
+import { idOf } from "../heap/objects/mark.ts";
 import { effectReports } from "../observe/state/effects.ts";
 import { inspectState } from "../observe/state/inspect.ts";
 import { peerReports } from "../observe/state/peers.ts";

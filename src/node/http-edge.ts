@@ -8,7 +8,7 @@ import { boundTo } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
 import { nameOfKey } from "../base/service-key.ts";
-import { isPersistent } from "../heap/mark.ts";
+import { isPersistent } from "../heap/objects/mark.ts";
 import { ownCopy } from "../heap/own-copy.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
 import type { Caller, ExternalRequest } from "../kernel/kernel-input.ts";

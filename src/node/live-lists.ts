@@ -3,7 +3,7 @@
  * same names sort as a whole is looked through in slices here.
  */
 import { pending } from "../async/durable-promise.ts";
-import { idOf } from "../heap/mark.ts";
+import { idOf } from "../heap/objects/mark.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { effectReports, type EffectReports } from "../observe/state/effects.ts";
 import { suspendedCallReport, type SuspendedCallReports } from "../observe/state/suspended.ts";

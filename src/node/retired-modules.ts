@@ -3,7 +3,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { classPathOf } from "../compile/class-path.ts";
 import { retiredMark } from "../compile/module-format.ts";
-import { retireClasses } from "../heap/retired-classes.ts";
+import { retireClasses } from "../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../service/app.ts";
 
 /** Errors: MK_APP_INVALID for a module that cannot be loaded. */

@@ -2,8 +2,8 @@
  * Warns about settings that a new node stores by mistake: a constructor that reads the environment runs only once, so a
  * later value of the variable would be ignored without a word. Changes nothing.
  */
-import { classOfInstance } from "../heap/class-registry.ts";
-import { childrenOfObject } from "../heap/heap.ts";
+import { classOfInstance } from "../heap/classes/class-registry.ts";
+import { childrenOfObject } from "../heap/images/heap.ts";
 import type { Note } from "../kernel/kernel-effect.ts";
 
 const remedy =

@@ -3,7 +3,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import { describeAs } from "../codec/value-path.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import { isOfAnotherCopy, noteCopyBy, oneCopyRemedy } from "../base/other-copy.ts";
 import { runningTurn, type Outside, type Turn } from "./turn-context.ts";
 

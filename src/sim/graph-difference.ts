@@ -5,8 +5,8 @@
  */
 import { refAddress } from "../codec/ref-value.ts";
 import { shownAs } from "../codec/value-codec.ts";
-import { classOfInstance } from "../heap/class-registry.ts";
-import { trackingMethods } from "../heap/own-properties.ts";
+import { classOfInstance } from "../heap/classes/class-registry.ts";
+import { trackingMethods } from "../heap/objects/own-properties.ts";
 
 interface Pair {
   readonly path: string;

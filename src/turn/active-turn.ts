@@ -14,8 +14,8 @@ import { readArguments } from "../codec/message-reader.ts";
 import { writeArguments } from "../codec/message-writer.ts";
 import { Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { demandWriting, touch } from "../heap/barrier.ts";
-import { isPersistent } from "../heap/mark.ts";
+import { demandWriting, touch } from "../heap/changes/barrier.ts";
+import { isPersistent } from "../heap/objects/mark.ts";
 import {
   runningTurn,
   type RunningTurn as RunningTurnPort,

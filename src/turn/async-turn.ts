@@ -17,7 +17,7 @@ import {
 import { caughtErrors, type CaughtErrors } from "../async/unwinding.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
-import { isPersistent } from "../heap/mark.ts";
+import { isPersistent } from "../heap/objects/mark.ts";
 import type { Sender } from "../service/turn-context.ts";
 import { DeferredState, releaseGroups } from "./node-state.ts";
 import { withTrueCause } from "./other-copies.ts";

@@ -4,7 +4,7 @@
  * no code of the program.
  */
 import { appended } from "../base/short-list.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { RequestMessage, TimerState } from "./node-state.ts";
 import { nextTime } from "./timetable.ts";
 import type { ActiveTurn } from "./active-turn.ts";

@@ -3,8 +3,8 @@
  * which the class registry can reach.
  */
 import { MaceKenError } from "../base/error.ts";
-import { classOfInstance } from "../heap/class-registry.ts";
-import { storedArrow } from "../heap/stored-arrows.ts";
+import { classOfInstance } from "../heap/classes/class-registry.ts";
+import { storedArrow } from "../heap/classes/stored-arrows.ts";
 import type { Handler } from "./dispatch.ts";
 import { classOfService, methodOf } from "../service/service-class.ts";
 

@@ -4,7 +4,7 @@
  * is tried again later (kernel/parking.ts).
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import { lengthOfArguments } from "./payload.ts";
 
 interface Letter {

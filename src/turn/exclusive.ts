@@ -6,8 +6,8 @@
 import { cancelCall } from "../async/suspended-calls.ts";
 import { durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
-import { touch } from "../heap/barrier.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import type { FailureRule, ServiceClass } from "../service/messages.ts";
 import { releaseGroups, type NodeState, type TimerState } from "./node-state.ts";
 import { activeTurn, type ActiveTurn } from "./active-turn.ts";

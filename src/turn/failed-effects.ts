@@ -5,7 +5,7 @@
 import { callsIn, MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
 import { appended } from "../base/short-list.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { demandRoomForLetter } from "./dead-letters.ts";
 import type { EffectState, NodeState } from "./node-state.ts";

@@ -7,7 +7,7 @@ import { settle, waitersOf, type DurablePromise } from "../async/durable-promise
 import { abandonCall, cancelCall, framesBelow, outermost } from "../async/suspended-calls.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";

@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { readMessageValue } from "../codec/message-reader.ts";
 import { ExcessError, Reader } from "../codec/reader.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { KeyState, NodeState } from "./node-state.ts";
 import { byteOf, outcomeFrom } from "./outcome-bytes.ts";
 import { unreadable } from "./payload.ts";

@@ -4,10 +4,10 @@
  */
 import { compileRemedy } from "../base/compile-remedy.ts";
 import { MaceKenError, nameAndMessageOf } from "../base/error.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import { AssertionFailure } from "../base/assert.ts";
-import { classOf } from "../heap/class-registry.ts";
-import { constructedFields, type ConstructedFields } from "../heap/constructed-fields.ts";
+import { classOf } from "../heap/classes/class-registry.ts";
+import { constructedFields, type ConstructedFields } from "../heap/classes/constructed-fields.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";

@@ -6,7 +6,7 @@
 import { settle } from "../async/durable-promise.ts";
 import { abandonCall, describeFrame } from "../async/suspended-calls.ts";
 import { MaceKenError } from "../base/error.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import { findMethod } from "./continuation.ts";
 import type { NodeState, ReplyState, RequestMessage, TimerState } from "./node-state.ts";
 import { failFrame, frameInWords } from "./outdated-frames.ts";

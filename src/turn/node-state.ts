@@ -7,12 +7,12 @@
 import { awaited, type DurablePromise, pending } from "../async/durable-promise.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import { describeAs } from "../codec/value-path.ts";
-import { registerClass } from "../heap/class-registry.ts";
-import type { ConstructedFields } from "../heap/constructed-fields.ts";
-import type { StoredGrowth } from "../heap/growth.ts";
-import type { Heap } from "../heap/heap.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
+import type { ConstructedFields } from "../heap/classes/constructed-fields.ts";
+import type { StoredGrowth } from "../heap/loading/growth.ts";
+import type { Heap } from "../heap/images/heap.ts";
 import type { RefusedTotal } from "./dead-letters.ts";
 import type { Origin } from "./turn-input.ts";
 import type { Sender } from "../service/turn-context.ts";

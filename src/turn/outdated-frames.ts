@@ -8,8 +8,8 @@ import { type DurablePromise, pending, resolveWith, settle, unsubscribe } from "
 import { findMove, type FrameMove, moveFrame } from "../async/moved-frames.ts";
 import { describeFrame } from "../async/suspended-calls.ts";
 import { noteHandled, type Waiter } from "../async/ready-jobs.ts";
-import { touch } from "../heap/barrier.ts";
-import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/classes/class-registry.ts";
 import { classOfService } from "../service/service-class.ts";
 import { findMethod } from "./continuation.ts";
 

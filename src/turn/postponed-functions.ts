@@ -5,8 +5,8 @@
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
 import type { CallFrame } from "../async/call-frame.ts";
 import { takeJob, type Job } from "../async/ready-jobs.ts";
-import { touch } from "../heap/barrier.ts";
-import { isOfUnloadedClass } from "../heap/class-registry.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { claim, ReplyState } from "./node-state.ts";
 import { noteReturned } from "./returned-work.ts";

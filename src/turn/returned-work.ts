@@ -7,7 +7,7 @@ import { framesBelow, outermost } from "../async/suspended-calls.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { appended } from "../base/short-list.ts";
-import { touch } from "../heap/barrier.ts";
+import { touch } from "../heap/changes/barrier.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { putLetter } from "./dead-letters.ts";
 import type { LostWork } from "./lost-work.ts";

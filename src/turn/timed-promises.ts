@@ -7,7 +7,7 @@ import { leave } from "../async/left-promises.ts";
 import type { Waiter } from "../async/ready-jobs.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { registerClass } from "../heap/class-registry.ts";
+import { registerClass } from "../heap/classes/class-registry.ts";
 import type { TimerState } from "./node-state.ts";
 
 /** A promise that a timer may have in place of a service. */

@@ -3,7 +3,7 @@
  * stored them in its objects. Finds the one that an input settles. Runs nothing, and writes nothing to the heap.
  */
 import type { DurablePromise } from "../async/durable-promise.ts";
-import { isPersistent } from "../heap/mark.ts";
+import { isPersistent } from "../heap/objects/mark.ts";
 import type { NodeState, ReplyState } from "./node-state.ts";
 import { TimedPromise } from "./timed-promises.ts";
 import { callOfInput, type TurnInput } from "./turn-input.ts";

@@ -11,7 +11,7 @@ import { type FrameMove, moveFrame } from "#maceken/async/moved-frames.js";
 import { runJobs, unhandledRejections, type Waiter } from "#maceken/async/ready-jobs.js";
 import { compileModule } from "#maceken/compile/compile-module.js";
 import { stripTypes } from "#maceken/compile/strip-types.js";
-import { forgetPackage } from "#maceken/heap/class-registry.js";
+import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 import { Random } from "../lib/random.ts";
 import { editedProgram, findMoves, withConstants } from "./edited-program.ts";

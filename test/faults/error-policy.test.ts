@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { idOf } from "#maceken/heap/mark.js";
+import { idOf } from "#maceken/heap/objects/mark.js";
 import {
   app,
   type MaceKenError,

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Service, type Messages, app, startNode, volatile } from "#maceken/index.js";
-import { checksumOf } from "#maceken/heap/mark.js";
+import { checksumOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 import { temporaryDirectory, removeDirectory } from "../lib/consumer-project.ts";

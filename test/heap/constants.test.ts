@@ -5,8 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { StandInRecord, classOfInstance } from "#maceken/heap/class-registry.js";
-import { registerModule } from "#maceken/heap/constants.js";
+import { StandInRecord, classOfInstance } from "#maceken/heap/classes/class-registry.js";
+import { registerModule } from "#maceken/heap/classes/constants.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 
 class Status {

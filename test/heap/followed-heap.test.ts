@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
-import { persistent } from "#maceken/heap/persistent.js";
+import { persistent } from "#maceken/heap/classes/persistent.js";
 import { collectGarbage } from "#maceken/node/memory-watch.js";
 import { exactText } from "../lib/exact.ts";
 import { generator, type Random } from "../lib/generator.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IdSet } from "#maceken/heap/id-set.js";
+import { IdSet } from "#maceken/heap/objects/id-set.js";
 
 function check(ids: readonly number[], absent: readonly number[]): void {
   const set = new IdSet();

@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { shapeIn, stateOf } from "#maceken/heap/mark.js";
-import { ArrayChanges } from "#maceken/heap/array-changes.js";
-import { ByteChanges } from "#maceken/heap/byte-changes.js";
-import { KeyedChanges } from "#maceken/heap/keyed-changes.js";
+import { shapeIn, stateOf } from "#maceken/heap/objects/mark.js";
+import { ArrayChanges } from "#maceken/heap/changes/array-changes.js";
+import { ByteChanges } from "#maceken/heap/changes/byte-changes.js";
+import { KeyedChanges } from "#maceken/heap/changes/keyed-changes.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 
 const small = 10;

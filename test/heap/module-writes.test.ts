@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Heap, type HeapNote } from "#maceken/heap/heap.js";
+import { Heap, type HeapNote } from "#maceken/heap/images/heap.js";
 import { noteSharedObjects } from "#maceken/heap/module-writes.js";
 import { Writer } from "#maceken/codec/writer.js";
 

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { persistent } from "#maceken/heap/persistent.js";
+import { persistent } from "#maceken/heap/classes/persistent.js";
 import { HeapHarness } from "../lib/heap-harness.ts";
 
 /** Keeps its state where the heap does not look, as polyfills do. */

@@ -6,8 +6,8 @@
  */
 import assert from "node:assert/strict";
 import { describe, it, test } from "node:test";
-import { HeapSnapshot } from "#maceken/heap/heap-snapshot.js";
-import { largeMin } from "#maceken/heap/large-image.js";
+import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
+import { largeMin } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
 import { generator, type Random } from "../lib/generator.ts";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";

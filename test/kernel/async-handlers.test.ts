@@ -19,7 +19,7 @@ import {
 } from "#maceken/index.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { idOf } from "#maceken/heap/mark.js";
+import { idOf } from "#maceken/heap/objects/mark.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
 
 class Bank extends Service {

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, Rejection, Service, type Messages } from "#maceken/index.js";
-import { touch } from "#maceken/heap/barrier.js";
+import { touch } from "#maceken/heap/changes/barrier.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";

@@ -4,8 +4,8 @@
  * depth does not matter.
  */
 import { types } from "node:util";
-import { classOfInstance } from "#maceken/heap/class-registry.js";
-import { trackingMethods } from "#maceken/heap/own-properties.js";
+import { classOfInstance } from "#maceken/heap/classes/class-registry.js";
+import { trackingMethods } from "#maceken/heap/objects/own-properties.js";
 
 const prototypeNames = new Map<object | null, string>([[null, "null"]]);
 for (const name of [

@@ -400,7 +400,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "undo-forgets-order",
-    file: "heap/keyed-changes.js",
+    file: "heap/changes/keyed-changes.js",
     invariant: "K1",
     find: "if (this.#deleted > 0)\n            this.#putInOrder(",
     replace: "if (this.#deleted > 99)\n            this.#putInOrder(",
@@ -408,7 +408,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "undo-forgets-length",
-    file: "heap/array-changes.js",
+    file: "heap/changes/array-changes.js",
     invariant: "K1",
     find: "        array.length = this.length;\n    }\n}",
     replace: "    }\n}",
@@ -416,7 +416,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "undo-forgets-privates",
-    file: "heap/own-before.js",
+    file: "heap/objects/own-before.js",
     invariant: "K1",
     find: "if (this.privates.length > 0)",
     replace: "if (this.privates.length > 99)",
@@ -427,7 +427,7 @@ const turns: readonly Mutant[] = [
 const log: readonly Mutant[] = [
   {
     name: "snapshot-skips-moved",
-    file: "heap/heap-snapshot.js",
+    file: "heap/images/heap-snapshot.js",
     invariant: "K1",
     find: "if (id >= this.#firstNewId || !this.#seen.add(id))",
     replace: "if (id >= this.#firstNewId || this.#begun || !this.#seen.add(id))",
@@ -435,7 +435,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "old-patch-on-new-image",
-    file: "heap/heap-loader.js",
+    file: "heap/loading/heap-loader.js",
     invariant: "K1",
     find: "const news = this.#loaded.imageTurns.at(index) < turn;",
     replace: "const news = true;",

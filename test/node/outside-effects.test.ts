@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, Service, startNode, type EffectContext, type Messages, type Outcome } from "#maceken/index.js";
-import { idOf } from "#maceken/heap/mark.js";
+import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { OutsideEffects } from "#maceken/node/outside-effects.js";
 import { waitingCalls } from "#maceken/turn/suspended-call.js";

@@ -1,6 +1,6 @@
 /** `maceken upgrade --dry-run`: shows how another version of an app would change a node's data, without changing them. */
 import { resolve } from "node:path";
-import type { ClassChange } from "../../heap/outdated-objects.ts";
+import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { CommandInput, CommandSpec } from "../common/command.ts";
 import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
 import { loadApp } from "../common/load-app.ts";

@@ -4,7 +4,7 @@
  */
 import { installRuntime } from "../../async/install.ts";
 import { visibleLine } from "../../base/visible-text.ts";
-import { stopTracking } from "../../heap/tracked-collections.ts";
+import { stopTracking } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/words/print-view.ts";
 import { csvLine, itemsOf, plainOf, rowsOf } from "../../observe/state/query-rows.ts";
 import { viewOf } from "../../observe/words/view.ts";

@@ -4,8 +4,8 @@
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
-import { classOfInstance } from "../../heap/class-registry.ts";
-import { isOfRetiredModule } from "../../heap/retired-classes.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { outdatedHeldFrames } from "../../turn/held-calls.ts";
 import type { NodeState } from "../../turn/node-state.ts";

@@ -4,7 +4,7 @@
  * Changes nothing.
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
-import { operation } from "../../heap/keyed-changes.ts";
+import { operation } from "../../heap/changes/keyed-changes.ts";
 import type { LogWatch } from "../../kernel/recovery.ts";
 import { span } from "../../base/span.ts";
 import type { Attempt } from "../../kernel/crash-note.ts";

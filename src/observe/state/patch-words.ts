@@ -4,10 +4,10 @@
  * changes of the system's own tables.
  */
 import { isDense } from "../../codec/built-in.ts";
-import { operation, type KeyedOperation } from "../../heap/keyed-changes.ts";
-import type { LoaderWatch } from "../../heap/loader-watch.ts";
-import { idOf, unnumbered } from "../../heap/mark.ts";
-import type { Shape } from "../../heap/shapes.ts";
+import { operation, type KeyedOperation } from "../../heap/changes/keyed-changes.ts";
+import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
+import { idOf, unnumbered } from "../../heap/objects/mark.ts";
+import type { Shape } from "../../heap/objects/shapes.ts";
 import { eachChild, GraphPaths, stepText } from "./graph-paths.ts";
 import { long, phrase, Phrase, type Long } from "../words/phrase.ts";
 import { printView } from "../words/print-view.ts";

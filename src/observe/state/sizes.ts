@@ -3,8 +3,8 @@
  * object counts only where it is reached first. Iterative, and limited so that it does not block a running node for
  * long.
  */
-import type { Heap } from "../../heap/heap.ts";
-import { ImageMeter } from "../../heap/image-meter.ts";
+import type { Heap } from "../../heap/images/heap.ts";
+import { ImageMeter } from "../../heap/images/image-meter.ts";
 import type { Sized } from "../words/view.ts";
 
 interface Frame {

@@ -8,7 +8,7 @@ import { bigintText } from "../../base/bigint-text.ts";
 import { builtInOf, typedArrays, viewLength } from "../../codec/built-in.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
-import { classOfInstance } from "../../heap/class-registry.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { fieldText } from "./field-text.ts";
 
 /** Strings, booleans, null and the finite numbers but -0 stand for themselves; everything else has its kind in `$`. */

@@ -2,7 +2,7 @@
  * What the model knows about prototypes. An object whose prototype a name in data has changed cannot persist; one whose prototype the
  * program has set can. And data that a name has led into a prototype, always called `admin`, must not stay there.
  */
-import { nativeDefineProperty } from "#maceken/heap/own-properties.js";
+import { nativeDefineProperty } from "#maceken/heap/objects/own-properties.js";
 
 const before = new WeakMap<object, object | null>();
 let isWatched = false;

@@ -3,7 +3,7 @@
  * threw or was refused, the heap with itself from before; after a crash, the recovered heap with the model at that turn, and goes on with it.
  */
 import { installRuntime } from "#maceken/async/install.js";
-import { isPersistent } from "#maceken/heap/mark.js";
+import { isPersistent } from "#maceken/heap/objects/mark.js";
 import { difference, type GraphRecord } from "./graph-record.ts";
 import { MemoryLog } from "./memory-log.ts";
 import { putShared, takeShared } from "./prototypes.ts";

@@ -1,0 +1,365 @@
+/**
+ * The write barrier at run time. Compiled code calls it with the object before each write, and with the key if that is
+ * computed. Objects that are not persistent pass through. The first touch of a persistent object in a turn keeps its
+ * old content (before-image.ts) and marks it as dirty. For large objects, each further touch announces the key, element
+ * or page that will change. A write to a persistent object is refused while no turn of its heap runs. K1 depends on the
+ * barrier: nothing changes unnoticed.
+ *
+ * Map, Set, Date and RegExp are tracked by methods on each instance instead (tracked-collections.ts), and engine
+ * functions that write into their arguments by native-writers.ts.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { oneCopyRemedy } from "../../base/other-copy.ts";
+import { noteComputedName, noteIntendedPrototype } from "../../codec/turned-objects.ts";
+import { ArrayChanges } from "./array-changes.ts";
+import { captureBefore, ownBefore } from "./before-image.ts";
+import { pageBytes, type ByteChanges } from "./byte-changes.ts";
+import { reviving } from "../classes/class-registry.ts";
+import { DictionaryChanges } from "./dictionary-changes.ts";
+import type { Heap } from "../images/heap.ts";
+import { constantShape, type HeldConstants, sharedShape } from "../objects/held-constants.ts";
+import type { KeyedChanges } from "./keyed-changes.ts";
+import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
+import type { Shape } from "../objects/shapes.ts";
+import { noteSharedWrite } from "../objects/shared-objects.ts";
+import { noteOddKey, notePrototype, noteUnusual, unusualness } from "../classes/unusual-objects.ts";
+import { writtenBytes } from "./written-bytes.ts";
+
+/** The heap whose turn is running. */
+let current: Heap | undefined;
+
+/**
+ * The object written last, if its further writes in this turn need no announcement. So the common case costs one
+ * comparison.
+ */
+let last: unknown;
+/**
+ * Stands for "none" in `lastArray`. Undefined would not do: the barrier gets it when a property in a chain is missing.
+ */
+const noArray = {};
+
+/** The large array written last, and the record of its changes: loops usually write to the same array. */
+let lastArray: unknown = noArray;
+let lastChanges: ArrayChanges | undefined;
+
+/** The view written last, and where the page-sized range of it begins that was announced last. */
+let lastView: unknown;
+let lastFrom = 0;
+
+/** The message whose handler runs, if it may only read. */
+let reader: string | undefined;
+
+/** Runs the handler of a message that is declared `readOnly`. Errors: MK_READ_ONLY, thrown where it writes. */
+export function whileReading<T>(message: string, run: () => T): T {
+  reader = message;
+  // Objects that the system has written in this turn could otherwise be changed without a look at `reader`.
+  forgetLast();
+  try {
+    return run();
+  } finally {
+    reader = undefined;
+  }
+}
+
+/** Called before something that leaves a trace although it writes to no object, such as sending a message. */
+export function demandWriting(what: string): void {
+  if (reader !== undefined) throw new MaceKenError("MK_READ_ONLY", `${reader} is declared readOnly, and ${what}`);
+}
+
+/** How many turns have begun in this process, whatever heap they are of. */
+let turns = 0;
+
+export function turnCount(): number {
+  return turns;
+}
+
+/** How many turns have been undone. Data that is kept outside of objects may be wrong after an undo. */
+let undone = 0;
+
+export function undoCount(): number {
+  return undone;
+}
+
+export function noteUndo(): void {
+  undone++;
+}
+
+/** Whether a turn of any heap is running. */
+export function isTurnOpen(): boolean {
+  return current !== undefined;
+}
+
+/** The heap whose turn is running, if it should report what the turn changes outside of it. */
+export function runningHeap(): Heap | undefined {
+  return current?.isStarting === true ? undefined : current;
+}
+
+/** From here on writes to the heap's objects belong to its turn. */
+export function openTurn(heap: Heap): void {
+  turns++;
+  current = heap;
+  forgetLast();
+}
+
+export function closeTurn(): void {
+  current = undefined;
+  forgetLast();
+}
+
+function forgetLast(): void {
+  last = lastChanges = lastView = undefined;
+  lastArray = noArray;
+}
+
+/**
+ * Called before a write to a property of `object`. That may be any value: if it is not an object, the write itself then
+ * does what the language says.
+ */
+export function touch<T>(object: T): T {
+  if (object === last) return object;
+  if (typeof object === "object" && object !== null) {
+    const shape = shapeIn(object);
+    if (shape !== undefined) {
+      if (shape.isKeyed) touchWhole(object, shape, beforeIn(object, shape));
+      else if (stateOf(object) >= 0) firstTouch(object, shape);
+    } else if (ArrayBuffer.isView(object)) touchBytes(object, 0, object.byteLength);
+    last = object;
+  }
+  return object;
+}
+
+function firstTouch(object: object, known: Shape): object {
+  if (known === sharedShape) return object;
+  const shape = known === constantShape ? changeConstant(object) : known;
+  if (shape === undefined) return object;
+  demandTurn(object, shape);
+  const before = captureBefore(object, shape);
+  setState(object, ~shape.heap.dirty.add(object, before, shape));
+  return before;
+}
+
+/**
+ * Before a write to a static or single instance. Undefined if this does not matter to the running turn's heap. Outside of turns,
+ * the program may do with its constants what it likes.
+ */
+function changeConstant(object: object): Shape | undefined {
+  const shape = current?.constants.release(object);
+  if (shape !== undefined) releaseHolders(current!.constants, object);
+  return shape;
+}
+
+/** After a restart, the program's own objects would not hold the changed one. */
+function releaseHolders(constants: HeldConstants, object: object): void {
+  for (const holder of constants.holdersOf(object)) {
+    if (constants.release(holder) === undefined) continue;
+    touch(holder);
+    releaseHolders(constants, holder);
+  }
+}
+
+/** The record that undoes this turn's changes of the object. It begins now if this is the first touch. */
+function beforeIn(object: object, shape: Shape): object {
+  const state = stateOf(object);
+  return state < 0 ? shape.heap.dirty.befores[~state]! : firstTouch(object, shape);
+}
+
+/** Before a change that no single key describes. */
+function touchWhole(object: object, shape: Shape, before: object): void {
+  if (before instanceof ArrayChanges || before instanceof DictionaryChanges) before.beforeAnything();
+  else if (shape.kind === "map" || shape.kind === "set") (before as KeyedChanges).own ??= ownBefore(object, shape);
+  else if (shape.kind === "typedArray")
+    touchBytes(object as ArrayBufferView, 0, (object as ArrayBufferView).byteLength);
+  else if (shape.kind === "arrayBuffer") (before as ByteChanges).beforeBytes(0, Infinity);
+}
+
+/** Called before a write to a property whose name is computed. `deletes` is given if the property is deleted. */
+export function touchKey<T>(object: T, key: unknown, deletes?: unknown): T {
+  if ((typeof key !== "string" && typeof key !== "number") || key === "__proto__") oddKey(object, key);
+  if (object === last) return object;
+  if (object === lastArray) {
+    lastChanges!.beforeElement(key);
+    return object;
+  }
+  if (typeof object === "object" && object !== null) {
+    const shape = shapeIn(object);
+    if (shape === undefined) {
+      // A new view may belong to a persistent buffer.
+      if (ArrayBuffer.isView(object)) tellElement(object, key);
+      else last = object;
+    } else if (!shape.isKeyed) touch(object);
+    else tellKey(object, shape, key, deletes !== undefined);
+  } else if (typeof object === "function") tellShared(object);
+  return object;
+}
+
+/**
+ * The key is a symbol, an object that may convert to one, or `__proto__`. An object that does not persist yet must be
+ * noted, or it would not be checked for this later.
+ */
+function oddKey(object: unknown, key: unknown): void {
+  if (typeof object === "object" && object !== null) {
+    if (key === null) noteIntendedPrototype(object);
+    // Asking a proxy would run code of the program.
+    else if (typeof key !== "symbol" && !unusualness(object)) noteComputedName(object);
+  }
+  if (isPersistent(object)) noteOddKey();
+  else notePrototype(object);
+}
+
+/** While a node starts, the program may set up what it likes. */
+function tellShared(object: object): void {
+  if (runningHeap() !== undefined) noteSharedWrite(object);
+}
+
+function tellKey(object: object, shape: Shape, key: unknown, deletes: boolean): void {
+  if (shape === sharedShape) return tellShared(object);
+  if (shape.kind === "typedArray") return tellElement(object as ArrayBufferView, key);
+  const before = beforeIn(object, shape);
+  if (before instanceof ArrayChanges) {
+    before.beforeElement(key);
+    lastArray = object;
+    lastChanges = before;
+  } else if (before instanceof DictionaryChanges) before.beforeWrite(key, deletes);
+  else touch(object);
+}
+
+function tellElement(view: ArrayBufferView, key: unknown): void {
+  const size = (view as { BYTES_PER_ELEMENT?: number }).BYTES_PER_ELEMENT;
+  if (size === undefined || typeof key !== "number") {
+    touch(view);
+    return;
+  }
+  const at = key * size;
+  if (view === lastView && at >= lastFrom && at < lastFrom + pageBytes) return;
+  const from = at - ((view.byteOffset + at) % pageBytes);
+  touchBytes(view, from, from + pageBytes);
+  lastView = view;
+  lastFrom = from;
+}
+
+/** Before bytes of a view change, which belong to its buffer. `start` and `end` count from the start of the view. */
+function touchBytes(view: ArrayBufferView, start: number, end: number): void {
+  const { buffer, byteOffset, byteLength } = view;
+  if (buffer === undefined) return touchDisguised(view);
+  const shape = shapeIn(buffer);
+  if (shape === undefined) return;
+  const before = beforeIn(buffer, shape);
+  (before as ByteChanges).beforeBytes(byteOffset + Math.max(0, start), byteOffset + Math.min(byteLength, end));
+}
+
+const elementsOf = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(Uint8Array.prototype), Symbol.toStringTag)!
+  .get!;
+const bufferOf = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(Uint8Array.prototype), "buffer")!.get!;
+
+/**
+ * The turn has taken the view's prototype away, and will be refused. Until then, the elements of a typed array can still be
+ * written; a DataView has none.
+ */
+function touchDisguised(view: ArrayBufferView): void {
+  if (elementsOf.call(view) === undefined) return;
+  const buffer = bufferOf.call(view) as ArrayBuffer;
+  const shape = shapeIn(buffer);
+  if (shape !== undefined) (beforeIn(buffer, shape) as ByteChanges).beforeBytes(0, Infinity);
+}
+
+/**
+ * The record of this turn's changes. Undefined if the collection is not persistent, or no longer because its turn was
+ * undone.
+ */
+export function changesOf(collection: object): KeyedChanges | undefined {
+  const shape = shapeIn(collection);
+  return shape === undefined ? undefined : (beforeIn(collection, shape) as KeyedChanges);
+}
+
+function demandTurn(object: object, shape: Shape): void {
+  if (shape.heap === current && reader === undefined) return;
+  const name = shape.record?.name ?? (Array.isArray(object) ? "array" : shape.kind);
+  demandWriting(`changed a persistent object (${name})`);
+  throw new MaceKenError(
+    "MK_WRITE_OUTSIDE_TURN",
+    current === undefined
+      ? `a persistent object (${name}) was changed outside of a turn`
+      : `a persistent object (${name}) of another node was changed`,
+    { details: { class: name, keys: Object.keys(object).slice(0, 8) } },
+  );
+}
+
+const arrayMutators = new Set(["push", "pop", "shift", "unshift", "splice", "sort", "reverse", "fill", "copyWithin"]);
+
+/**
+ * Called before a method that has the name of an array's mutator. `name` is given if the call is written
+ * `object.name(…)`, and arguments are given if evaluating them twice does no harm. They show which part will change.
+ */
+export function touchArray<T>(object: T, name?: string, first?: unknown, second?: unknown): T {
+  if (object === last || typeof object !== "object" || object === null) return object;
+  if (Array.isArray(object)) tellCall(object, name, first);
+  else if (ArrayBuffer.isView(object)) {
+    const range = name === undefined ? undefined : writtenBytes(object, name, first, second);
+    if (range === undefined) touchBytes(object, 0, object.byteLength);
+    else touchBytes(object, range.start, range.end);
+  } else if (name === undefined && (object instanceof Map || object instanceof Set))
+    changesOf(object)?.beforeAnything();
+  return object;
+}
+
+function tellCall(array: unknown[], name: string | undefined, first: unknown): void {
+  if (array !== lastArray) {
+    const shape = shapeIn(array);
+    if (shape === undefined || shape.kind !== "denseArray") return void touch(array);
+    const before = beforeIn(array, shape);
+    if (!(before instanceof ArrayChanges)) return void touch(array);
+    lastArray = array;
+    lastChanges = before;
+  }
+  const changes = lastChanges!;
+  // New elements come after all old ones, and old elements that are gone were kept when they were removed.
+  if (name === "push") return;
+  if (name === "pop") changes.beforePop();
+  else if (name === "shift") changes.beforeShift();
+  else if (name === "splice" && typeof first === "number") changes.beforeTail(first);
+  // The other mutators make no holes in a dense array, so keeping its elements is enough.
+  else if (name !== undefined) changes.keepAll();
+  else changes.beforeAnything();
+}
+
+/** Before a call `object[key](…)`. */
+function touchComputed<T>(object: T, key: unknown): T {
+  // Converting an object to a name would run its own code, so an object as key is treated like the name of a mutator.
+  if (typeof key === "object" || arrayMutators.has(key as string)) {
+    if (Array.isArray(object) || ArrayBuffer.isView(object)) touch(object);
+  } else if (ArrayBuffer.isView(object)) touch(object);
+  return object;
+}
+
+/** An object literal with accessors, or anything else that needs a closer look when it persists. */
+function unusualLiteral<T>(object: T): T {
+  noteUnusual(object);
+  return object;
+}
+
+/**
+ * Call it before the program's objects are used. Errors: MK_NOT_COMPILED if compiled modules report their changes to
+ * another copy of maceken in this process.
+ */
+export function demandOwnBarrier(): void {
+  const { __macekenBarrier: installed } = globalThis as { __macekenBarrier?: { readonly w: unknown } };
+  if (installed === undefined || installed.w === touch) return;
+  throw new MaceKenError(
+    "MK_NOT_COMPILED",
+    "the program's modules were loaded by another copy of maceken than the one that runs its services",
+    { remedy: oneCopyRemedy() },
+  );
+}
+
+/**
+ * The functions that compiled modules find in the global variable `__macekenBarrier`. install.ts adds `r`, `f` and `d`.
+ * The contract is in compile/barrier-contract.ts.
+ */
+export const barrier = {
+  w: touch,
+  k: touchKey,
+  a: touchArray,
+  c: touchComputed,
+  u: unusualLiteral,
+  v: reviving,
+};

@@ -1,0 +1,154 @@
+/**
+ * Undo: keeps the content that an object has when a turn first touches it, and restores it, including key order and
+ * private fields (K1). At the first touch an object equals its last image, so its shape has the keys; for usual objects
+ * only the values are kept. Of objects that can be large, only the keys, elements or pages are kept that the barrier
+ * announces: Map, Set and dictionary (keyed-changes.ts), dense arrays (array-changes.ts), buffers (byte-changes.ts).
+ */
+import { assert } from "../../base/assert.ts";
+import { ArrayChanges } from "./array-changes.ts";
+import { ByteChanges } from "./byte-changes.ts";
+import { MapChanges, SetChanges } from "./collection-changes.ts";
+import { DictionaryChanges } from "./dictionary-changes.ts";
+import { KeyedChanges } from "./keyed-changes.ts";
+import { OwnBefore, restoreUsual, usualBefore } from "../objects/own-before.ts";
+import { attributesOf, nativeSetPrototypeOf, ownNames } from "../objects/own-properties.ts";
+import { holdsOwn, isFixed, type Shape } from "../objects/shapes.ts";
+
+/** An array with holes or properties of its own, or of a class. */
+class SparseBefore {
+  readonly length: number;
+  readonly own: OwnBefore;
+
+  constructor(array: unknown[], record: Shape["record"]) {
+    this.length = array.length;
+    this.own = new OwnBefore(array, ownNames(array, "array", undefined), record);
+  }
+}
+
+class DateBefore {
+  readonly time: number;
+  readonly own: OwnBefore;
+
+  constructor(date: Date, own: OwnBefore) {
+    this.time = Date.prototype.getTime.call(date);
+    this.own = own;
+  }
+}
+
+export class RegExpBefore {
+  readonly source: string;
+  readonly flags: string;
+  readonly lastIndex: unknown;
+  readonly own: OwnBefore;
+
+  constructor(pattern: RegExp, own: OwnBefore) {
+    this.source = pattern.source;
+    this.flags = pattern.flags;
+    this.lastIndex = pattern.lastIndex;
+    this.own = own;
+  }
+}
+
+/**
+ * Call it before the turn's first write to the object. For objects that can be large, the result is empty at first, and
+ * the caller must announce each change to it.
+ */
+export function captureBefore(object: object, shape: Shape): object {
+  switch (shape.kind) {
+    case "object":
+    case "nullObject":
+    case "instance":
+      return (shape.isUsual && !shape.hasPrivates ? usualBefore(object, shape) : undefined) ?? ownBefore(object, shape);
+    case "denseArray":
+      return isFixed(shape)
+        ? new ArrayChanges(object as unknown[])
+        : new SparseBefore(object as unknown[], shape.record);
+    case "array":
+      return new SparseBefore(object as unknown[], shape.record);
+    case "map":
+    case "set":
+      return collectionChanges(object, shape);
+    case "dictionary":
+    case "nullDictionary":
+      return new DictionaryChanges(object, shape.heap.isUnordered(object));
+    case "arrayBuffer":
+      return new ByteChanges(object as ArrayBuffer, ownBefore(object, shape));
+    case "date":
+      return new DateBefore(object as Date, ownBefore(object, shape));
+    case "regexp":
+      return new RegExpBefore(object as RegExp, ownBefore(object, shape));
+    case "typedArray":
+      return ownBefore(object, shape);
+    case "error":
+      return isFixed(shape) ? errorBefore(object) : ownBefore(object, shape);
+    default:
+      assert(false, "no object is of a kind that only patches have");
+  }
+}
+
+/** For an error that has the fixed shape of older logs. */
+function errorBefore(error: object): OwnBefore {
+  const names = Object.getOwnPropertyNames(error);
+  return new OwnBefore(error, names, undefined, attributesOf(error, names, 0) ?? "");
+}
+
+function collectionChanges(object: object, shape: Shape): KeyedChanges {
+  const unordered = shape.heap.isUnordered(object);
+  const changes =
+    shape.kind === "map"
+      ? new MapChanges(object as Map<unknown, unknown>, unordered)
+      : new SetChanges(object as Set<unknown>, unordered);
+  if (holdsOwn(shape)) changes.own = ownBefore(object, shape);
+  return changes;
+}
+
+/** Keeps the object's own properties and private fields, but not the content proper of a built-in. */
+export function ownBefore(object: object, shape: Shape): OwnBefore {
+  // What the program did to a constant instance outside of turns was not noticed.
+  const keys =
+    shape.constant !== undefined && shape.kind === "instance" ? ownNames(object, shape.kind, shape.record) : shape.keys;
+  return new OwnBefore(object, keys, shape.record, shape.attributes);
+}
+
+/** Restores the content that `captureBefore` kept. `shape` is the shape that the object had then. */
+export function restoreBefore(object: object, before: object, shape: Shape): void {
+  if (Array.isArray(before)) restoreUsual(object, before, shape);
+  else if (before instanceof OwnBefore) before.restore(object, shape.kind, shape.record);
+  else if (before instanceof KeyedChanges) {
+    if (before instanceof DictionaryChanges) before.whole?.restore(object, shape.kind, undefined);
+    before.undo();
+    before.own?.restore(object, shape.kind, shape.record);
+  } else if (before instanceof ArrayChanges) {
+    if (Object.getPrototypeOf(object) !== Array.prototype) nativeSetPrototypeOf(object, Array.prototype);
+    before.undo();
+  } else if (before instanceof ByteChanges) {
+    before.undo();
+    before.own.restore(object, shape.kind, shape.record);
+  } else if (before instanceof SparseBefore) {
+    // A sealed array keeps its elements, and takes no others: only their values and its length can have changed.
+    const array = object as unknown[];
+    if (Object.isExtensible(array)) array.length = 0;
+    before.own.restore(array, "array", shape.record);
+    if (array.length !== before.length) array.length = before.length;
+  } else if (before instanceof DateBefore) {
+    Date.prototype.setTime.call(object as Date, before.time);
+    before.own.restore(object, shape.kind, shape.record);
+  } else if (before instanceof RegExpBefore) restorePattern(object as RegExp, before);
+}
+
+function restorePattern(pattern: RegExp, before: RegExpBefore): void {
+  if (pattern.source !== before.source || pattern.flags !== before.flags)
+    recompile(pattern, before.source, before.flags);
+  pattern.lastIndex = before.lastIndex as number;
+  before.own.restore(pattern, "regexp", undefined);
+}
+
+/**
+ * Gives an existing RegExp another pattern. `compile` is the only way to do so, and will stay: it is in annex B of the
+ * language.
+ */
+export function recompile(pattern: RegExp, source: string, flags: string): void {
+  nativeCompile.call(pattern, source, flags);
+}
+
+const nativeCompile = (RegExp.prototype as RegExp & { compile(source: string, flags: string): void }).compile;

@@ -1,0 +1,185 @@
+/**
+ * Records the changes of one Map, Set or dictionary in one turn, key by key: the operations in order, for the log, and
+ * the old value of each changed key, for undo. One `set` or `delete` costs the same at any size. Only `clear` and an
+ * undone delete cost more for larger collections, the latter because the key must return to its old place
+ * (key-order.ts). System tables, whose order nobody sees, are marked `unordered`. There is a subclass for each kind of
+ * collection. K1.
+ */
+import { forgetOrder, KeyOrder, retainedOrder, retainOrder, smallCollectionMax } from "./key-order.ts";
+import type { OwnBefore } from "../objects/own-before.ts";
+import { appended, none } from "../../base/short-list.ts";
+
+/** `insert` is the `set` of a new key, which comes after all others. The log has it as a `set`. */
+export const operation = { set: 0, delete: 1, clear: 2, insert: 3 } as const;
+export type KeyedOperation = (typeof operation)[keyof typeof operation];
+
+export function puts(kind: KeyedOperation | undefined): boolean {
+  return kind === operation.set || kind === operation.insert;
+}
+
+/** As a Map compares keys: NaN is itself, and so is 0 whatever its sign. */
+export function isSameKey(a: unknown, b: unknown): boolean {
+  return a === b || (Number.isNaN(a) && Number.isNaN(b));
+}
+
+const absent: unique symbol = Symbol("absent");
+/** Up to this many operations are searched one by one for the last one of a key. */
+const searchedMax = 8;
+
+export abstract class KeyedChanges {
+  /** For the log. Values are read when the record is written, so several sets of a key in a row need only one entry. */
+  operations: readonly KeyedOperation[] = none;
+  keys: readonly unknown[] = none;
+  /** For undo: the value that the key of each operation had before it. Operations after `copy` was made have none. */
+  undoValues: readonly unknown[] = none;
+  /**
+   * All keys and values from before the first `clear` of the turn, or before changes that are not announced one by one.
+   */
+  copy: [unknown, unknown][] | undefined = undefined;
+  /** Whether the operations are incomplete, so that the log needs the whole content. */
+  untold = false;
+  /** Own properties of a Map or Set that has some (shapes.ts). */
+  own: OwnBefore | undefined = undefined;
+  readonly unordered: boolean;
+  order: KeyOrder | undefined;
+  /** The length of `order` when the turn began. */
+  #orderLength = 0;
+  /** Keys the turn inserted while there was no `order` to note them in. */
+  #inserted = 0;
+  /** Places in `order` that the turn made stale. */
+  #deleted = 0;
+  #lastOfKey: Map<unknown, KeyedOperation> | undefined = undefined;
+  /** The operations before this index were followed by a `clear`. */
+  #from = 0;
+
+  constructor(collection: object, unordered: boolean) {
+    this.unordered = unordered;
+    this.order = unordered ? undefined : retainedOrder(collection);
+    if (this.order !== undefined) this.#orderLength = this.order.keys.length;
+  }
+
+  abstract readonly collection: object;
+  /** False for a Set. */
+  abstract readonly hasValues: boolean;
+  abstract has(key: unknown): boolean;
+  abstract get(key: unknown): unknown;
+  protected abstract put(key: unknown, value: unknown): void;
+  protected abstract remove(key: unknown): void;
+  protected abstract removeAll(): void;
+  /** Whether the key has its place by the order of insertion. Indexes of an object do not. */
+  protected abstract isOrdered(key: unknown): boolean;
+  /** The keys for which `isOrdered` is true, in order. */
+  protected abstract orderedKeys(): unknown[];
+  protected abstract entries(): [unknown, unknown][];
+
+  /** The last operation on the key in this turn, or since its last `clear`. */
+  protected lastOf(key: unknown): KeyedOperation | undefined {
+    if (this.#lastOfKey !== undefined) return this.#lastOfKey.get(key);
+    const { keys, operations } = this;
+    for (let i = operations.length - 1; i >= this.#from; i--) if (isSameKey(keys[i], key)) return operations[i];
+    return undefined;
+  }
+
+  #tell(kind: KeyedOperation, key: unknown): void {
+    const operations = (this.operations = appended(this.operations, kind));
+    const keys = (this.keys = appended(this.keys, key));
+    if (this.#lastOfKey !== undefined) this.#lastOfKey.set(key, kind);
+    else if (operations.length - this.#from > searchedMax) {
+      this.#lastOfKey = new Map();
+      for (let i = this.#from; i < operations.length; i++) this.#lastOfKey.set(keys[i], operations[i]!);
+    }
+  }
+
+  beforeSet(key: unknown): void {
+    if (puts(this.lastOf(key))) return;
+    const present = this.has(key);
+    this.#tell(present ? operation.set : operation.insert, key);
+    if (this.copy !== undefined) return;
+    this.undoValues = appended(this.undoValues, present ? this.get(key) : absent);
+    if (present || this.unordered || !this.isOrdered(key)) return;
+    if (this.order === undefined) this.#inserted++;
+    else this.order.keys.push(key);
+  }
+
+  /** Only call it if the key exists: deleting a missing one changes nothing. */
+  beforeDelete(key: unknown): void {
+    this.#tell(operation.delete, key);
+    if (this.copy !== undefined) return;
+    this.undoValues = appended(this.undoValues, this.get(key));
+    if (this.unordered || !this.isOrdered(key)) return;
+    this.#deleted++;
+    if (this.order === undefined) this.#listOrder();
+  }
+
+  beforeClear(): void {
+    this.takeCopy();
+    this.#tell(operation.clear, undefined);
+    this.#from = this.operations.length;
+    this.#lastOfKey = undefined;
+  }
+
+  /** Call it before changes that are not announced one by one. */
+  beforeAnything(): void {
+    this.takeCopy();
+    this.untold = true;
+  }
+
+  protected takeCopy(): void {
+    if (this.copy !== undefined) return;
+    this.copy = this.entries();
+  }
+
+  #listOrder(): void {
+    const keys = this.orderedKeys();
+    this.order = new KeyOrder(keys);
+    // Nothing was deleted so far, so the keys that the turn inserted are at the end.
+    this.#orderLength = keys.length - this.#inserted;
+    if (keys.length > smallCollectionMax) retainOrder(this.collection, this.order);
+  }
+
+  /** Whether undo removes and inserts again keys that the turn did not touch. */
+  get movesOthers(): boolean {
+    return this.#deleted > 0 || this.copy !== undefined;
+  }
+
+  undo(): void {
+    if (this.copy !== undefined) {
+      this.removeAll();
+      for (const [key, value] of this.copy) this.put(key, value);
+    }
+    for (let i = this.undoValues.length - 1; i >= 0; i--) {
+      const value = this.undoValues[i];
+      if (value === absent) this.remove(this.keys[i]);
+      else this.put(this.keys[i], value);
+    }
+    const { order } = this;
+    if (order === undefined) return;
+    order.keys.length = this.#orderLength;
+    if (this.#deleted > 0) this.#putInOrder(order.sequence(this.#orderLength, (key) => this.has(key)));
+  }
+
+  /** Removes and inserts again all keys from the first one that is out of place. */
+  #putInOrder(sequence: readonly unknown[]): void {
+    const now = this.orderedKeys();
+    let at = 0;
+    while (at < sequence.length && Object.is(now[at], sequence[at])) at++;
+    for (; at < sequence.length; at++) {
+      const value = this.get(sequence[at]);
+      this.remove(sequence[at]);
+      this.put(sequence[at], value);
+    }
+  }
+
+  /** Call it after the commit. It keeps the order that is stored for later turns in proportion to the collection. */
+  settle(): void {
+    const { order } = this;
+    if (order === undefined) return;
+    order.stale += this.#deleted;
+    const live = order.keys.length - order.stale;
+    if (this.copy !== undefined || live <= smallCollectionMax) forgetOrder(this.collection);
+    else if (order.stale > live) {
+      order.keys = this.orderedKeys();
+      order.stale = 0;
+    }
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * Wraps the engine functions that write into an object passed to them, such as Object.assign and Reflect.set. This is
+ * done once, at the start. The wrapped functions call the barrier for their target first. To programs they look like
+ * the engine's own (engine-look.ts). Changes that cannot be undone (freezing, properties that cannot be configured) are
+ * refused on a persistent object. Objects that will need a closer look are noted (unusual-objects.ts).
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { hadPrototype } from "../../codec/turned-objects.ts";
+import { touch, touchKey } from "./barrier.ts";
+import { likeNative, methodLikeNative } from "./engine-look.ts";
+import { isPlainPrototype } from "../classes/genuine.ts";
+import { isShared } from "../objects/held-constants.ts";
+import { isPersistent } from "../objects/mark.ts";
+import { isMemo, nativeDefineProperty as nativeDefine } from "../objects/own-properties.ts";
+import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
+
+let installed = false;
+
+export function installNativeWriters(): void {
+  if (installed) return;
+  installed = true;
+  const object = Object as unknown as Functions;
+  const reflect = Reflect as unknown as Functions;
+  wrap(object, "assign", beforeAssign);
+  wrapCaptureStackTrace();
+  for (const name of ["freeze", "seal", "preventExtensions"])
+    wrap(object, name, (target) => refuseClosing(target, name));
+  wrap(reflect, "preventExtensions", (target) => refuseClosing(target, "preventExtensions"));
+  for (const holder of [object, reflect]) {
+    wrap(holder, "defineProperty", beforeDefine);
+    wrap(holder, "setPrototypeOf", beforeSetPrototype);
+  }
+  wrap(object, "defineProperties", beforeDefineAll);
+  wrap(
+    object,
+    "create",
+    () => {},
+    (created, [, descriptors]) => {
+      if (descriptors !== undefined) noteUnusual(created);
+    },
+  );
+  wrap(reflect, "deleteProperty", (target, [, key]) => touchKey(target, key, 1));
+  // Reflect.set writes to its receiver when it is given one.
+  wrap(reflect, "set", (target, list) => touchKey(list.length > 3 ? list[3] : target, list[1]));
+  for (const name of ["__defineGetter__", "__defineSetter__"])
+    wrapMethod(Object.prototype as unknown as Functions, name, (target) => noteUnusual(touch(target)));
+  wrapProxy();
+  for (const name of ["add", "and", "compareExchange", "exchange", "or", "store", "sub", "xor"])
+    wrap(Atomics as unknown as Functions, name, (target, [, at]) => touchKey(target, at));
+  // Functions that only Node has (crypto, files) are not wrapped, because they would have to be loaded for it. The
+  // audit finds their writes.
+  const { TextEncoder } = globalThis as { TextEncoder?: { prototype: object } };
+  if (TextEncoder !== undefined)
+    wrapMethod(TextEncoder.prototype as Functions, "encodeInto", (_, [, target]) => void touch(target));
+}
+
+type Functions = Record<string, (...args: never[]) => unknown>;
+
+function beforeDefine(target: unknown, [, key, descriptor]: readonly unknown[]): void {
+  const isObject = typeof target === "object" && target !== null;
+  if (isObject && isMemo(target, key, descriptor as PropertyDescriptor | undefined)) return;
+  const { enumerable, writable, configurable } = (descriptor ?? {}) as PropertyDescriptor;
+  if ((enumerable === true && writable === true && configurable === true) || isShared(target)) {
+    touchKey(target, key);
+    return;
+  }
+  if (configurable !== true && isPersistent(target)) {
+    const before = Object.getOwnPropertyDescriptor(target, key as string);
+    // An attribute that the descriptor leaves out keeps its value; for a new property it is false.
+    if (before === undefined || (before.configurable === true && configurable === false))
+      refuse("Object.defineProperty of a property that cannot be configured");
+    if (before.configurable === false && before.writable === true && writable === false)
+      refuse("Object.defineProperty of a property that cannot be written any more");
+  }
+  noteUnusual(touch(target));
+}
+
+function beforeAssign(target: unknown, sources: readonly unknown[]): void {
+  if (isShared(target)) return void touchKey(target, "");
+  touch(target);
+  for (let i = 1; i < sources.length; i++) {
+    const source = sources[i];
+    if (typeof source !== "object" || source === null) continue;
+    const [symbol] = Object.getOwnPropertySymbols(source);
+    if (symbol !== undefined) touchKey(target, symbol);
+    // Assigning it changes the target's prototype.
+    if (Object.hasOwn(source, "__proto__")) touchKey(target, "__proto__");
+  }
+}
+
+function beforeDefineAll(target: unknown, [, descriptors]: readonly unknown[]): void {
+  if (typeof descriptors !== "object" || descriptors === null) return;
+  for (const key of Reflect.ownKeys(descriptors))
+    beforeDefine(target, [target, key, (descriptors as Record<PropertyKey, unknown>)[key]]);
+}
+
+function beforeSetPrototype(target: unknown, [, prototype]: readonly unknown[]): void {
+  const isGivenBack = typeof target === "object" && target !== null && hadPrototype(target, prototype);
+  // No key describes this change, so it is announced like the write of a symbol.
+  touchKey(target, null);
+  if (typeof target !== "object" || target === null || Object.getPrototypeOf(target) === prototype) return;
+  if (isGivenBack) return;
+  if (!isPlainPrototype(Object.getPrototypeOf(target) as object | null))
+    notePretender(target, "an object whose prototype was changed");
+}
+
+/** A frozen object cannot be opened again, so a turn that freezes one could not be undone. */
+function refuseClosing(target: unknown, name: string): void {
+  if (!isPersistent(target)) return;
+  const isClosed =
+    name === "freeze"
+      ? Object.isFrozen(target)
+      : name === "seal"
+        ? Object.isSealed(target)
+        : !Object.isExtensible(target);
+  if (isClosed) return;
+  touch(target);
+  refuse(`Object.${name}`);
+}
+
+function refuse(what: string): never {
+  throw new MaceKenError("MK_FREEZE_PERSISTENT", `${what} on a persistent object cannot be undone`);
+}
+
+/**
+ * It adds a hidden property to the object: the stack. Programs look for their caller in the first lines of that stack
+ * (`bindings` finds native addons in this way), so it must not begin with the wrapper.
+ */
+function wrapCaptureStackTrace(): void {
+  const holder = Error as unknown as Functions;
+  const native = holder["captureStackTrace"] as (target: unknown, from: unknown) => unknown;
+  const captureStackTrace = (target: unknown, from: unknown): unknown => {
+    noteUnusual(touch(target));
+    return native(target, typeof from === "function" ? from : captureStackTrace);
+  };
+  replace(holder, "captureStackTrace", captureStackTrace);
+}
+
+/** Notes each new proxy: it looks like its target, but its behaviour cannot be stored. */
+function wrapProxy(): void {
+  const native = Proxy;
+  const note = <T extends object>(proxy: T): T => {
+    notePretender(proxy, "a Proxy");
+    return proxy;
+  };
+  const { revocable } = native;
+  const construct = function (this: unknown, target: object, handler: object): object {
+    // Without `new`, the engine's function throws its usual error.
+    return new.target === undefined
+      ? (native as unknown as (target: object, handler: object) => object)(target, handler)
+      : note(new native(target, handler));
+  };
+  replace(globalThis as unknown as Functions, "Proxy", construct as never);
+  nativeDefine(Proxy, "revocable", { value: revocable, writable: true, configurable: true });
+  replace(Proxy as unknown as Functions, "revocable", ((target: object, handler: object) => {
+    const made = revocable(target, handler);
+    note(made.proxy);
+    return made;
+  }) as never);
+}
+
+type Before = (target: unknown, list: readonly unknown[]) => unknown;
+
+/** For functions that do not look at `this`. */
+function wrap(
+  holder: Functions,
+  name: string,
+  before: Before,
+  after?: (result: unknown, list: readonly unknown[]) => void,
+): void {
+  const native = holder[name] as (...args: unknown[]) => unknown;
+  replace(holder, name, (...list: unknown[]) => {
+    before(list[0], list);
+    const result = native(...list);
+    after?.(result, list);
+    return result;
+  });
+}
+
+function wrapMethod(holder: Functions, name: string, before: Before): void {
+  const native = holder[name] as (...args: unknown[]) => unknown;
+  defineHidden(holder, name, methodLikeNative(native, before));
+}
+
+function replace(holder: Functions, name: string, wrapper: (...args: never[]) => unknown): void {
+  defineHidden(holder, name, likeNative(wrapper, holder[name]!));
+}
+
+function defineHidden(holder: Functions, name: string, value: unknown): void {
+  nativeDefine(holder, name, { value, writable: true, enumerable: false, configurable: true });
+}

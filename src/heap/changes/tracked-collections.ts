@@ -1,0 +1,149 @@
+/**
+ * Tracks changes of Map, Set, Date and RegExp (matching moves a RegExp's lastIndex). When such an object becomes
+ * persistent, it gets its own non-enumerable mutators, which announce each change first. This also catches changes by
+ * code that was not compiled. The built-in prototypes stay unchanged. Instances of a compiled subclass get the mutators
+ * from a prototype between the class and the built-in, so that methods overridden by the class run as written, and
+ * their `super` calls are tracked.
+ */
+import { changesOf, touch } from "./barrier.ts";
+import { trackingPrototypes } from "../classes/class-registry.ts";
+import { nativeSetPrototypeOf, trackingDescriptors, trackingMethods } from "../objects/own-properties.ts";
+
+type Methods = Record<string | symbol, (this: never, ...args: never[]) => unknown>;
+
+/**
+ * Called before a Map or Set loses one key, or all, so that a loop over it keeps its place
+ * (async/collection-cursor.ts).
+ */
+type DeleteListener = (collection: Map<unknown, unknown> | Set<unknown>, isOne: boolean, key: unknown) => void;
+let tellDelete: DeleteListener | undefined;
+
+export function onDelete(listener: DeleteListener): void {
+  tellDelete = listener;
+}
+
+const mapMethods: Methods = {
+  set(this: Map<unknown, unknown>, key: unknown, value: unknown) {
+    changesOf(this)?.beforeSet(key);
+    return Map.prototype.set.call(this, key, value);
+  },
+  delete(this: Map<unknown, unknown>, key: unknown) {
+    if (Map.prototype.has.call(this, key)) {
+      changesOf(this)?.beforeDelete(key);
+      tellDelete?.(this, true, key);
+    }
+    return Map.prototype.delete.call(this, key);
+  },
+  clear(this: Map<unknown, unknown>) {
+    changesOf(this)?.beforeClear();
+    tellDelete?.(this, false, undefined);
+    Map.prototype.clear.call(this);
+  },
+};
+
+const setMethods: Methods = {
+  add(this: Set<unknown>, value: unknown) {
+    if (!Set.prototype.has.call(this, value)) changesOf(this)?.beforeSet(value);
+    return Set.prototype.add.call(this, value);
+  },
+  delete(this: Set<unknown>, value: unknown) {
+    if (Set.prototype.has.call(this, value)) {
+      changesOf(this)?.beforeDelete(value);
+      tellDelete?.(this, true, value);
+    }
+    return Set.prototype.delete.call(this, value);
+  },
+  clear(this: Set<unknown>) {
+    changesOf(this)?.beforeClear();
+    tellDelete?.(this, false, undefined);
+    Set.prototype.clear.call(this);
+  },
+};
+
+const dateMethods: Methods = {};
+for (const name of Object.getOwnPropertyNames(Date.prototype)) {
+  if (!name.startsWith("set")) continue;
+  const native = (Date.prototype as unknown as Record<string, (...args: number[]) => number>)[name]!;
+  dateMethods[name] = function (this: Date, ...args: number[]) {
+    touch(this);
+    return native.apply(this, args);
+  } as Methods[string];
+}
+
+/** Not only `exec`: Symbol.replace and the like set lastIndex themselves before they call it. */
+const regexpMethods: Methods = {};
+for (const name of ["exec", "test", "compile", Symbol.match, Symbol.replace, Symbol.search]) {
+  const native = (RegExp.prototype as unknown as Record<string | symbol, (...args: unknown[]) => unknown>)[name]!;
+  regexpMethods[name] = function (this: RegExp, ...args: unknown[]) {
+    // Matching with any other pattern leaves its lastIndex unchanged, so it is not a write.
+    if (this.global || this.sticky || this.lastIndex !== 0 || name === "compile") touch(this);
+    return native.apply(this, args);
+  } as Methods[string];
+}
+
+function descriptorsOf(methods: Methods): PropertyDescriptorMap {
+  const descriptors: PropertyDescriptorMap = {};
+  for (const name of Reflect.ownKeys(methods)) {
+    const value = methods[name]!;
+    trackingMethods.add(value);
+    descriptors[name] = { value, writable: true, enumerable: false, configurable: true };
+  }
+  return descriptors;
+}
+
+export const collectionMethods = {
+  map: { builtIn: Map.prototype as object, descriptors: descriptorsOf(mapMethods) },
+  set: { builtIn: Set.prototype as object, descriptors: descriptorsOf(setMethods) },
+  date: { builtIn: Date.prototype as object, descriptors: descriptorsOf(dateMethods) },
+  regexp: { builtIn: RegExp.prototype as object, descriptors: descriptorsOf(regexpMethods) },
+};
+
+export type TrackedKind = keyof typeof collectionMethods;
+
+export function isTracked(kind: string): kind is TrackedKind {
+  return Object.hasOwn(collectionMethods, kind);
+}
+
+const nativeDefineProperties = Object.defineProperties;
+
+/** One method of each kind. An object whose method of this name is ours has all of ours. */
+const witness: Readonly<Record<TrackedKind, string>> = { map: "clear", set: "clear", date: "setTime", regexp: "exec" };
+
+let isTracking = true;
+
+/** For a process that only looks at data: it loads them in less than half the time, and does not notice changes. */
+export function stopTracking(): void {
+  isTracking = false;
+}
+
+/**
+ * Adds the tracking methods to an object that is about to persist. Returns false if that fails because it is not
+ * extensible.
+ */
+export function track(object: object, kind: TrackedKind): boolean {
+  if (!isTracking || Object.getPrototypeOf(object) !== collectionMethods[kind].builtIn) return true;
+  // A frozen RegExp needs no tracking, because its lastIndex cannot change.
+  if (!Object.isExtensible(object))
+    return (
+      trackingMethods.has((object as Record<string, object>)[witness[kind]]!) ||
+      (kind === "regexp" && Object.isFrozen(object))
+    );
+  nativeDefineProperties(object, collectionMethods[kind].descriptors);
+  return true;
+}
+
+const between = new Map<object, object>();
+for (const [kind, { builtIn, descriptors }] of Object.entries(collectionMethods)) {
+  trackingDescriptors.set(builtIn, descriptors);
+  // A class that extends RegExp does not persist.
+  if (kind === "regexp") continue;
+  const prototype = Object.create(builtIn, descriptors) as object;
+  between.set(builtIn, prototype);
+  trackingPrototypes.set(prototype, kind as "map" | "set" | "date");
+}
+
+/** For a class that was just defined: if it extends Map, Set or Date directly, its instances will be tracked. */
+export function trackSubclass(prototype: object): void {
+  const tracking = between.get(Object.getPrototypeOf(prototype) as object);
+  if (tracking !== undefined) nativeSetPrototypeOf(prototype, tracking);
+}

@@ -1,0 +1,110 @@
+/**
+ * Fields that only constructors make. No constructor runs for stored objects, so when a new version of a program sets a
+ * field in one, they would lack it. They get the value if it is the same in every object; otherwise the operator hears
+ * which class and field it is. The node's state keeps what constructors made at the last start: nothing else shows that a
+ * field is new, and not one that the program has deleted.
+ */
+import { allClasses, type ClassRecord } from "./class-registry.ts";
+import type { Shape } from "../objects/shapes.ts";
+
+/** The names of the fields, by class. */
+export type ConstructedFields = ReadonlyMap<string, readonly string[]>;
+
+interface Constructed {
+  /** The class whose constructor makes the field. */
+  readonly record: ClassRecord;
+  /** Whether its initialiser says what it is in every object. */
+  readonly isSure: boolean;
+}
+
+const known = new WeakMap<ClassRecord, ReadonlyMap<string, Constructed>>();
+
+/** The fields that the constructors of a class and its ancestors make, without those that have an initialiser in the class. */
+export function constructedBy(type: ClassRecord): ReadonlyMap<string, Constructed> {
+  let found = known.get(type);
+  if (found === undefined) known.set(type, (found = findConstructed(type)));
+  return found;
+}
+
+function findConstructed({ chain }: ClassRecord): ReadonlyMap<string, Constructed> {
+  const found = new Map<string, Constructed>();
+  const add = (name: string, record: ClassRecord, isSure: boolean): void => {
+    // An accessor is no field.
+    if (name.startsWith("#") || !chain.some(({ type }) => name in type.prototype)) found.set(name, { record, isSure });
+  };
+  // The last constructor that sets a field decides.
+  for (const record of chain)
+    for (const name of record.info?.constructed ?? []) add(name, record, record.initialisers[name] !== undefined);
+  for (const { info } of chain)
+    for (const method of info?.calls ?? []) {
+      const owner = chain.findLast(({ type }) => Object.hasOwn(type.prototype, method));
+      const sets = owner?.info?.sets;
+      if (sets !== undefined && Object.hasOwn(sets, method)) for (const name of sets[method]!) add(name, owner!, false);
+    }
+  return found;
+}
+
+/** Those that no class of the chain declares. For declared fields, shapes say whether they are new. */
+function undeclaredBy(type: ClassRecord): string[] {
+  const declared = new Set(type.chain.flatMap(({ info }) => info?.fields ?? []));
+  return [...constructedBy(type).keys()].filter((name) => !declared.has(name));
+}
+
+/** The same, without those that a compiler may have made of declarations (outdated-objects.ts). */
+export function undeclaredOf(type: ClassRecord): string[] {
+  const assigned = new Set(type.chain.flatMap(({ info }) => info?.assigned ?? []));
+  return undeclaredBy(type).filter((name) => !assigned.has(name));
+}
+
+/** Stands behind the name of a field that was new, and that stored objects did not get. */
+const lacking = "?";
+
+/**
+ * For the node's state: what constructors make today. `unset`: the fields that stored objects lack since this start, by class. Returns `before`
+ * if nothing has changed.
+ */
+export function constructedFields(before: ConstructedFields | undefined, unset: ConstructedFields): ConstructedFields {
+  const all = new Map<string, readonly string[]>();
+  for (const record of allClasses()) {
+    if (constructedBy(record).size === 0) continue;
+    const { name } = record;
+    const names = undeclaredBy(record).map((field) =>
+      !constructedBy(record).get(field)!.isSure && (unset.get(name)?.includes(field) || lacksSince(before, name, field))
+        ? field + lacking
+        : field,
+    );
+    if (names.length > 0) all.set(name, names);
+  }
+  const isSame =
+    before?.size === all.size && [...all].every(([name, fields]) => before.get(name)?.join("\n") === fields.join("\n"));
+  return isSame ? before : all;
+}
+
+/** Whether objects that were stored before the field was new still lack it. */
+export function lacksSince(before: ConstructedFields | undefined, className: string, field: string): boolean {
+  return before?.get(className)?.includes(field + lacking) === true;
+}
+
+/**
+ * The fields that objects of the shape lack since their class has got them. `before`: what constructors made at the last start; undefined if
+ * the state does not say. `seen`: all fields that stored objects of the class ever had.
+ */
+export function newlyConstructed(
+  { record, storedName, keys, kind, classes }: Shape,
+  before: ConstructedFields | undefined,
+  seen: ReadonlySet<string>,
+): (Constructed & { readonly name: string })[] {
+  // Shapes of arrays do not name properties, so nothing shows which were there.
+  if (kind === "array" || kind === "denseArray") return [];
+  const made = before?.get(storedName!) ?? [];
+  const found: (Constructed & { readonly name: string })[] = [];
+  for (const name of undeclaredOf(record!)) {
+    if (keys.includes(name) || made.includes(name)) continue;
+    const { record: owner, isSure } = constructedBy(record!).get(name)!;
+    if (classes.some(({ fields }) => fields.includes(name)) || (before === undefined && seen.has(name))) continue;
+    const lacks = lacksSince(before, storedName!, name);
+    if (lacks && !isSure) continue;
+    found.push({ name, record: owner, isSure: isSure && before !== undefined && (lacks || !seen.has(name)) });
+  }
+  return found;
+}

@@ -1,0 +1,71 @@
+/**
+ * Stores values through the functions that the program gave to `persistent`. In place of such a value, the log has an
+ * object of a class of its own, named `persistent(NAME)`, whose one field holds the content that `encode` returned.
+ * This object is persistent like any other; the value itself stays as it is, and the barrier ignores it. A program that
+ * no longer calls `persistent` lacks the class of the content, and does not start.
+ */
+import { codecOf, encodeValue, installCodecNames, type ValueCodec } from "../../codec/value-codec.ts";
+import { ClassRecord, registerClass, resolveClass } from "./class-registry.ts";
+import { unusualness } from "./unusual-objects.ts";
+
+/** An object that the log has in place of a value. */
+export interface Content {
+  readonly encoded: unknown;
+}
+
+const contentClasses = new WeakMap<ValueCodec, new (encoded: unknown) => Content>();
+
+/** `compiledName`: that of the class, so that what happens to its name happens to this one. */
+export function registerContent(codec: ValueCodec, compiledName: string): void {
+  const type = class {
+    readonly encoded: unknown;
+
+    static get persistentName(): string {
+      return codec.contentName;
+    }
+
+    constructor(encoded: unknown) {
+      this.encoded = encoded;
+    }
+  };
+  contentClasses.set(codec, type);
+  registerClass(type, compiledName, { codec });
+}
+
+installCodecNames((contentName) => {
+  try {
+    const found = resolveClass(contentName);
+    return found instanceof ClassRecord ? found.info?.codec : undefined;
+  } catch {
+    // Several classes have the name.
+    return undefined;
+  }
+});
+
+/** The values in one heap. */
+export class EncodedValues {
+  readonly #contents = new WeakMap<object, Content>();
+
+  /**
+   * What the log has in place of the value, if it persists. Otherwise it was made for a turn that failed, and no longer
+   * counts.
+   */
+  contentOf(value: object): Content | undefined {
+    return this.#contents.get(value);
+  }
+
+  /** Encodes a value that is about to persist. Undefined if it is not of a class for that. Throws CodecFailure. */
+  encode(value: object): Content | undefined {
+    // Asking a proxy for its class would run code of the program.
+    const codec = (unusualness(value) ?? "") === "" ? codecOf(value) : undefined;
+    if (codec === undefined) return undefined;
+    const content = new (contentClasses.get(codec)!)(encodeValue(codec, value));
+    this.#contents.set(value, content);
+    return content;
+  }
+
+  /** Notes what a value was decoded from. */
+  note(value: object, content: Content): void {
+    this.#contents.set(value, content);
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Remembers objects that are not what they look like: those with properties that no assignment makes (accessors, hidden
+ * or read-only ones, symbols), proxies, and objects that got the prototype of another kind. The wrapped engine
+ * functions (native-writers.ts) and compiled literals with accessors note them here when they are made. So the many
+ * usual objects need only one look-up instead of a check of each property.
+ */
+import { noteIntendedPrototype } from "../../codec/turned-objects.ts";
+
+const unusual = new WeakMap<object, string>();
+
+let notes = 0;
+
+/**
+ * Grows whenever an object is noted, for the first time or again. Until it grows, all objects that were usual still
+ * are.
+ */
+export function noteCount(): number {
+  return notes;
+}
+
+/** Notes that the object's properties need a closer look. */
+export function noteUnusual(object: unknown): void {
+  // Also when the object was noted before: it may have changed since.
+  notes++;
+  if (typeof object === "object" && object !== null && !unusual.has(object)) unusual.set(object, "");
+}
+
+/** Notes that the object cannot persist, because it is `what`. */
+export function notePretender(object: object, what: string): void {
+  notes++;
+  unusual.set(object, what);
+}
+
+/**
+ * Notes that a persistent object may have got a symbol. If anything was noted, a turn checks the objects that it
+ * changed more closely.
+ */
+export function noteOddKey(): void {
+  notes++;
+}
+
+/** The prototype that an object had before a write that may have changed the prototype unnoticed. */
+const firstPrototypes = new WeakMap<object, object | null>();
+
+/** Notes the prototype of an object that does not persist yet, before a write that may change it. */
+export function notePrototype(object: unknown): void {
+  noteUnusual(object);
+  // Asking a proxy would run code of the program.
+  if (typeof object !== "object" || object === null || unusual.get(object) !== "" || firstPrototypes.has(object))
+    return;
+  firstPrototypes.set(object, Object.getPrototypeOf(object) as object | null);
+}
+
+/** Undefined if none was noted. */
+export function firstPrototypeOf(object: object): object | null | undefined {
+  return firstPrototypes.get(object);
+}
+
+/** Notes that the object has its original prototype again. */
+export function noteGenuine(object: object): void {
+  noteIntendedPrototype(object);
+  if (unusual.has(object)) unusual.set(object, "");
+}
+
+/**
+ * Undefined for a usual object, "" for one that needs a closer look. Otherwise the object cannot persist, and the
+ * result says what it is, such as "a Proxy".
+ */
+export function unusualness(object: object): string | undefined {
+  return unusual.get(object);
+}
+
+/** Whether Object.defineProperty and its kin were ever used on the object. */
+export function isRedefined(object: object): boolean {
+  return unusual.has(object);
+}

@@ -1,0 +1,329 @@
+/**
+ * The audit: checks that the log still has the true content of every object. An object that no turn has touched since
+ * the last check must have the same content. Otherwise something changed it without the barrier: code that was not
+ * compiled, or the engine itself. K1 depends on the barrier, and the audit watches the barrier. It keeps a checksum of
+ * 31 bits for each object, and no image. Between turns, it walks the graph from the root in slices of any size, again
+ * and again. heap.ts and kernel/kernel.ts decide when it runs and what follows from its findings.
+ *
+ * Values for which the program called `persistent` should never change. The audit checks this only in tests, because it
+ * has to encode them.
+ *
+ * It does not find an untracked write to an object that the same turn also changed through the barrier. The whole
+ * object is then logged again or, for a large collection, only the changes that the barrier saw.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { Queue } from "../../base/queue.ts";
+import { IdSet } from "../objects/id-set.ts";
+import { checksumOf, idOf, isPersistent, setState, shapeIn } from "../objects/mark.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
+import { shownAs } from "../../codec/value-codec.ts";
+import { Writer } from "../../codec/writer.ts";
+import { tag } from "../../codec/tags.ts";
+import type { Content } from "../classes/encoded-values.ts";
+import { ImageWriter, Refused } from "./image-writer.ts";
+import { operation } from "../changes/keyed-changes.ts";
+import type { PartsWatch } from "./large-image.ts";
+import { classOfInstance } from "../classes/class-registry.ts";
+import { ownNames } from "../objects/own-properties.ts";
+import { isFixed, sameKeys, type Shape, type ShapeTable } from "../objects/shapes.ts";
+
+export interface UntrackedWrite {
+  readonly object: object;
+  /** The field that differs, such as `.total`, if the audit remembers fields. */
+  readonly field: string | undefined;
+  /** Whether the object's current content can be logged. */
+  readonly canPersist: boolean;
+}
+
+/**
+ * Slices skip the content of objects with more elements or bytes than this, because a slice must be short. `everything`
+ * and snapshots check them.
+ */
+const largeMin = 100_000;
+/** Looking at this many of their elements takes as long as checking an object. */
+const elementsAtOnce = 20;
+/** At most this many fields of each object are remembered. */
+const fieldsMax = 2_000;
+
+export class HeapAudit extends ImageWriter {
+  readonly #root: () => object;
+  readonly #childrenOf: (object: object) => Iterable<[string, unknown]>;
+  readonly #fields: WeakMap<object, readonly unknown[]> | undefined;
+  readonly #queue = new Queue<object>();
+  /** The elements of a large object that slices have not seen yet. */
+  #elements: Iterator<unknown> | undefined;
+  /** IDs that the current walk has seen. */
+  #seen = new IdSet();
+  #skipsLarge = true;
+  readonly #found: UntrackedWrite[] = [];
+  readonly #foreign = new WeakSet<object>();
+
+  /** `remembersFields`: keeps a shallow copy of each object, to say which field was written. For tests. */
+  constructor(
+    shapes: ShapeTable,
+    root: () => object,
+    childrenOf: (object: object) => Iterable<[string, unknown]>,
+    remembersFields: boolean,
+  ) {
+    super(new Writer(64 * 1024), shapes);
+    this.#root = root;
+    this.#childrenOf = childrenOf;
+    this.#fields = remembersFields ? new WeakMap() : undefined;
+  }
+
+  /** Whether no walk is under way. */
+  get isDone(): boolean {
+    return this.#queue.length === 0 && this.#elements === undefined;
+  }
+
+  /** Returns the findings since the last call. */
+  takeFound(): UntrackedWrite[] {
+    return this.#found.splice(0);
+  }
+
+  /** Checks the whole graph now, large objects included. */
+  everything(): void {
+    this.#queue.clear();
+    this.#elements = undefined;
+    this.#skipsLarge = false;
+    this.slice(Infinity);
+    this.#skipsLarge = true;
+  }
+
+  /** Checks at most `maxObjects` objects, in the current walk or a new one. */
+  slice(maxObjects: number): void {
+    if (this.isDone) {
+      this.#seen = new IdSet();
+      this.#see(this.#root());
+    }
+    for (let count = 0; count < maxObjects && !this.isDone; count++) {
+      if (this.#elements !== undefined) {
+        this.#seeElements(this.#elements);
+        continue;
+      }
+      const object = this.#queue.shift()!;
+      const shape = shapeIn(object);
+      if (shape !== undefined) this.check(object, shape);
+    }
+  }
+
+  /** Compares one object with its content at the last check. */
+  check(object: object, shape: Shape): void {
+    if (this.#skipsLarge && sizeOf(object, shape) > largeMin) {
+      this.#elements ??= this.#elementsOf(object, shape);
+      return;
+    }
+    let checksum = 0;
+    let isForeign = false;
+    try {
+      checksum = this.#checksumOf(object, shape);
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      isForeign = true;
+    }
+    if (shape.kind === "typedArray") this.#see((object as ArrayBufferView).buffer);
+    this.#conclude(object, checksum, isForeign);
+  }
+
+  /** Elements that move while turns run may be left out: the next walk sees them. */
+  *#elementsOf(object: object, shape: Shape): Generator<unknown> {
+    // The names of a million items take long to list.
+    if (shape.kind === "denseArray" && isFixed(shape)) yield* object as unknown[];
+    else for (const [, child] of this.#childrenOf(object)) yield child;
+  }
+
+  #seeElements(elements: Iterator<unknown>): void {
+    for (let i = 0; i < elementsAtOnce; i++) {
+      const { done, value } = elements.next();
+      if (done === true) return void (this.#elements = undefined);
+      if (isPersistent(value)) this.#see(value as object);
+    }
+  }
+
+  #conclude(object: object, checksum: number, isForeign: boolean): void {
+    const before = checksumOf(object);
+    setState(object, checksum);
+    const differs = isForeign || (before !== 0 && before !== checksum);
+    const isRemembered = before === checksum && !isForeign && this.#fields?.has(object);
+    const field =
+      this.#fields === undefined || isRemembered ? undefined : this.#compareFields(object, this.#fields, differs);
+    if (!differs || (isForeign && this.#foreign.has(object))) return;
+    // Content that cannot be logged is reported only once.
+    if (isForeign) this.#foreign.add(object);
+    this.#found.push({ object, field, canPersist: !isForeign });
+  }
+
+  #parts: { readonly shape: Shape; readonly object: object; hash: number; isForeign: boolean } | undefined;
+
+  /**
+   * Like `check`, for a large object whose content comes in parts. The caller passes them to the result, then calls
+   * `endParts`.
+   */
+  checkParts(object: object, shape: Shape): PartsWatch {
+    const parts = { shape, object, hash: offsetBasis, isForeign: !isExpected(object, shape) };
+    this.#parts = parts;
+    const { writer } = this;
+    const absorb = (): void => {
+      parts.hash = hashOn(parts.hash, writer.view());
+      writer.reset();
+    };
+    writer.reset();
+    const { kind } = shape;
+    const isMap = kind === "map";
+    if (kind === "map" || kind === "set") writer.u32((object as Map<unknown, unknown>).size);
+    else writer.uint(kind === "arrayBuffer" ? (object as ArrayBuffer).byteLength : (object as unknown[]).length);
+    absorb();
+    let isKey = true;
+    return {
+      slot: (value) => {
+        // Other objects may be checked between two parts, with the same writer.
+        writer.reset();
+        if (kind !== "denseArray" && isKey) writer.u8(operation.set);
+        isKey = !isMap || !isKey;
+        try {
+          this.writeSlot(value);
+        } catch (error) {
+          if (!(error instanceof Refused)) throw error;
+          parts.isForeign = true;
+        }
+        absorb();
+      },
+      bytes: (bytes) => void (parts.hash = hashOn(parts.hash, bytes)),
+    };
+  }
+
+  /** `changed`: a turn changed the object between the parts, so there is nothing to compare. */
+  endParts(changed: boolean): void {
+    const parts = this.#parts!;
+    this.#parts = undefined;
+    const { shape, object } = parts;
+    if (changed) return;
+    this.writer.reset();
+    if (!looksLike(object, shape)) this.writer.u8(1);
+    else if (!isFixed(shape)) this.writeOwn(object as Record<string, unknown>, shape);
+    this.#conclude(object, finished(hashOn(parts.hash, this.writer.view())), parts.isForeign);
+  }
+
+  #checksumOf(object: object, shape: Shape): number {
+    this.writer.reset();
+    if (!looksLike(object, shape)) this.writer.u8(1);
+    else this.writeContent(object, shape);
+    if (!isExpected(object, shape)) throw new Refused(object);
+    return finished(hashOn(offsetBasis, this.writer.view()));
+  }
+
+  #compareFields(object: object, fields: WeakMap<object, readonly unknown[]>, differs: boolean): string | undefined {
+    const before = fields.get(object);
+    const now: unknown[] = [];
+    for (const [label, value] of this.#childrenOf(object)) {
+      if (now.length >= 2 * fieldsMax) break;
+      now.push(label, value);
+    }
+    fields.set(object, now);
+    if (!differs || before === undefined) return undefined;
+    const left = new Map<unknown, unknown>();
+    for (let i = 0; i < now.length; i += 2) left.set(now[i], now[i + 1]);
+    for (let i = 0; i < before.length; i += 2) {
+      if (!left.has(before[i]) || !Object.is(left.get(before[i]), before[i + 1])) return String(before[i]);
+      left.delete(before[i]);
+    }
+    for (const label of left.keys()) return String(label);
+    return undefined;
+  }
+
+  #see(object: object): void {
+    if (this.#seen.add(idOf(object))) this.#queue.push(object);
+  }
+
+  /** With remembered fields, also checks that values which are stored as something else have not changed. */
+  protected override writeNew(object: object): void {
+    const content = this.#fields === undefined ? undefined : this.storedContentOf(object);
+    if (content !== undefined && !this.#seen.has(idOf(content)) && hasChanged(object, (content as Content).encoded))
+      this.#found.push({ object, field: undefined, canPersist: false });
+    super.writeNew(object);
+  }
+
+  protected override writeReference(object: object, id: number): void {
+    if (!this.shapes.heap.owns(object)) return this.writeNew(object);
+    this.#see(object);
+    this.writer.u8(tag.object_);
+    this.writer.uint(id);
+  }
+
+  protected override writeShape(shape: Shape): void {
+    this.writer.uint(shape.number);
+  }
+}
+
+/** Whether a value is encoded differently now than before. False if messages cannot hold what it is encoded as. */
+function hasChanged(value: object, before: unknown): boolean {
+  const writer = new Writer();
+  try {
+    writeMessageValue(writer, before, "value", true);
+    const then = writer.copy();
+    writer.reset();
+    writeMessageValue(writer, shownAs(value)?.encoded, "value", true);
+    const now = writer.view();
+    return then.length !== now.length || then.some((byte, i) => byte !== now[i]);
+  } catch (error) {
+    if (error instanceof MaceKenError) return false;
+    throw error;
+  }
+}
+
+function sizeOf(object: object, { kind }: Shape): number {
+  switch (kind) {
+    case "map":
+    case "set":
+      return (object as Map<unknown, unknown>).size;
+    case "denseArray":
+      return (object as unknown[]).length;
+    case "arrayBuffer":
+      return (object as ArrayBuffer).byteLength;
+    default:
+      return 0;
+  }
+}
+
+/**
+ * Whether the object has the keys of its shape, in the same order. Keys of arrays and dictionaries belong to the
+ * content.
+ */
+function looksLike(object: object, { kind, record, keys }: Shape): boolean {
+  if (
+    kind === "array" ||
+    kind === "denseArray" ||
+    kind === "dictionary" ||
+    kind === "nullDictionary" ||
+    kind === "arrayBuffer" ||
+    kind === "typedArray" ||
+    kind === "error"
+  )
+    return true;
+  return sameKeys(ownNames(object, kind, record), keys);
+}
+
+/** Whether the object's class and prototype still fit its shape. */
+function isExpected(object: object, shape: Shape): boolean {
+  const { kind, record } = shape;
+  if (kind === "instance" && !shape.isCurrent) return true;
+  if (kind === "instance") return classOfInstance(object) === record;
+  if (kind === "object" || kind === "dictionary") return Object.getPrototypeOf(object) === Object.prototype;
+  if (kind === "nullObject" || kind === "nullDictionary") return Object.getPrototypeOf(object) === null;
+  return !isFixed(shape) || kind !== "denseArray" || Array.isArray(object);
+}
+
+/** FNV-1a (Fowler, Noll, Vo). */
+const offsetBasis = 0x811c9dc5;
+
+function hashOn(hash: number, bytes: Uint8Array): number {
+  for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
+  return hash;
+}
+
+/**
+ * Reduces a hash to 31 bits, which the engine keeps as a small integer. Never 0, which means that no checksum is known.
+ */
+function finished(hash: number): number {
+  return hash & 0x7fffffff || 1;
+}

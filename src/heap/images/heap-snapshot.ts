@@ -1,0 +1,204 @@
+/**
+ * Takes a snapshot of the heap in slices between turns, while the node goes on working (a fuzzy snapshot). Each image
+ * carries the number of the last turn it shows; when patches are replayed over the snapshot, those that are not newer
+ * than the image are skipped. An object that moves from a container not yet scanned to one already scanned would be
+ * missed, so every object that a patch refers to while the snapshot is open is queued too. Objects made since the
+ * snapshot began are not queued, because the patches have their content. So a snapshot ends however busy the node is.
+ * Large objects come in parts (large-image.ts). Unreachable objects are not written: this is also the garbage
+ * collection of the log.
+ *
+ * Layout: the first chunk begins with the id of the root and a count of shapes, which is 0 now. Then entries of (id,
+ * turn, shape, flags, announcement, content or part of it); id 0 ends a chunk. The first entries have only a shape:
+ * they define all shapes known at the beginning, because later patches use these without a definition.
+ */
+import { Writer } from "../../codec/writer.ts";
+import { tag } from "../../codec/tags.ts";
+import type { Heap } from "./heap.ts";
+import { ImageWriter, Refused } from "./image-writer.ts";
+import { idOf, shapeIn } from "../objects/mark.ts";
+import { IdSet } from "../objects/id-set.ts";
+import { isLarge, LargeImage } from "./large-image.ts";
+import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
+import { assert } from "../../base/assert.ts";
+import { Queue } from "../../base/queue.ts";
+
+/** Flags of an entry: it announces the object; it has only a part of the content; it has only a shape. */
+export const entryFlag = { announced: 1, part: 2, shape: 4 } as const;
+
+export class HeapSnapshot extends ImageWriter {
+  readonly #heap: Heap;
+  readonly #firstNewId: number;
+  readonly #queue = new Queue<object>();
+  /** Ids of objects that are or were in the queue. */
+  readonly #seen = new IdSet();
+  /** Ids announced in the stream so far: the reader has made these. */
+  readonly #announced = new IdSet();
+  readonly #shapesDefined = new Set<number>();
+  /** The number of shapes known when the snapshot began, and how many of them are written. */
+  readonly #shapeCount: number;
+  #shapesWritten = 0;
+  #begun = false;
+  /** The object that is being written in parts. */
+  #large: LargeImage | undefined;
+
+  constructor(heap: Heap) {
+    super(new Writer(4 * 1024), heap.shapes);
+    this.#heap = heap;
+    this.#firstNewId = heap.nextId;
+    this.#shapeCount = heap.shapes.size;
+    heap.attachSnapshot(this);
+    this.see(heap.root, idOf(heap.root), undefined);
+  }
+
+  get done(): boolean {
+    return this.#queue.length === 0 && this.#large === undefined && this.#shapesWritten === this.#shapeCount;
+  }
+
+  /**
+   * Queues an object, unless this snapshot has seen it or a patch that will be replayed over the snapshot makes it.
+   * `before` is given if a turn changed the object, and would undo the change.
+   */
+  see(object: object, id: number, before: object | undefined): void {
+    if (before !== undefined && this.#large?.object === object) this.#large.beforeChange(before);
+    if (id >= this.#firstNewId || !this.#seen.add(id)) return;
+    this.#queue.push(object);
+  }
+
+  /** Call it when a turn that changed the object was undone. */
+  seeUndone(object: object, before: object): void {
+    if (this.#large?.object === object) this.#large.afterUndo(before);
+  }
+
+  /** Writes about `maxBytes` of images as of `turn`; the chunk is a view that is valid until the next slice. */
+  slice(turn: number, maxBytes: number): Uint8Array {
+    const { writer } = this;
+    writer.reset();
+    if (!this.#begun) this.#begin();
+    this.#writeShapes(maxBytes);
+    // Write at least one entry, however small the slice is.
+    for (
+      let isFirst = true;
+      (this.#large !== undefined || this.#queue.length > 0) && (isFirst || writer.length < maxBytes);
+      isFirst = false
+    ) {
+      if (this.#large !== undefined) {
+        this.#writePart(this.#large, maxBytes);
+        continue;
+      }
+      const object = this.#queue.shift()!;
+      if (idOf(object) === 0 || !this.#heap.owns(object)) {
+        this.#writeConstant(object, turn);
+        continue;
+      }
+      const shape = shapeIn(object);
+      assert(shape !== undefined, "what was persistent when a snapshot began is so when it ends");
+      if (isLarge(object, shape)) {
+        this.#large = new LargeImage(object, shape, turn, this.#heap.audit?.checkParts(object, shape));
+        continue;
+      }
+      this.#beginEntry(object, idOf(object), shape, turn, 0);
+      this.#writeWhole(object, shape);
+    }
+    writer.uint(0);
+    return writer.view();
+  }
+
+  #beginEntry(object: object, id: number, shape: Shape, turn: number, flags: number): void {
+    const { writer } = this;
+    writer.uint(id);
+    writer.uint(turn);
+    this.writeShape(shape);
+    const isKnown = this.#announced.has(id);
+    writer.u8(flags | (isKnown ? 0 : entryFlag.announced));
+    if (isKnown) return;
+    // A patch queued the object, and nothing in this snapshot has referred to it yet. So it is announced here.
+    this.#announced.add(id);
+    this.announceNew(object, id, shape);
+  }
+
+  /** Constants have no marks, and the audit does not check them. */
+  #writeConstant(object: object, turn: number): void {
+    const constant = this.#heap.constants.get(object);
+    // The turn that referred to it first was undone.
+    if (constant === undefined) return;
+    this.#beginEntry(object, constant.id, constant.shape, turn, 0);
+    this.writeContent(object, constant.shape);
+  }
+
+  #writePart(large: LargeImage, maxBytes: number): void {
+    const { object, shape, turn } = large;
+    this.#beginEntry(object, idOf(object), shape, turn, entryFlag.part);
+    this.#refusing(object, () => {
+      if (!large.write(this, maxBytes)) return;
+      this.#large = undefined;
+      this.#heap.audit?.endParts(large.hasChanged);
+    });
+  }
+
+  #writeWhole(object: object, shape: Shape): void {
+    // A snapshot visits every object, so this is the one place where a complete audit needs no walk of its own.
+    this.#heap.audit?.check(object, shape);
+    this.#refusing(object, () => this.writeContent(object, shape));
+  }
+
+  #refusing(object: object, write: () => void): void {
+    try {
+      write();
+    } catch (error) {
+      throw error instanceof Refused ? this.#heap.report({ object, field: undefined, canPersist: false }) : error;
+    }
+  }
+
+  #begin(): void {
+    this.#begun = true;
+    this.writer.uint(idOf(this.#heap.root));
+    this.writer.uint(0);
+  }
+
+  #writeShapes(maxBytes: number): void {
+    const { writer } = this;
+    const id = idOf(this.#heap.root);
+    for (
+      let isFirst = true;
+      this.#shapesWritten < this.#shapeCount && (isFirst || writer.length < maxBytes);
+      isFirst = false
+    ) {
+      writer.uint(id);
+      writer.uint(0);
+      this.writeShape(this.shapes.at(firstPropertyShape + this.#shapesWritten++)!);
+      writer.u8(entryFlag.shape);
+    }
+  }
+
+  end(): void {
+    this.#heap.detachSnapshot(this.done ? this.#seen : undefined, this.#firstNewId);
+  }
+
+  protected override writeShape(shape: Shape): void {
+    const defines = shape.number >= firstPropertyShape && !this.#shapesDefined.has(shape.number);
+    if (defines) this.#shapesDefined.add(shape.number);
+    this.writeShapeNumber(shape, defines);
+  }
+
+  protected override writeReference(object: object, id: number): void {
+    if (this.#heap.owns(object)) this.#refer(object, id, shapeIn(object)!);
+    else this.writeNew(object);
+  }
+
+  protected override writeNew(object: object): void {
+    const constant = this.#heap.constants.get(object);
+    if (constant === undefined) super.writeNew(object);
+    else this.#refer(object, constant.id, constant.shape);
+  }
+
+  #refer(object: object, id: number, shape: Shape): void {
+    this.see(object, id, undefined);
+    if (this.#announced.has(id)) {
+      this.writer.u8(tag.object_);
+      this.writer.uint(id);
+      return;
+    }
+    this.#announced.add(id);
+    this.announceNew(object, id, shape);
+  }
+}

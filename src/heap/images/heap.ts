@@ -1,0 +1,360 @@
+/**
+ * The persistent heap of one node: ordinary objects reachable from one root. A turn opens it, changes objects, and either
+ * commits, which writes the turn's patch, or undoes, which leaves no trace (K1). Not thread-safe; one turn at a time.
+ * Does not know services or messages, and does no I/O: the patch is bytes for the caller to log.
+ */
+import { assert } from "../../base/assert.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { refAddress, refOfAnotherCopy } from "../../codec/ref-value.ts";
+import { adviceForStored } from "../../codec/value-advice.ts";
+import { childrenOfValue, describePath, findPaths } from "../../codec/value-path.ts";
+import { shownAs } from "../../codec/value-codec.ts";
+import type { Writer } from "../../codec/writer.ts";
+import { closeTurn, demandOwnBarrier, noteUndo, openTurn, touch } from "../changes/barrier.ts";
+import { classCount, classOfInstance, takeNewClasses } from "../classes/class-registry.ts";
+import { registerConstructors } from "../classes/constructor-functions.ts";
+import { DirtyList } from "../changes/dirty-list.ts";
+import { EncodedValues } from "../classes/encoded-values.ts";
+import { HeapAudit, type UntrackedWrite } from "./heap-audit.ts";
+import type { HeapSnapshot } from "./heap-snapshot.ts";
+import { HeldConstants, markConstants, markPrototypes } from "../objects/held-constants.ts";
+import { Refused } from "./image-writer.ts";
+import type { IdSet } from "../objects/id-set.ts";
+import type { KnownIds, UnwrittenParts } from "./unwritten-parts.ts";
+import { shapeIn } from "../objects/mark.ts";
+import { PatchWriter } from "./patch-writer.ts";
+import { ShapeTable } from "../objects/shapes.ts";
+import { demandNothingShared, restoreShared } from "../objects/shared-objects.ts";
+import { noteCount } from "../classes/unusual-objects.ts";
+
+/**
+ * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.
+ */
+export type RootLabels = (root: object) => Iterable<[label: string, value: unknown]>;
+
+export interface HeapNote {
+  readonly message: string;
+  readonly fields?: Readonly<Record<string, unknown>>;
+}
+
+/**
+ * How many heaps the process has had. In production it is one, and no object needs a check whether it belongs to
+ * another.
+ */
+let heaps = 0;
+
+export class Heap {
+  readonly shapes = new ShapeTable(this);
+  /** The constants of the program that objects of this heap refer to. */
+  readonly constants = new HeldConstants(this.shapes);
+  readonly #patch = new PatchWriter(this);
+  #root: object | undefined;
+  #nextId = 1;
+  #open = false;
+  #rootIsNew = false;
+  #notesAtBegin = 0;
+  /** The objects that the open turn has touched. */
+  readonly dirty = new DirtyList();
+  /** The values that are stored as something else. */
+  readonly encoded = new EncodedValues();
+  readonly #unordered = new WeakSet<object>();
+  readonly #labels: RootLabels;
+  #snapshot: HeapSnapshot | undefined;
+  #audit: HeapAudit | undefined;
+  readonly #unlogged = new Set<object>();
+  /** The ids in the last complete snapshot, and the first id given out after it began. */
+  #idsInSnapshot: KnownIds | undefined;
+  #parts: UnwrittenParts | undefined;
+  #firstIdSince = 0;
+
+  /** How many classes the program had when this heap was made. */
+  readonly classCount = classCount();
+  /** Tells the operator about something that the program may not expect. */
+  readonly note: (note: HeapNote) => void;
+  /** Whether the open turn is the first one after a start, which may set up what lies outside of the heap. */
+  isStarting = false;
+
+  constructor(labels: RootLabels, note: (note: HeapNote) => void = () => {}) {
+    this.#labels = labels;
+    this.note = note;
+    demandOwnBarrier();
+    heaps++;
+    registerConstructors();
+    const classes = takeNewClasses();
+    markPrototypes(classes);
+    markConstants(classes);
+  }
+
+  /** Whether this persistent object belongs to this heap. False for a constant that a turn of another heap has changed. */
+  owns(object: object): boolean {
+    return heaps === 1 || shapeIn(object)!.heap === this;
+  }
+
+  get root(): object {
+    assert(this.#root !== undefined, "the heap has a root");
+    return this.#root;
+  }
+
+  get isPlanted(): boolean {
+    return this.#root !== undefined;
+  }
+
+  get nextId(): number {
+    return this.#nextId;
+  }
+
+  /** Sets the root of a new heap. It persists, with everything reachable from it, when the open turn commits. */
+  plant(root: object): void {
+    assert(this.#open && this.#root === undefined, "a heap is planted once, in the birth turn");
+    this.#root = root;
+    this.#rootIsNew = true;
+  }
+
+  /** Sets the state before the end of a recovery, to be read and not changed. */
+  show(root: object): void {
+    this.#root = root;
+  }
+
+  /** Sets the state after recovery: the root as it was loaded, and the first ID that was never used. */
+  resume(root: object, nextId: number, parts?: UnwrittenParts): void {
+    assert(this.#root === undefined || this.#root === root, "a heap is resumed once");
+    this.#root = root;
+    this.#nextId = this.#firstIdSince = nextId;
+    this.#parts = this.#idsInSnapshot = parts;
+  }
+
+  /** Objects that the log has only when they are first changed. Undefined if there are none. */
+  get parts(): UnwrittenParts | undefined {
+    return this.#parts;
+  }
+
+  /**
+   * Declares that the order of this Map or Set does not matter, which makes its deletes cheap to undo. This is not
+   * stored: declare it again after recovery.
+   */
+  declareUnordered(collection: object): void {
+    this.#unordered.add(collection);
+  }
+
+  isUnordered(collection: object): boolean {
+    return this.#unordered.has(collection);
+  }
+
+  /** `isStart`: see `isStarting`. */
+  begin(isStart = false): void {
+    assert(!this.#open, "turns do not nest");
+    this.#open = true;
+    this.isStarting = isStart;
+    this.#notesAtBegin = noteCount();
+    openTurn(this);
+    for (const object of this.#unlogged) touch(object);
+  }
+
+  /** The heap's audit, made at the first call. `remembersFields` is for tests. */
+  openAudit(remembersFields: boolean): HeapAudit {
+    return (this.#audit ??= new HeapAudit(this.shapes, () => this.root, childrenOfObject, remembersFields));
+  }
+
+  /** Undefined if `openAudit` was never called. */
+  get audit(): HeapAudit | undefined {
+    return this.#audit;
+  }
+
+  /**
+   * Words a finding of the audit as an error. If the object's content can be logged, the next record gets all of it.
+   */
+  report({ object, field, canPersist }: UntrackedWrite): MaceKenError {
+    if (canPersist) this.#unlogged.add(object);
+    const { path } = describePath(this.#root, object, "", this.#childrenOf);
+    const shape = shapeIn(object);
+    const name = shape?.record?.name ?? shape?.kind ?? shownAs(object)!.name;
+    const where = `${path}${field ?? ""}` || "the root";
+    return new MaceKenError(
+      "MK_HEAP_UNTRACKED_WRITE",
+      `${where} (${field === undefined ? "" : "in "}${name}) was changed in a way that MaceKen cannot see`,
+      {
+        details: { path, class: name, ...(field === undefined ? {} : { field }) },
+        ...(shape === undefined
+          ? { remedy: `Put a new ${name} there instead: values for which persistent(…) was called must not change.` }
+          : {}),
+      },
+    );
+  }
+
+  get hasUnlogged(): boolean {
+    return this.#unlogged.size > 0;
+  }
+
+  /** Whether an untracked write changed the object, so that its whole image must be written. */
+  isUnlogged(object: object): boolean {
+    return this.#unlogged.has(object);
+  }
+
+  /** How many objects the open turn has dirtied so far. */
+  get dirtyCount(): number {
+    return this.dirty.count + (this.#rootIsNew ? 1 : 0);
+  }
+
+  /** Whether the open turn may have changed attributes of properties, or an object's prototype. */
+  get mayHaveRedefined(): boolean {
+    return noteCount() !== this.#notesAtBegin;
+  }
+
+  /**
+   * Appends the open turn's patch to `writer` and ends the turn. When a value cannot persist nothing is appended,
+   * the turn stays open for the caller to undo, and MK_VALUE_NOT_PERSISTENT names the path.
+   */
+  commit(writer: Writer): void {
+    assert(this.#open, "a turn is open");
+    demandNothingShared();
+    const start = writer.length;
+    const shapesBefore = this.shapes.size;
+    const patch = this.#patch;
+    try {
+      while (!patch.write(writer, this.#nextId, this.#rootIsNew ? this.#root : undefined, this.dirty))
+        this.#takeBack(writer, start, shapesBefore);
+    } catch (error) {
+      const refusal = error instanceof Refused ? this.#describe(error) : error;
+      this.#takeBack(writer, start, shapesBefore);
+      throw refusal;
+    }
+    this.#nextId = patch.nextId;
+    this.#parts?.settle();
+    if (this.#unlogged.size > 0) this.#unlogged.clear();
+    this.dirty.settle();
+    this.#end();
+    this.constants.commit();
+  }
+
+  /** Throws the patch away. The turn stays open. */
+  #takeBack(writer: Writer, start: number, shapesBefore: number): void {
+    writer.truncate(start);
+    this.shapes.truncate(shapesBefore);
+    this.dirty.restoreShapes();
+    this.#patch.takeBack();
+    // An open snapshot has seen these IDs, so no other object may get them.
+    this.#nextId = this.#patch.nextId;
+  }
+
+  /** Puts every object back as the turn found it and ends the turn. */
+  undo(): void {
+    assert(this.#open, "a turn is open");
+    noteUndo();
+    restoreShared();
+    this.dirty.undo();
+    if (this.#snapshot !== undefined)
+      for (let i = 0; i < this.dirty.count; i++)
+        this.#snapshot.seeUndone(this.dirty.objects[i]!, this.dirty.befores[i]!);
+    if (this.#rootIsNew) this.#root = undefined;
+    this.#end();
+    this.constants.undo();
+  }
+
+  /** Runs what may write to objects between turns, without counting this as a change. */
+  uncounted(run: () => void): void {
+    this.begin(true);
+    run();
+    this.dirty.settle();
+    this.#end();
+  }
+
+  #end(): void {
+    this.dirty.clear();
+    this.#rootIsNew = false;
+    this.#open = false;
+    closeTurn();
+  }
+
+  isRef(value: object): boolean {
+    return refAddress(value) !== undefined;
+  }
+
+  /**
+   * Call it for each object that a patch refers to or changes, so that an open snapshot does not miss it. `before`
+   * would undo the change.
+   */
+  noteReference(object: object, id: number, before: object | undefined): void {
+    this.#snapshot?.see(object, id, before);
+  }
+
+  /** Whether a snapshot is open. */
+  get isWatched(): boolean {
+    return this.#snapshot !== undefined;
+  }
+
+  /**
+   * Whether the log may begin with a snapshot instead of the heap's birth, and so may lack objects that were
+   * unreachable then.
+   */
+  get mayHaveForgotten(): boolean {
+    return this.#idsInSnapshot !== undefined;
+  }
+
+  attachSnapshot(snapshot: HeapSnapshot): void {
+    assert(this.#snapshot === undefined, "one snapshot at a time");
+    this.#snapshot = snapshot;
+  }
+
+  /**
+   * Ends the snapshot. `ids` is given if it is complete: the IDs of its objects, which are all that were reachable. The
+   * log may then begin with it.
+   */
+  detachSnapshot(ids: IdSet | undefined, firstNewId: number): void {
+    this.#snapshot = undefined;
+    if (ids === undefined) return;
+    this.#idsInSnapshot = this.#parts?.knowOnly(ids) ?? ids;
+    this.#firstIdSince = firstNewId;
+  }
+
+  /**
+   * Whether a reader of the log knows the object. One that was out of reach when the last snapshot was taken is in neither the
+   * snapshot nor a later patch: if the program kept it and attaches it again, it must be written as new.
+   */
+  isKnown(id: number): boolean {
+    return this.#idsInSnapshot === undefined || id >= this.#firstIdSince || this.#idsInSnapshot.has(id);
+  }
+
+  /** Finds a value in a state that need not be this heap's yet. The path is as people know it. */
+  pathTo(root: object, isWanted: (value: unknown) => boolean): { path: string; value: unknown } | undefined {
+    for (const found of findPaths(this.#labels(root), isWanted, childrenOfObject)) return found;
+    return undefined;
+  }
+
+  /** Steps of paths for people: from the root by its labels, and into what a value is stored as. */
+  readonly #childrenOf = (object: object): Iterable<[string, unknown]> => {
+    if (object === this.#root) return this.#labels(object);
+    const content = this.encoded.contentOf(object);
+    return content === undefined ? childrenOfObject(object) : [[".encoded", content.encoded]];
+  };
+
+  #describe(refused: Refused): MaceKenError {
+    const { value } = refused;
+    const { what: why, remedy } = refOfAnotherCopy(value) ?? { what: refused.why, remedy: refused.remedy };
+    const { path, what } = describePath(this.#root, value, "", this.#childrenOf);
+    const record = typeof value === "object" && value !== null ? classOfInstance(value) : undefined;
+    const isUnknownClass = why === undefined && what.startsWith("an instance of") && record === undefined;
+    const hint = isUnknownClass
+      ? ", a class the heap does not know (not compiled, or of the engine)"
+      : path.includes("<WeakMap ")
+        ? ". What a constructor puts into a WeakMap is stored with the object. What a method adds later is a cache, and is not stored"
+        : "";
+    const isOfKind = why === undefined || record?.base.kind === "foreign";
+    const advice = remedy ?? (isOfKind ? adviceForStored(value) : undefined);
+    return new MaceKenError("MK_VALUE_NOT_PERSISTENT", `${path || "a value"} is ${why ?? what}${hint}`, {
+      ...(advice === undefined ? {} : { remedy: advice }),
+      details: { path },
+    });
+  }
+}
+
+/** An object's children, private fields included; of a value that is encoded, what it is stored as. */
+export function* childrenOfObject(object: object): Iterable<[string, unknown]> {
+  const shown = shownAs(object);
+  if (shown !== undefined) return yield [".encoded", shown.encoded];
+  yield* childrenOfValue(object);
+  for (const { info } of classOfInstance(object)?.withPrivates ?? []) {
+    const { names, labels = names } = info!.privates!;
+    const values = info!.privates!.get(object);
+    for (let i = 0; i < values.length; i++) yield [`.${labels[i]!}`, values[i]];
+  }
+}

@@ -1,0 +1,185 @@
+/**
+ * Writes the image of one large object in parts, one or more for each slice of a snapshot, while turns go on. Every
+ * part carries the turn at which the first part was written, T. The reader joins the parts and then replays the patches
+ * after T. That gives the right content, although later parts show the changes of later turns:
+ * - Bytes and values: the last write counts, and writes after T are replayed.
+ * - Keys of a Map or Set: the parts hold the keys that existed at T and were not deleted before they were written, in
+ *   their order. The engine's iterator misses none of them, and undo, which may insert them again, keeps their order.
+ *   Keys that were inserted after T come behind them, and are in the patches. The parts end where the iterator meets
+ *   the first of these, so they do end, even if turns insert faster than slices are written.
+ * - Arrays: changes can be relative (shift), so the array is copied before its first change. The parts show it as of T.
+ *
+ * heap-snapshot.ts uses this for the objects that `isLarge` selects, and heap-loader.ts reads the parts. K1.
+ */
+import { ArrayChanges } from "../changes/array-changes.ts";
+import type { ImageWriter } from "./image-writer.ts";
+import { isSameKey, KeyedChanges, operation } from "../changes/keyed-changes.ts";
+import { isFixed, type Shape } from "../objects/shapes.ts";
+
+/** Receives the content as it is written. */
+export interface PartsWatch {
+  slot(value: unknown): void;
+  bytes(bytes: Uint8Array): void;
+}
+
+/** An object above these limits is written in parts. */
+export const largeMin = { elements: 1024, bytes: 64 * 1024 } as const;
+
+export function isLarge(object: object, shape: Shape): boolean {
+  switch (shape.kind) {
+    case "map":
+    case "set":
+      return (object as Map<unknown, unknown>).size > largeMin.elements;
+    case "denseArray":
+      return isFixed(shape) && (object as unknown[]).length > largeMin.elements;
+    case "arrayBuffer":
+      return (object as ArrayBuffer).byteLength > largeMin.bytes;
+    default:
+      return false;
+  }
+}
+
+export class LargeImage {
+  readonly object: object;
+  readonly shape: Shape;
+  /** T, the turn at which the first part is written. */
+  readonly turn: number;
+  readonly #watch: PartsWatch | undefined;
+  #entries: Iterator<unknown> | undefined;
+  /** The array, or a copy of it from before a turn changed it. */
+  #elements: readonly unknown[] | undefined;
+  #at = 0;
+  /** The key written last, once there is one. */
+  #last: { readonly key: unknown } | undefined;
+  /**
+   * Whether a turn has changed the object since the first part, even if it was undone. The audit then has no single
+   * content to compare.
+   */
+  hasChanged = false;
+  /** Keys that turns after T inserted: they stand behind all others. */
+  readonly #inserted = new Set<unknown>();
+  /** The changes that turns made since the last part, without those of undone turns. */
+  readonly #untaken = new Set<KeyedChanges>();
+
+  constructor(object: object, shape: Shape, turn: number, watch: PartsWatch | undefined) {
+    this.object = object;
+    this.shape = shape;
+    this.turn = turn;
+    this.#watch = watch;
+    if (shape.kind === "map" || shape.kind === "set") this.#entries = this.#allEntries();
+    else if (shape.kind === "denseArray") this.#elements = object as unknown[];
+  }
+
+  /** A turn that changed the object is being written; `before` would undo the change. */
+  beforeChange(before: object): void {
+    this.hasChanged = true;
+    if (before instanceof KeyedChanges) return void this.#untaken.add(before);
+    if (this.#elements !== this.object || !(before instanceof ArrayChanges)) return;
+    before.keepAll();
+    this.#elements = before.whole!;
+  }
+
+  /**
+   * Call it when a turn that changed the object was undone. If undo removed keys and inserted them again, the iterator
+   * would meet them again, even those already written. So it continues behind the key written last. Otherwise, a node
+   * that undoes again and again would never finish the snapshot.
+   */
+  afterUndo(before: object): void {
+    this.hasChanged = true;
+    if (!(before instanceof KeyedChanges)) return;
+    this.#untaken.delete(before);
+    if (!before.movesOthers) return;
+    this.#entries = this.#allEntries();
+    if (this.#last === undefined || !before.has(this.#last.key)) return;
+    for (;;) {
+      const { done, value } = this.#entries.next();
+      if (done === true || isSameKey(this.#keyOf(value), this.#last.key)) return;
+    }
+  }
+
+  #allEntries(): Iterator<unknown> {
+    const { object } = this;
+    return this.shape.kind === "map"
+      ? (Map.prototype.entries.call(object as Map<unknown, unknown>) as Iterator<unknown>)
+      : (Set.prototype.values.call(object as Set<unknown>) as Iterator<unknown>);
+  }
+
+  #keyOf(entry: unknown): unknown {
+    return this.shape.kind === "map" ? (entry as [unknown, unknown])[0] : entry;
+  }
+
+  #takeChanges(): void {
+    for (const { operations, keys } of this.#untaken) {
+      for (let i = 0; i < operations.length; i++) if (operations[i] === operation.insert) this.#inserted.add(keys[i]);
+    }
+    this.#untaken.clear();
+  }
+
+  /** Writes the next part, until the writer holds `maxBytes`; true when it was the last. */
+  write(images: ImageWriter, maxBytes: number): boolean {
+    const isLast =
+      this.#entries !== undefined
+        ? this.#writeEntries(images, this.#entries, maxBytes)
+        : this.#elements !== undefined
+          ? this.#writeElements(images, this.#elements, maxBytes)
+          : this.#writeBytes(images, maxBytes);
+    images.writer.u8(isLast ? 1 : 0);
+    if (isLast && !isFixed(this.shape)) images.writeOwn(this.object as Record<string, unknown>, this.shape);
+    return isLast;
+  }
+
+  #writeEntries(images: ImageWriter, entries: Iterator<unknown>, maxBytes: number): boolean {
+    this.#takeChanges();
+    const { writer } = images;
+    const countAt = writer.length;
+    const isMap = this.shape.kind === "map";
+    writer.u32(0);
+    let count = 0;
+    let isLast = false;
+    let last: unknown;
+    while (!isLast && (count === 0 || writer.length < maxBytes)) {
+      const { done, value } = entries.next();
+      const key = done === true ? undefined : this.#keyOf(value);
+      if (done === true || this.#inserted.has(key)) isLast = true;
+      else {
+        count++;
+        this.#slot(images, key);
+        if (isMap) this.#slot(images, (value as [unknown, unknown])[1]);
+        last = key;
+      }
+    }
+    if (count > 0) this.#last = { key: last };
+    writer.patchU32(countAt, count);
+    return isLast;
+  }
+
+  #writeElements(images: ImageWriter, elements: readonly unknown[], maxBytes: number): boolean {
+    const { writer } = images;
+    const countAt = writer.length;
+    const from = this.#at;
+    writer.u32(0);
+    while (this.#at < elements.length && (this.#at === from || writer.length < maxBytes))
+      this.#slot(images, elements[this.#at++]);
+    writer.patchU32(countAt, this.#at - from);
+    return this.#at === elements.length;
+  }
+
+  #writeBytes({ writer }: ImageWriter, maxBytes: number): boolean {
+    const buffer = this.object as ArrayBuffer;
+    const bytes = new Uint8Array(
+      buffer,
+      this.#at,
+      Math.min(buffer.byteLength - this.#at, Math.max(4096, maxBytes - writer.length)),
+    );
+    writer.uint(this.#at);
+    writer.blob(bytes);
+    this.#watch?.bytes(bytes);
+    this.#at += bytes.length;
+    return this.#at === buffer.byteLength;
+  }
+
+  #slot(images: ImageWriter, value: unknown): void {
+    images.writeSlot(value);
+    this.#watch?.slot(value);
+  }
+}

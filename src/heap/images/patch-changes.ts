@@ -1,0 +1,123 @@
+/**
+ * Writes the changes that a turn made in one object, where they are smaller than its whole image: operations on keys,
+ * runs of elements, pieces of bytes. Only for objects that the reader already knows; change-reader.ts reads the
+ * changes. Values are those at the end of the turn.
+ */
+import type { ArrayChanges } from "../changes/array-changes.ts";
+import { pageBytes, type ByteChanges } from "../changes/byte-changes.ts";
+import { operation, puts, type KeyedChanges } from "../changes/keyed-changes.ts";
+import type { PatchWriter } from "./patch-writer.ts";
+
+export function writeKeyedChanges(patch: PatchWriter, changes: KeyedChanges): void {
+  const { writer } = patch;
+  const countAt = writer.length;
+  let count = 0;
+  writer.u32(0);
+  const { operations, keys } = changes;
+  for (let i = 0; i < operations.length; i++) {
+    const kind = operations[i]!;
+    const key = keys[i];
+    // Skip a key that was set and is gone again, and the deletion of a key that existed only within the turn.
+    if (puts(kind) && !changes.has(key)) continue;
+    if (kind === operation.delete && patch.isUnknown(key)) continue;
+    count++;
+    writer.u8(puts(kind) ? operation.set : kind);
+    if (kind === operation.clear) continue;
+    patch.writeSlot(key);
+    if (puts(kind) && changes.hasValues) patch.writeSlot(changes.get(key));
+  }
+  writer.patchU32(countAt, count);
+}
+
+/** The two forms of an array's changes: elements in their place, or a piece replaced by another one of any length. */
+export const arrayForm = { elements: 0, piece: 1 } as const;
+
+export function writeArrayChanges(patch: PatchWriter, changes: ArrayChanges): void {
+  const { array, whole, front } = changes;
+  if (whole !== undefined) return writeArrayDifference(patch, array, whole);
+  const shift = front.length;
+  const changed: number[] = [];
+  for (const place of changes.placesInOrder) {
+    const index = changes.oldIndexes[place]! - shift;
+    if (index < array.length && !Object.is(array[index], changes.oldValues[place])) changed.push(index);
+  }
+  for (let index = changes.length - shift; index < array.length; index++) changed.push(index);
+  writeElements(patch, array, shift, changed);
+}
+
+/**
+ * Whether the recorded changes of an array explain its content. False if an element was deleted, or written beyond the
+ * end, which leaves a hole.
+ */
+export function isUntouched({ array, whole, length, front, oldIndexes }: ArrayChanges): boolean {
+  if (whole !== undefined) {
+    for (let i = 0; i < array.length; i++) if (array[i] === undefined && !Object.hasOwn(array, i)) return false;
+    return true;
+  }
+  for (let i = 0; i < oldIndexes.length; i++) {
+    const index = oldIndexes[i]! - front.length;
+    if (index < array.length && array[index] === undefined && !Object.hasOwn(array, index)) return false;
+  }
+  for (let index = length - front.length; index < array.length; index++)
+    if (array[index] === undefined && !Object.hasOwn(array, index)) return false;
+  return true;
+}
+
+/** Writes the difference between two dense arrays. */
+function writeArrayDifference(patch: PatchWriter, array: readonly unknown[], before: readonly unknown[]): void {
+  if (array.length === before.length) {
+    const changed: number[] = [];
+    for (let i = 0; i < array.length; i++) if (!Object.is(array[i], before[i])) changed.push(i);
+    return writeElements(patch, array, 0, changed);
+  }
+  const shorter = Math.min(array.length, before.length);
+  let same = 0;
+  while (same < shorter && Object.is(array[same], before[same])) same++;
+  let tail = 0;
+  while (tail < shorter - same && Object.is(array[array.length - 1 - tail], before[before.length - 1 - tail])) tail++;
+  const { writer } = patch;
+  writer.u8(arrayForm.piece);
+  writer.uint(same);
+  writer.uint(before.length - tail - same);
+  writer.uint(array.length - tail - same);
+  for (let i = same; i < array.length - tail; i++) patch.writeSlot(array[i]);
+}
+
+/**
+ * Writes how many elements were removed at the front, the final length, then runs of changed elements: gap since the
+ * last run, length, values.
+ */
+function writeElements(patch: PatchWriter, array: readonly unknown[], shift: number, changed: readonly number[]): void {
+  const { writer } = patch;
+  writer.u8(arrayForm.elements);
+  writer.uint(shift);
+  writer.uint(array.length);
+  let runs = 0;
+  for (let i = 0; i < changed.length; i++) if (i === 0 || changed[i] !== changed[i - 1]! + 1) runs++;
+  writer.uint(runs);
+  let end = 0;
+  for (let i = 0; i < changed.length; ) {
+    let until = i + 1;
+    while (until < changed.length && changed[until] === changed[until - 1]! + 1) until++;
+    writer.uint(changed[i]! - end);
+    writer.uint(until - i);
+    for (; i < until; i++) patch.writeSlot(array[changed[i]!]);
+    end = changed[until - 1]! + 1;
+  }
+}
+
+/** Writes the changed pieces, each with its position and bytes. */
+export function writeByteChanges(patch: PatchWriter, changes: ByteChanges): void {
+  const { writer } = patch;
+  const pieces: { start: number; end: number }[] = [];
+  for (const page of [...changes.pages.keys()].sort((a, b) => a - b)) {
+    const difference = changes.difference(page);
+    if (difference !== undefined)
+      pieces.push({ start: page * pageBytes + difference.from, end: page * pageBytes + difference.to });
+  }
+  writer.uint(pieces.length);
+  for (const { start, end } of pieces) {
+    writer.uint(start);
+    writer.blob(changes.bytes.subarray(start, end));
+  }
+}

@@ -1,0 +1,323 @@
+/**
+ * Writes the patch of one turn: images of the objects that it changed and of every object that became reachable through
+ * them, with new shapes defined where they first appear. Written in one pass, straight into the checkpoint record (K1).
+ * For large objects, patch-changes.ts writes only the changes.
+ *
+ * Layout: root flag [root slot]; (id, shape, content) for each dirty object; 0; content of each announced object in order.
+ */
+import { Writer } from "../../codec/writer.ts";
+import { tag } from "../../codec/tags.ts";
+import { CodecFailure, correctCodec } from "../../codec/value-codec.ts";
+import { ArrayChanges } from "../changes/array-changes.ts";
+import { touch } from "../changes/barrier.ts";
+import type { ByteChanges } from "../changes/byte-changes.ts";
+import type { DictionaryChanges } from "../changes/dictionary-changes.ts";
+import type { DirtyList } from "../changes/dirty-list.ts";
+import type { Heap } from "./heap.ts";
+import { ImageWriter, Refused } from "./image-writer.ts";
+import { forgetOrder } from "../changes/key-order.ts";
+import type { KeyedChanges } from "../changes/keyed-changes.ts";
+import { idOf, knownIdOf, mark, setId, setShape, unmark } from "../objects/mark.ts";
+import { isUntouched, writeArrayChanges, writeByteChanges, writeKeyedChanges } from "./patch-changes.ts";
+import { firstPropertyShape, isFixed, type Shape } from "../objects/shapes.ts";
+import { isTracked, track } from "../changes/tracked-collections.ts";
+
+/** Longer arrays are not kept for the next patch, so that one large patch does not hold memory for ever. */
+const keptMax = 1024;
+const nothing = {};
+
+/** The writer between patches, so that the bytes of a large patch are not kept in memory. */
+const noWriter = new Writer(1);
+
+const trackedNames = { map: "Map", set: "Set", date: "Date", regexp: "RegExp" };
+
+export class PatchWriter extends ImageWriter {
+  readonly #heap: Heap;
+  /** The objects announced in this patch, whose contents follow in this order, and their shapes. */
+  readonly #made: object[] = [];
+  readonly #madeShapes: Shape[] = [];
+  #madeCount = 0;
+  nextId = 0;
+  /** The first ID that this patch gives. */
+  #firstId = 0;
+  /** How many shapes the log has defined, this patch included. */
+  #shapesDefined = 0;
+  /**
+   * Read once per patch: whether a snapshot is open, whether some objects may have been unreachable for so long that
+   * the log has forgotten them, and whether some must be written whole.
+   */
+  #isWatched = false;
+  #mayBeForgotten = false;
+  #mayBeUnlogged = false;
+
+  constructor(heap: Heap) {
+    super(noWriter, heap.shapes);
+    this.#heap = heap;
+  }
+
+  /**
+   * Appends one patch to `writer`. If this throws Refused, the caller must call `takeBack`. The same if it returns false: then the patch lacks
+   * objects that are now dirty, and must be written again.
+   */
+  write(writer: Writer, nextId: number, root: object | undefined, dirty: DirtyList): boolean {
+    this.writer = writer;
+    this.nextId = this.#firstId = nextId;
+    this.#shapesDefined = this.#heap.shapes.size;
+    this.#isWatched = this.#heap.isWatched;
+    this.#mayBeForgotten = this.#heap.mayHaveForgotten;
+    this.#mayBeUnlogged = this.#heap.hasUnlogged;
+    writer.u8(root === undefined ? 0 : 1);
+    if (root !== undefined) this.writeSlot(root);
+    const redefined = this.#heap.mayHaveRedefined;
+    for (let i = 0; i < dirty.count; i++)
+      this.#writeDirty(dirty.objects[i]!, dirty.befores[i]!, dirty.shapes[i]!, redefined);
+    const written = dirty.count;
+    writer.uint(0);
+    for (let i = 0; i < this.#madeCount; i++) this.writeContent(this.#made[i]!, this.#madeShapes[i]!);
+    if (dirty.count > written) return false;
+    this.#forgetMade();
+    this.writer = noWriter;
+    return true;
+  }
+
+  /** Call it when the patch is thrown away: the objects that it made persistent no longer are. */
+  takeBack(): void {
+    for (let i = 0; i < this.#madeCount; i++) {
+      const made = this.#made[i]!;
+      if (!this.#heap.constants.takeBack(made) && this.#heap.parts?.takeBack(idOf(made)) !== true) unmark(made);
+    }
+    this.#forgetMade();
+    this.writer = noWriter;
+  }
+
+  #forgetMade(): void {
+    for (let i = 0; i < this.#madeCount; i++) this.#made[i] = nothing;
+    if (this.#madeCount > keptMax) this.#made.length = this.#madeShapes.length = 0;
+    this.#madeCount = 0;
+  }
+
+  #writeDirty(object: object, before: object, shape: Shape, redefined: boolean): void {
+    const id = knownIdOf(object);
+    // It was unreachable, and this patch has written it as new: with its whole content, which follows.
+    if (id >= this.#firstId) return;
+    if (this.#mayBeForgotten && !this.#heap.isKnown(id)) {
+      // Unreachable since before the last snapshot: write no image, unless something in this patch refers to it again.
+      if (!this.#writesOwner(id)) setId(object, 0);
+      return;
+    }
+    const isWhole = this.#mayBeUnlogged && this.#heap.isUnlogged(object);
+    if (isWhole || redefined || !this.#writeUsual(object, id, shape)) {
+      if (isWhole || !this.#writeChanges(object, id, before, shape)) this.#writeWhole(object, id, shape);
+    }
+    // An open snapshot must hold the object too, even if this turn made it unreachable: the reader will find this
+    // image.
+    if (this.#isWatched) this.#heap.noteReference(object, id, before);
+  }
+
+  /**
+   * Writes the image of an object that still has its usual shape, the common case. Returns false if another image must
+   * follow.
+   */
+  #writeUsual(object: object, id: number, shape: Shape): boolean {
+    if (!shape.isUsual) return false;
+    this.writer.uint(id);
+    this.writeShapeNumber(shape, false);
+    // Comparing the keys first would cost as much as writing. If they differ, a second image follows, and that one
+    // counts.
+    return this.writeOwn(object as Record<string, unknown>, shape);
+  }
+
+  #writeWhole(object: object, id: number, before: Shape): void {
+    const shape = this.shapeOf(object, false);
+    if (shape.kind !== before.kind) this.#refuseTurned(object, before, shape);
+    this.writer.uint(id);
+    this.writeShape(shape);
+    this.replaces = true;
+    this.writeContent(object, shape);
+    this.replaces = false;
+    setShape(object, shape);
+  }
+
+  /** Writes only the changed keys, elements or pages of an object. Returns false if its whole image is needed. */
+  #writeChanges(object: object, id: number, before: object, shape: Shape): boolean {
+    switch (shape.kind) {
+      case "map":
+      case "set": {
+        const changes = before as KeyedChanges;
+        if (changes.untold) return false;
+        let now = shape;
+        if (changes.own !== undefined || !isFixed(shape)) now = this.shapeOf(object, false);
+        if (now.kind !== shape.kind) this.#refuseTurned(object, shape, now);
+        this.writer.uint(id);
+        this.writeShape(now);
+        writeKeyedChanges(this, changes);
+        if (!isFixed(now)) this.writeOwn(object as Record<string, unknown>, now);
+        setShape(object, now);
+        return true;
+      }
+      case "dictionary":
+      case "nullDictionary": {
+        const changes = before as DictionaryChanges;
+        if (!changes.tellsAll) return false;
+        this.#begin(id, "dictionaryChanges");
+        writeKeyedChanges(this, changes);
+        return true;
+      }
+      case "denseArray": {
+        if (!(before instanceof ArrayChanges)) return false;
+        if (before.untold ? this.shapeOf(object, false) !== shape : !isUntouched(before)) return false;
+        this.#begin(id, "arrayChanges");
+        writeArrayChanges(this, before);
+        return true;
+      }
+      case "arrayBuffer": {
+        if (this.shapeOf(object, false) !== shape || !isFixed(shape)) return false;
+        if ((object as ArrayBuffer).byteLength === 0 && (before as ByteChanges).pages.size > 0)
+          throw new Refused(object, "an ArrayBuffer that was transferred away");
+        this.#begin(id, "byteChanges");
+        writeByteChanges(this, before as ByteChanges);
+        return true;
+      }
+      default:
+        return false;
+    }
+  }
+
+  #begin(id: number, kind: "arrayChanges" | "dictionaryChanges" | "byteChanges"): void {
+    this.writer.uint(id);
+    this.writeShapeNumber(this.shapes.fixed[kind]!, false);
+  }
+
+  /** An object may get the prototype of another class, but not stop being the built-in it is. */
+  #refuseTurned(object: object, before: Shape, now: Shape): void {
+    const free = (shape: Shape): boolean =>
+      shape.kind === "dictionary" ||
+      shape.kind === "nullDictionary" ||
+      shape.kind === "object" ||
+      shape.kind === "nullObject" ||
+      (shape.kind === "instance" && shape.record!.base.kind === "object" && !shape.hasPrivates);
+    const isArray = (shape: Shape): boolean => shape.kind === "array" || shape.kind === "denseArray";
+    if ((free(before) && free(now)) || (isArray(before) && isArray(now))) return;
+    throw new Refused(object, "an object whose prototype was changed");
+  }
+
+  protected override writeShape(shape: Shape): void {
+    const defines = shape.number === firstPropertyShape + this.#shapesDefined;
+    if (defines) this.#shapesDefined++;
+    this.writeShapeNumber(shape, defines);
+  }
+
+  /** True for an object that a reader of the log does not know. */
+  isUnknown(value: unknown): boolean {
+    if (typeof value !== "object" || value === null) return false;
+    const id = this.#heap.constants.get(value)?.id ?? idOf(this.storedContentOf(value) ?? value);
+    return id === 0 ? !this.#heap.isRef(value) : !this.#heap.isKnown(id);
+  }
+
+  protected override writeReference(object: object, known: number): void {
+    if (known !== 0) {
+      if (!this.#heap.owns(object)) {
+        // A turn of the other heap has changed a constant that this heap refers to.
+        if (this.#writeConstant(object)) return;
+        throw foreignObject(object);
+      }
+      if (!this.#mayBeForgotten || this.#heap.isKnown(known)) {
+        this.writer.u8(tag.object_);
+        this.writer.uint(known);
+        if (this.#isWatched) this.#heap.noteReference(object, known, undefined);
+        return;
+      }
+      if (this.#writesOwner(known)) return this.#writePart(object, known);
+      setId(object, 0);
+    }
+    this.writeNew(object);
+  }
+
+  /** Whether the object is an unwritten part (unwritten-parts.ts). Its owner is written then. */
+  #writesOwner(id: number): boolean {
+    const owner = this.#heap.parts?.ownerOf(id);
+    if (owner !== undefined) touch(owner);
+    return owner !== undefined;
+  }
+
+  #writePart(part: object, id: number): void {
+    if (this.#heap.parts!.announce(id)) {
+      const shape = this.shapeOf(part, true);
+      setShape(part, shape);
+      this.#announce(part, id, shape);
+      return;
+    }
+    this.writer.u8(tag.object_);
+    this.writer.uint(id);
+  }
+
+  protected override writeNew(object: object): void {
+    const usual = this.usualShapeOf(object);
+    if (usual === undefined) {
+      if (this.#heap.isRef(object)) return super.writeNew(object);
+      if (this.#writeConstant(object)) return;
+      const content = this.#contentOf(object);
+      if (content !== undefined) return this.writeSlot(content);
+    }
+    const shape = usual ?? this.shapeOf(object, true);
+    const id = this.nextId++;
+    // Add the tracking methods before the mark, so that adding them does not count as a change.
+    if (usual === undefined) this.#prepare(object, shape);
+    mark(object, id, shape);
+    this.#announce(object, id, shape);
+  }
+
+  /** Returns false if the object is no constant of the program. */
+  #writeConstant(object: object): boolean {
+    const constant = this.#heap.constants.hold(object);
+    if (constant === undefined) return false;
+    const { id, shape } = constant;
+    if (id !== 0 && this.#heap.isKnown(id)) {
+      this.writer.u8(tag.object_);
+      this.writer.uint(id);
+      if (this.#isWatched) this.#heap.noteReference(object, id, undefined);
+    } else {
+      constant.id = this.nextId++;
+      this.#announce(object, constant.id, shape);
+    }
+    return true;
+  }
+
+  #announce(object: object, id: number, shape: Shape): void {
+    const at = this.#madeCount++;
+    this.#made[at] = object;
+    this.#madeShapes[at] = shape;
+    this.announceNew(object, id, shape);
+    if (this.#isWatched) this.#heap.noteReference(object, id, undefined);
+  }
+
+  /** What is written in place of a value that is stored as something else; undefined for any other object. */
+  #contentOf(object: object): object | undefined {
+    const stored = this.storedContentOf(object);
+    if (stored !== undefined) return stored;
+    const { dirty, encoded } = this.#heap;
+    const { count } = dirty;
+    try {
+      const content = encoded.encode(object);
+      if (dirty.count === count) return content;
+    } catch (error) {
+      throw error instanceof CodecFailure ? new Refused(object, error.message, correctCodec) : error;
+    }
+    throw new Refused(object, "a value whose `encode` or `decode` changed the state", correctCodec);
+  }
+
+  #prepare(object: object, { kind, isKeyed }: Shape): void {
+    if (isTracked(kind) && !track(object, kind))
+      throw new Refused(object, `a closed or frozen ${trackedNames[kind]}, whose changes nobody would see`);
+    if (isKeyed) forgetOrder(object);
+  }
+}
+
+/** For an object of another heap, which would change whenever the other node changes it. */
+function foreignObject(object: object): Refused {
+  return new Refused(
+    object,
+    "an object of another node's heap",
+    "Several nodes run in this process. Make the object where the service is made, so that each node has its own.",
+  );
+}

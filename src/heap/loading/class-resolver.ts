@@ -1,0 +1,131 @@
+/**
+ * Finds the program's classes for the class names in the log, during one recovery. A class that the program does not
+ * have gets a stand-in and is remembered. Whether that is an error is decided later, when it is known what still refers
+ * to its objects.
+ */
+import { ClassRecord, resolveClass, StandInRecord } from "../classes/class-registry.ts";
+import { constantOfClasses } from "../objects/constant-definition.ts";
+import { staticsBeside } from "../classes/constants.ts";
+import { matchPrivates } from "../objects/private-names.ts";
+import type { ClassResolver, Shape, StoredClass } from "../objects/shapes.ts";
+
+export class StoredClasses {
+  readonly #standIns = new Map<string, StandInRecord>();
+  readonly #privates = new Map<Shape, PrivatesPlan>();
+
+  /** Stand-ins for the classes that the program does not have. */
+  get missing(): readonly StandInRecord[] {
+    return [...this.#standIns.values()];
+  }
+
+  /** Errors: MK_CLASS_AMBIGUOUS. */
+  readonly resolve: ClassResolver = (name, classes, kind, keys) => {
+    const resolved = resolveClass(name);
+    const found = resolved instanceof ClassRecord && isOther(resolved, name, classes, keys) ? none : resolved;
+    if (found instanceof ClassRecord) return found;
+    let standIn = this.#standIns.get(name);
+    if (standIn === undefined) {
+      const isConstant = constantOfClasses(classes)?.isStatic === true;
+      standIn = new StandInRecord(name, isConstant ? staticsBeside(name) : found.candidates, kind, isConstant);
+      this.#standIns.set(name, standIn);
+    }
+    for (const { className, privates, fields } of classes) {
+      standIn.addPrivates(className, privates);
+      if (className === name && fields.length > 0) standIn.notes = fields;
+    }
+    return standIn;
+  };
+
+  privatesOf(shape: Shape): PrivatesPlan {
+    let plan = this.#privates.get(shape);
+    if (plan === undefined) {
+      plan = new PrivatesPlan(shape);
+      this.#privates.set(shape, plan);
+    }
+    return plan;
+  }
+}
+
+const none = { candidates: [] };
+
+/**
+ * Whether the class only has the former name of the stored one. Names that a compiler or minifier had chosen belong to
+ * other classes as soon as the program changes. Fields may have come or gone since, but not both.
+ */
+function isOther(
+  { name: today, info, chain }: ClassRecord,
+  name: string,
+  classes: readonly StoredClass[],
+  keys: readonly string[],
+): boolean {
+  if (today === name || info?.former?.names.includes(name) !== true) return false;
+  const stored = [...keys, ...classes.flatMap(({ privates }) => privates)];
+  const declared = chain.flatMap((each) => [...(each.info?.fields ?? []), ...(each.info?.assigned ?? [])]);
+  const isUnnamed = [...stored, ...declared].some((field) => field.startsWith("#~"));
+  const certain = (fields: readonly string[]): Set<string> =>
+    new Set(
+      fields
+        .filter((field) => !isUnnamed || !field.startsWith("#"))
+        .map((field) => (field.startsWith("#") ? field.replace(/~?_?\d*\??$/, "") : field)),
+    );
+  const before = certain(stored);
+  const now = certain(declared);
+  const isWithin = (some: ReadonlySet<string>, all: ReadonlySet<string>): boolean =>
+    [...some].every((field) => all.has(field));
+  return !isWithin(now, before) && !isWithin(before, now);
+}
+
+/** The current name of a stored class; the stored name if the program does not have the class. */
+export function currentNameOf(storedName: string): string {
+  const found = resolveClass(storedName);
+  return found instanceof ClassRecord ? found.name : storedName;
+}
+
+/** For the private fields that a class of the shape's chain has now, the class and names under which they were stored. */
+export function storedPrivates(
+  shape: Shape,
+  record: ClassRecord,
+): { readonly className: string | undefined; readonly names: ReadonlyMap<string, string> } {
+  const isStandIn = shape.record instanceof StandInRecord;
+  const stored = shape.classes.find(
+    ({ className }) => (isStandIn ? className : currentNameOf(className)) === record.name,
+  );
+  const before = stored?.privates ?? [];
+  return {
+    className: stored?.className,
+    names: isStandIn
+      ? new Map(before.map((name) => [name, name]))
+      : matchPrivates(record.name, before, record.info?.privates?.names ?? []),
+  };
+}
+
+/** Assigns the private values in images of a shape to the private fields that the class has now. */
+export class PrivatesPlan {
+  /** How many values an image holds. */
+  readonly count: number;
+  readonly #targets: readonly { readonly record: ClassRecord; readonly from: readonly number[] }[];
+
+  constructor(shape: Shape) {
+    const places = new Map<string, number>();
+    let count = 0;
+    for (const { className, privates } of shape.classes)
+      for (const field of privates) places.set(`${className} ${field}`, count++);
+    this.count = count;
+    this.#targets = (shape.record?.withPrivates ?? []).map((record) => {
+      const { className, names } = storedPrivates(shape, record);
+      return {
+        record,
+        from: record.info!.privates!.names.map((field) => places.get(`${className} ${names.get(field)}`) ?? -1),
+      };
+    });
+  }
+
+  /** A private field that the image does not have is undefined for now (outdated-objects.ts). */
+  apply(object: object, values: readonly unknown[]): void {
+    for (const { record, from } of this.#targets)
+      record.info!.privates!.set(
+        object,
+        from.map((place) => (place < 0 ? undefined : values[place])),
+      );
+  }
+}

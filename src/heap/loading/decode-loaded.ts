@@ -1,0 +1,85 @@
+/**
+ * Brings back the values of a heap that was loaded, from the contents that the log has in their place
+ * (encoded-values.ts). Runs `decode` functions of the program.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { decodeReachable, type ReplaceIn } from "../../codec/decoded-values.ts";
+import { CodecFailure, decodeContent } from "../../codec/value-codec.ts";
+import { classOfInstance } from "../classes/class-registry.ts";
+import type { Content } from "../classes/encoded-values.ts";
+import type { Heap } from "../images/heap.ts";
+import type { LoadedObjects } from "./loaded-objects.ts";
+import { allLoaded, eachLoaded, type LoadedPart, replaceInObject, replaceReferences } from "./replace-references.ts";
+
+/** Values by their contents. */
+export type DecodedValues = Pick<WeakMap<object, object>, "get" | "has" | "set" | "delete">;
+
+/**
+ * Puts the values where the objects of `part` refer to their contents. `values` has those that are decoded already, and gets those whose contents
+ * are in `part`. Returns the contents that cannot be decoded: they are left where they are.
+ */
+export function decodeLoaded(
+  heap: Heap,
+  loaded: LoadedObjects,
+  part: LoadedPart,
+  values: DecodedValues,
+): ReadonlyMap<object, CodecFailure> {
+  const failures = new Map<object, CodecFailure>();
+  const decode = (content: object): object => {
+    try {
+      const value = decodeContent(classOfInstance(content)!.info!.codec!, (content as Content).encoded);
+      heap.encoded.note(value, content as Content);
+      return value;
+    } catch (error) {
+      if (!(error instanceof CodecFailure)) throw error;
+      failures.set(content, error);
+      return content;
+    }
+  };
+  /** Those that may contain others, and come after them. */
+  const composed = new Set<object>();
+  eachLoaded(loaded, part, (object, { record }) => {
+    if (record?.info?.codec === undefined || values.has(object)) return;
+    const { encoded } = object as Content;
+    if (typeof encoded === "object" && encoded !== null) composed.add(object);
+    else values.set(object, decode(object));
+  });
+  // All others have their values already.
+  const news = new Set<object>();
+  if (composed.size > 0 && part !== allLoaded) eachLoaded(loaded, part, (object) => news.add(object));
+  const replaceIn: ReplaceIn = (object, replace) => {
+    if (part === allLoaded || news.has(object)) replaceInObject(object, replace);
+  };
+  decodeReachable(composed, composed, decode, replaceIn, values);
+  replaceReferences(loaded, values, part);
+  for (const content of failures.keys()) values.delete(content);
+  return failures;
+}
+
+/**
+ * Errors: MK_CODEC_INVALID if the state has a value that cannot be decoded. The log may also have some that the state no longer refers to: they do
+ * not matter. `missing`: the names of classes that the program does not have, which may be the reason.
+ */
+export function refuseFailed(
+  heap: Heap,
+  root: object,
+  failures: ReadonlyMap<object, CodecFailure>,
+  missing: readonly string[],
+): void {
+  const found = heap.pathTo(root, (value) => failures.has(value as object));
+  if (found === undefined) return;
+  const also = missing.length === 0 ? "" : `. The program also lacks classes of the data: ${missing.join(", ")}`;
+  const { message } = failures.get(found.value as object)!;
+  throw new MaceKenError(
+    "MK_CODEC_INVALID",
+    `${found.path} is ${message}. It is stored as ${shown((found.value as Content).encoded)}${also}`,
+    { details: { path: found.path } },
+  );
+}
+
+function shown(content: unknown): string {
+  if (typeof content === "string") return JSON.stringify(content.length > 100 ? `${content.slice(0, 100)}…` : content);
+  return typeof content === "object" && content !== null
+    ? `an object with ${Object.keys(content).slice(0, 10).join(", ") || "no properties"}`
+    : String(content);
+}

@@ -1,0 +1,199 @@
+/**
+ * New fields for many objects at once. If every stored object of a class gets the same value, or (in a public field) an empty collection of
+ * its own, the first turn of the new code does not write these objects. Its patch has one example for each shape, and a
+ * reader of the log gives the fields to all objects that had this shape then (K1). So the turn is as short as with
+ * unchanged classes. What the objects look like afterwards is as if each had been written.
+ *
+ * Which objects are meant is decided by loaded-growths.ts; unwritten-parts.ts holds the collections, which the log does not have.
+ */
+import { makeBare, StandInRecord, type ClassRecord } from "../classes/class-registry.ts";
+import { undeclaredOf } from "../classes/constructed-fields.ts";
+import { isPersistent, mark, unnumbered } from "../objects/mark.ts";
+import { storedPrivates } from "./class-resolver.ts";
+import { newFields } from "./outdated-objects.ts";
+import { setOwn } from "../objects/own-properties.ts";
+import type { Shape, ShapeTable } from "../objects/shapes.ts";
+import { track } from "../changes/tracked-collections.ts";
+
+/** What the state says about the last start that gave fields to many objects. */
+export interface StoredGrowth {
+  /** The number of the shape that the objects had. */
+  readonly from: number;
+  /** An object with the shape and the new fields that they have since. */
+  readonly like: object;
+}
+
+/** The private fields that a class has gained: where they are among its private fields, and what they hold. */
+interface NewPrivates {
+  readonly record: ClassRecord;
+  readonly places: readonly number[];
+  readonly values: readonly unknown[];
+}
+
+type Properties = Record<string, unknown>;
+type Parts = "denseArray" | "map" | "set" | "object";
+
+export class Growth {
+  readonly from: Shape;
+  readonly to: Shape;
+  readonly #keys: readonly string[];
+  readonly #values: readonly unknown[];
+  readonly #kinds: readonly (Parts | undefined)[];
+  readonly #privates: readonly NewPrivates[];
+  /** The new fields that hold a collection. */
+  readonly parts: readonly string[];
+  /** How many objects get the fields. */
+  objects = 0;
+
+  /** `source`: an object that has the new fields. */
+  constructor(from: Shape, to: Shape, source: object) {
+    this.from = from;
+    this.to = to;
+    this.#keys = to.keys.slice(from.keys.length);
+    this.#values = this.#keys.map((key) => (source as Properties)[key]);
+    this.#kinds = this.#values.map(partKind);
+    this.parts = this.#keys.filter((_, i) => this.#kinds[i] !== undefined);
+    this.#privates = newPrivates(from, to, source);
+  }
+
+  give(object: object): void {
+    for (let i = 0; i < this.#keys.length; i++) {
+      const kind = this.#kinds[i];
+      setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makePart(kind, this.to.heap.shapes));
+    }
+    for (const { record, places, values } of this.#privates) setPrivates(record, object, places, values);
+  }
+
+  /** Undoes `give`. Private fields stay: the object has them in any case, and whatever gives it another shape sets them. */
+  take(object: object): void {
+    for (let i = this.#keys.length - 1; i >= 0; i--) delete (object as Properties)[this.#keys[i]!];
+  }
+
+  /** Call it in the turn whose patch says what the objects got. */
+  get stored(): StoredGrowth {
+    const like = makeBare(this.to.record!) as Properties;
+    for (const { record, places, values } of this.#privates) setPrivates(record, like, places, values);
+    for (const key of this.from.keys) setOwn(like, key, null);
+    for (let i = 0; i < this.#keys.length; i++) {
+      const kind = this.#kinds[i];
+      setOwn(like, this.#keys[i]!, kind === undefined ? this.#values[i] : emptyOf(kind));
+    }
+    return { from: this.from.number, like };
+  }
+}
+
+function setPrivates(
+  { info }: ClassRecord,
+  object: object,
+  places: readonly number[],
+  values: readonly unknown[],
+): void {
+  const all = info!.privates!.get(object);
+  for (let i = 0; i < places.length; i++) all[places[i]!] = values[i];
+  info!.privates!.set(object, all);
+}
+
+/** Of the private fields that the class has now: those that are in images of `to`, but not of `from`. */
+function newPrivates(from: Shape, to: Shape, source: object): NewPrivates[] {
+  return to.record!.withPrivates.flatMap((record) => {
+    const [before, after] = [from, to].map((shape) => storedPrivates(shape, record).names) as [Names, Names];
+    const { names, get } = record.info!.privates!;
+    const places = [...names.keys()].filter((i) => after.has(names[i]!) && !before.has(names[i]!));
+    const all = places.length === 0 ? [] : get(source);
+    return places.length === 0 ? [] : [{ record, places, values: places.map((place) => all[place]) }];
+  });
+}
+
+type Names = ReadonlyMap<string, string>;
+
+function emptyOf(kind: Parts): object {
+  return kind === "denseArray" ? [] : kind === "map" ? new Map() : kind === "set" ? new Set() : {};
+}
+
+function makePart(kind: Parts, shapes: ShapeTable): object {
+  const part = emptyOf(kind);
+  if (kind === "map" || kind === "set") track(part, kind);
+  mark(part, unnumbered, kind === "object" ? shapes.plan("object", undefined, []) : shapes.fixed[kind]!);
+  return part;
+}
+
+/** The kind of an empty collection; undefined for a primitive. */
+function partKind(value: unknown): Parts | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  return Array.isArray(value) ? "denseArray" : value instanceof Map ? "map" : value instanceof Set ? "set" : "object";
+}
+
+/** Undefined if the objects of the shape need more than uniform new fields, or nothing. */
+export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
+  const { record, keys } = from;
+  if (from.isCurrent || record === undefined || from.kind !== "instance" || !isOrdinary(from, record)) return undefined;
+  const source = makeBare(record) as Properties;
+  const added: string[] = [];
+  for (const { name, record: owner, place } of newFields(from, new Set())) {
+    if (name in record.type.prototype) return undefined;
+    const make = owner.initialisers[name];
+    if (make !== undefined && owner.info?.uniform?.includes(name) !== true) return undefined;
+    try {
+      const value = make?.call(undefined as never);
+      const isOwn = place < 0 && isEmpty(value) && value !== make!.call(undefined as never);
+      if (!isValue(value) && !isOwn) return undefined;
+      if (place >= 0) {
+        setPrivates(owner, source, [place], [value]);
+        continue;
+      }
+      source[name] = value;
+    } catch {
+      // The first turn will run into this as well, and say where.
+      return undefined;
+    }
+    added.push(name);
+  }
+  const to = shapes.plan("instance", record, [...keys, ...added]);
+  return keepsPrivates(from, to) ? new Growth(from, to, source) : undefined;
+}
+
+/** Whether images of the shape have only properties and private fields, and nothing must be made anew at a start. */
+function isOrdinary(shape: Shape, record: ClassRecord): boolean {
+  const { integrity, attributes, constant, storedName } = shape;
+  return (
+    integrity === 0 &&
+    attributes === "" &&
+    constant === undefined &&
+    (storedName === record.name || mayMove(shape, record)) &&
+    !(record instanceof StandInRecord) &&
+    record.base.kind === "object" &&
+    record.volatiles.size === 0 &&
+    !record.assignsFields &&
+    // New fields that only a constructor makes are given to each object.
+    undeclaredOf(record).every((name) => shape.keys.includes(name)) &&
+    record.chain.every(({ info }) => info?.notes === undefined && info?.codec === undefined && info?.computed !== true)
+  );
+}
+
+/**
+ * Whether a growth can also give the objects another class name. A later program may have another class under the old name, which would read them first:
+ * it keeps their properties, but not their private fields.
+ */
+function mayMove({ hasPrivates }: Shape, { info }: ClassRecord): boolean {
+  return !hasPrivates && info?.former === undefined;
+}
+
+/** Whether the classes still have all private fields that images of `from` hold, and the names say which is which. */
+function keepsPrivates(from: Shape, to: Shape): boolean {
+  const now = new Map(to.classes.map(({ className, privates }) => [className, privates]));
+  return (
+    from.classes.every(({ className, privates }) => privates.every((name) => now.get(className)?.includes(name))) &&
+    !to.classes.some(({ privates }) => privates.some((name) => name.includes("~")))
+  );
+}
+
+function isValue(value: unknown): boolean {
+  return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");
+}
+
+function isEmpty(value: unknown): boolean {
+  if (typeof value !== "object" || value === null || isPersistent(value)) return false;
+  const prototype = Object.getPrototypeOf(value) as unknown;
+  if (prototype === Map.prototype || prototype === Set.prototype) return (value as Set<unknown>).size === 0;
+  return (prototype === Array.prototype || prototype === Object.prototype) && Reflect.ownKeys(value).length <= 1;
+}

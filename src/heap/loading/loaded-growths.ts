@@ -1,0 +1,116 @@
+/**
+ * The objects of a heap that is being loaded that get new fields all at once (growth.ts): in turns of the log, and in the first turn of this start.
+ * heap-loader.ts says when.
+ */
+import { Growth, growthOf, type StoredGrowth } from "./growth.ts";
+import { empty, type LoadedObjects } from "./loaded-objects.ts";
+import { idOf, setId, unnumbered } from "../objects/mark.ts";
+import type { Shape, ShapeTable } from "../objects/shapes.ts";
+import { UnwrittenParts } from "../images/unwritten-parts.ts";
+
+/** With fewer objects of a shape, the first turn writes them. */
+const growsFrom = 1_000;
+
+export class LoadedGrowths {
+  readonly #shapes: ShapeTable;
+  /** By shape: the new fields that many objects get in the first turn. Undefined until it is planned. */
+  #next: ReadonlyMap<Shape, Growth> | undefined;
+  /** Shapes whose objects may have their new fields already. */
+  readonly #planned = new Set<Shape>();
+  /** Growths that happened in turns of the log. */
+  readonly #past: Growth[] = [];
+
+  constructor(shapes: ShapeTable) {
+    this.#shapes = shapes;
+  }
+
+  get hasPast(): boolean {
+    return this.#past.length > 0;
+  }
+
+  /** What the objects of this shape get. Call `plan` first. */
+  of(shape: Shape): Growth | undefined {
+    return this.#next!.get(shape);
+  }
+
+  plan(loaded: LoadedObjects): ReadonlyMap<Shape, Growth> {
+    return (this.#next ??= this.#plan(loaded));
+  }
+
+  /** A few objects are simply written. */
+  #plan(loaded: LoadedObjects): Map<Shape, Growth> {
+    const growths = new Map<Shape, Growth>();
+    for (const shape of this.#shapes.outdated) {
+      const growth = growthOf(shape, this.#shapes);
+      if (growth !== undefined) growths.set(shape, growth);
+    }
+    if (growths.size === 0) return growths;
+    loaded.eachOf(growths, (_, growth) => void growth.objects++);
+    for (const [shape, growth] of growths) {
+      if (growth.objects < growsFrom && !this.#planned.has(shape)) growths.delete(shape);
+      else this.#planned.add(shape);
+      growth.objects = 0;
+    }
+    return growths;
+  }
+
+  /**
+   * Gives objects what a turn of the log gave them. The first `prepared` of them may have got other fields from a plan: these are taken away, and there
+   * is no plan any more. `setClass`: for an object whose former class name means another class today.
+   */
+  repeat(
+    stored: readonly StoredGrowth[],
+    loaded: LoadedObjects,
+    prepared: number,
+    setClass: (index: number, growth: Growth) => void,
+  ): void {
+    const { objects, shapes, imageTurns } = loaded;
+    const growths = new Map<Shape, Growth>();
+    for (const { from, like } of stored) {
+      let index = loaded.size - 1;
+      while (objects.at(index) !== like) index--;
+      const shape = this.#shapes.at(from)!;
+      growths.set(shape, new Growth(shape, shapes.at(index), like));
+    }
+    loaded.eachOf(growths, (index, growth) => {
+      // Its content will come with a patch.
+      if (imageTurns.at(index) <= empty) return;
+      if (index < prepared) this.#next?.get(growth.from)?.take(objects.at(index));
+      if (growth.from.record !== growth.to.record) setClass(index, growth);
+      growth.give(objects.at(index));
+      shapes.set(index, growth.to);
+    });
+    this.#past.push(...growths.values());
+    this.#next = undefined;
+  }
+
+  /** For the first turn. The first `prepared` objects have their new fields already. */
+  giveNow(loaded: LoadedObjects, prepared: number): readonly Growth[] {
+    const growths = this.plan(loaded);
+    if (growths.size === 0) return [];
+    const { objects, shapes } = loaded;
+    loaded.eachOf(growths, (index, growth) => {
+      growth.objects++;
+      if (index >= prepared) growth.give(objects.at(index));
+      shapes.set(index, growth.to);
+    });
+    return [...growths.values()].filter((growth) => growth.objects > 0);
+  }
+
+  /** Gives IDs to the collections that objects have got with new fields, and that the log does not have. `given`: by `giveNow`. */
+  numberParts(given: readonly Growth[], loaded: LoadedObjects, firstId: number): UnwrittenParts | undefined {
+    const giving = [...this.#past, ...given].filter((growth) => growth.parts.length > 0);
+    if (giving.length === 0) return undefined;
+    const keys = new Map<Shape, readonly string[]>();
+    for (const { to, parts } of giving) keys.set(to, [...(keys.get(to) ?? []), ...parts]);
+    const parts = new UnwrittenParts(firstId);
+    loaded.eachOf(keys, (index, names) => {
+      const owner = loaded.objects.at(index) as Record<string, unknown>;
+      for (let i = 0; i < names.length; i++) {
+        const part = owner[names[i]!];
+        if (typeof part === "object" && part !== null && idOf(part) === unnumbered) setId(part, parts.add(owner));
+      }
+    });
+    return parts;
+  }
+}

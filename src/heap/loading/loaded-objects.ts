@@ -1,0 +1,149 @@
+/**
+ * The objects of a heap that is being loaded, by ID: a hash table of numbers (open addressing, linear probing) over
+ * arrays in the order of arrival. Three Maps for the same purpose took a third of a recovery's time at 10^6 objects. It
+ * only holds the loader's data about each object; heap-loader.ts makes and fills the objects.
+ */
+import { assert } from "../../base/assert.ts";
+import { LongList, NumberList } from "../objects/long-list.ts";
+import type { Shape } from "../objects/shapes.ts";
+
+export const notLoaded = -1;
+export const noImage = -1;
+export const empty = -2;
+export const announced = -3;
+
+/** Until the next pause, the engine keeps a list of them. */
+const pauseAfter = 50_000;
+
+/** A list of shapes that stores a number for each, because many objects have few different shapes. */
+class ShapeList {
+  readonly #numbers = new NumberList();
+  readonly #shapes: Shape[] = [];
+  readonly #known = new Map<Shape, number>();
+  #last: Shape | undefined;
+  #lastNumber = 0;
+
+  push(shape: Shape): void {
+    this.#numbers.push(this.#numberOf(shape));
+  }
+
+  at(index: number): Shape {
+    return this.#shapes[this.#numbers.at(index)]!;
+  }
+
+  set(index: number, shape: Shape): void {
+    this.#numbers.set(index, this.#numberOf(shape));
+  }
+
+  #numberOf(shape: Shape): number {
+    if (shape === this.#last) return this.#lastNumber;
+    let number = this.#known.get(shape);
+    if (number === undefined) {
+      number = this.#shapes.push(shape) - 1;
+      this.#known.set(shape, number);
+    }
+    this.#last = shape;
+    return (this.#lastNumber = number);
+  }
+}
+
+export class LoadedObjects {
+  readonly ids = new NumberList();
+  readonly objects = new LongList<object>();
+  /** The shape that each object's content has now. */
+  readonly shapes = new ShapeList();
+  /**
+   * The turn that an object's image in the snapshot shows. `noImage` if its content came with a patch; `empty` while it
+   * has no content; `announced` if it has no content yet and a snapshot announced it first.
+   */
+  readonly imageTurns = new NumberList();
+  /** The hash table: an object's index + 1, or 0. IDs are mostly consecutive, so their low bits serve as the hash. */
+  #slots = new Int32Array(1024);
+
+  get size(): number {
+    return this.ids.length;
+  }
+
+  /** The object's index in the arrays, or `notLoaded`. */
+  find(id: number): number {
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    for (let at = id & mask; ; at = (at + 1) & mask) {
+      const index = slots[at]! - 1;
+      if (index < 0 || this.ids.at(index) === id) return index;
+    }
+  }
+
+  object(id: number): object | undefined {
+    const index = this.find(id);
+    return index < 0 ? undefined : this.objects.at(index);
+  }
+
+  /** Adds an object whose ID `find` did not find. */
+  add(id: number, object: object, shape: Shape, state: typeof empty | typeof announced | typeof noImage): void {
+    const index = this.ids.length;
+    assert(index < 2 ** 30, "a heap has less than 2^30 objects");
+    this.ids.push(id);
+    this.objects.push(object);
+    this.shapes.push(shape);
+    this.imageTurns.push(state);
+    if (index * 2 >= this.#slots.length) this.#grow();
+    else this.#enter(id, index);
+  }
+
+  /** Replaces an object whose ID is used again for another one. */
+  replace(index: number, object: object, shape: Shape): void {
+    this.objects.set(index, object);
+    this.shapes.set(index, shape);
+    this.imageTurns.set(index, empty);
+  }
+
+  /** Calls `see` with every object whose shape is in `found`, and with what is found there. */
+  eachOf<T>(found: ReadonlyMap<Shape, T>, see: (index: number, what: T) => void): void {
+    const { shapes, size } = this;
+    let last: Shape | undefined;
+    let what: T | undefined;
+    for (let i = 0; i < size; i++) {
+      const shape = shapes.at(i);
+      // Usually several objects of a shape follow each other.
+      if (shape !== last) what = found.get((last = shape));
+      if (what !== undefined) see(i, what);
+    }
+  }
+
+  /**
+   * Those that something else still refers to, as if they had come with patches. `collect` collects garbage, after `pause` has let the engine do
+   * other things: it keeps what was just looked at.
+   */
+  async living(pause: () => Promise<void>, collect: () => void): Promise<LoadedObjects> {
+    const references: (WeakRef<object> | undefined)[] = [];
+    for (let index = 0; index < this.size; index++) {
+      references.push(new WeakRef(this.objects.at(index)));
+      this.objects.set(index, references);
+      if (index % pauseAfter === 0) await pause();
+    }
+    await pause();
+    collect();
+    const living = new LoadedObjects();
+    for (let index = 0; index < references.length; index++) {
+      const object = references[index]!.deref();
+      references[index] = undefined;
+      if (object !== undefined) living.add(this.ids.at(index), object, this.shapes.at(index), noImage);
+      if (index % pauseAfter === 0) await pause();
+    }
+    return living;
+  }
+
+  #enter(id: number, index: number): void {
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    let at = id & mask;
+    while (slots[at] !== 0) at = (at + 1) & mask;
+    slots[at] = index + 1;
+  }
+
+  #grow(): void {
+    this.#slots = new Int32Array(this.#slots.length * 4);
+    for (let index = 0; index < this.ids.length; index++) this.#enter(this.ids.at(index), index);
+  }
+}

@@ -1,0 +1,259 @@
+/**
+ * Updates objects whose class has changed since they were stored: new fields, removed fields, another name. Recovery
+ * collects them, and the first turn of the new code updates them, so that all changes are in that turn's patch and
+ * happen once (K1). A new field gets the value of its initialiser, which sees the object as it was stored and runs as
+ * part of the turn. No constructor runs. Whether a change was intended is not decided here, but by the app's version
+ * and checks.
+ */
+import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { touch } from "../changes/barrier.ts";
+import type { ClassRecord } from "../classes/class-registry.ts";
+import { currentNameOf, storedPrivates } from "./class-resolver.ts";
+import { type ConstructedFields, constructedBy, lacksSince, newlyConstructed } from "../classes/constructed-fields.ts";
+import type { Growth } from "./growth.ts";
+import { nativeFreeze, nativePreventExtensions, nativeSeal, setOwn } from "../objects/own-properties.ts";
+import type { Shape, ShapeTable, StoredClass } from "../objects/shapes.ts";
+
+/** How a class differs from its stored objects, for people. */
+export interface ClassChange {
+  readonly name: string;
+  /** The name of the class when the objects were stored. */
+  readonly storedName: string;
+  objects: number;
+  /** Fields the objects get, private ones with "#". */
+  readonly added: readonly string[];
+  /** Those of `added` that have no initialiser, so are undefined. */
+  readonly uninitialised: readonly string[];
+  /** Private fields that are gone from the class, and with them from the objects. */
+  readonly dropped: readonly string[];
+  /** Public fields that the class no longer declares; the objects still have them as properties. */
+  readonly left: readonly string[];
+  /** Fields that the objects lack, or that are undefined: only a constructor sets them, and perhaps not always to the same value. */
+  readonly unset: readonly string[];
+}
+
+interface NewField {
+  readonly name: string;
+  readonly record: ClassRecord;
+  /** The place among the private fields of its class, -1 for a public field. */
+  readonly place: number;
+}
+
+export class OutdatedObjects {
+  readonly #objects: object[] = [];
+  readonly #shapes: Shape[] = [];
+  readonly #fields = new Map<Shape, readonly NewField[]>();
+  readonly #table: ShapeTable;
+  #afterwards: () => void = () => {};
+  /** New fields that many objects have already, and that are not written object by object. */
+  grown: readonly Growth[] = [];
+
+  readonly #constructed: ConstructedFields | undefined;
+  /** How many objects lack fields that only a constructor sets, and need no change otherwise. */
+  readonly #lacking = new Map<Shape, number>();
+
+  /** `table`: all shapes that the log has defined. `constructed`: what constructors made at the last start, if the state says it. */
+  constructor(table: ShapeTable, constructed: ConstructedFields | undefined) {
+    this.#table = table;
+    this.#constructed = constructed;
+  }
+
+  get count(): number {
+    return this.#objects.length;
+  }
+
+  /** Takes the object if its class has changed since it was stored. */
+  see(object: object, shape: Shape): void {
+    if (shape.isCurrent && this.#fieldsOf(shape).length === 0) {
+      if (this.#unsetOf(shape).length > 0) this.#lacking.set(shape, (this.#lacking.get(shape) ?? 0) + 1);
+      return;
+    }
+    this.#objects.push(object);
+    this.#shapes.push(shape);
+  }
+
+  /** Whether objects of the shape have to be seen although their class is the same. */
+  concerns(shape: Shape): boolean {
+    return shape.record !== undefined && this.#fieldsOf(shape).length + this.#unsetOf(shape).length > 0;
+  }
+
+  /**
+   * Sets an action that must wait for the new fields: volatile fields may be made from them, and objects must get them
+   * before they are frozen.
+   */
+  afterwards(action: () => void): void {
+    this.#afterwards = action;
+  }
+
+  /**
+   * Call it inside a turn. Objects that were made later come first, so that parts are usually updated before the
+   * objects that hold them. Errors: MK_UPGRADE_FAILED if an initialiser throws.
+   */
+  bringUpToDate(): void {
+    for (let i = this.#objects.length - 1; i >= 0; i--) touch(this.#objects[i]!);
+    for (let i = this.#objects.length - 1; i >= 0; i--) this.#initialise(this.#objects[i]!, this.#shapes[i]!);
+    this.#afterwards();
+  }
+
+  #initialise(object: object, shape: Shape): void {
+    for (const { name, record, place } of this.#fieldsOf(shape)) {
+      if (place < 0 && Object.hasOwn(object, name)) continue;
+      const make = record.initialisers[name];
+      let value: unknown;
+      try {
+        value = make?.call(object);
+      } catch (error) {
+        throw new MaceKenError(
+          "MK_UPGRADE_FAILED",
+          `the initialiser of ${shortName(record.name)}.${name}, a new field, threw ${nameAndMessageOf(error)}`,
+          { cause: error, details: { class: record.name, field: name } },
+        );
+      }
+      if (place < 0) setOwn(object, name, value);
+      else {
+        const { privates } = record.info!;
+        const values = privates!.get(object);
+        values[place] = value;
+        privates!.set(object, values);
+      }
+    }
+  }
+
+  readonly #keys = new Map<ClassRecord, ReadonlySet<string>>();
+
+  #keysOf(record: ClassRecord): ReadonlySet<string> {
+    let keys = this.#keys.get(record);
+    if (keys === undefined) {
+      keys = record.assignsFields || constructedBy(record).size > 0 ? this.#table.keysOf(record) : new Set<string>();
+      this.#keys.set(record, keys);
+    }
+    return keys;
+  }
+
+  #fieldsOf(shape: Shape): readonly NewField[] {
+    let fields = this.#fields.get(shape);
+    if (fields === undefined) {
+      const seen = this.#keysOf(shape.record!);
+      const made = newlyConstructed(shape, this.#constructed, seen);
+      fields = [
+        ...newFields(shape, seen, this.#constructed),
+        ...made.flatMap(({ name, record, isSure }) => (isSure ? [{ name, record, place: -1 }] : [])),
+      ];
+      this.#fields.set(shape, fields);
+      const unset = made.flatMap(({ name, isSure }) => (isSure ? [] : [name]));
+      // They are declared, but only the constructor gives them a value.
+      const empty = fields.filter(
+        ({ name, record }) => record.initialisers[name] === undefined && record.info?.constructed?.includes(name),
+      );
+      this.#unset.set(shape, [...empty.map(({ name }) => name), ...unset]);
+    }
+    return fields;
+  }
+
+  readonly #unset = new Map<Shape, readonly string[]>();
+
+  #unsetOf(shape: Shape): readonly string[] {
+    this.#fieldsOf(shape);
+    return this.#unset.get(shape)!;
+  }
+
+  /** The changes that `bringUpToDate` makes, by class. */
+  changes(): ClassChange[] {
+    const counts = new Map<Shape, number>(this.#lacking);
+    for (const shape of this.#shapes) counts.set(shape, (counts.get(shape) ?? 0) + 1);
+    for (const { from, objects } of this.grown) counts.set(from, objects);
+    const merged = new Map<string, ClassChange>();
+    for (const [shape, objects] of counts) {
+      const change = describeChange(shape, this.#fieldsOf(shape), this.#unsetOf(shape), objects);
+      const { objects: _, ...same } = change;
+      const key = JSON.stringify(same);
+      const known = merged.get(key);
+      if (known === undefined) merged.set(key, change);
+      else known.objects += objects;
+    }
+    return [...merged.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+}
+
+export function restoreIntegrity(object: object, { integrity }: Shape): void {
+  if (integrity === 3) nativeFreeze(object);
+  else if (integrity === 2) nativeSeal(object);
+  else if (integrity === 1) nativePreventExtensions(object);
+}
+
+/**
+ * Fields that the class has now and did not have when the shape was defined, in the order in which constructors would
+ * make them. Shapes do not say which fields a constructor assigned. Such a field is new if it is not in `seen`: no stored
+ * object of the class has ever had it.
+ */
+export function newFields(shape: Shape, seen: ReadonlySet<string>, constructed?: ConstructedFields): NewField[] {
+  const made = constructed?.get(shape.storedName!);
+  const stored = new Map(shape.classes.map((each) => [currentNameOf(each.className), each]));
+  const fields: NewField[] = [];
+  for (const record of shape.record!.chain) {
+    const before: StoredClass | undefined = stored.get(record.name);
+    const { names } = storedPrivates(shape, record);
+    const found: NewField[] = [];
+    for (const name of record.info?.fields ?? []) {
+      const isPrivate = name.startsWith("#");
+      if (isPrivate ? names.has(name) : before?.fields.includes(name) === true || shape.keys.includes(name)) continue;
+      found.push({ name, record, place: isPrivate ? record.info!.privates!.names.indexOf(name) : -1 });
+    }
+    // Shapes of arrays do not name properties, so nothing shows which were there.
+    const { assigned = [] } = (shape.kind !== "array" && shape.kind !== "denseArray" && record.info) || {};
+    for (const name of assigned)
+      if (
+        before?.fields.includes(name) !== true &&
+        ((!seen.has(name) && made?.includes(name) !== true) || lacksSince(constructed, shape.storedName!, name))
+      )
+        found.push({ name, record, place: -1 });
+    if (assigned.length > 0) {
+      const order = Object.keys(record.initialisers);
+      found.sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
+    }
+    fields.push(...found);
+  }
+  return fields;
+}
+
+function describeChange(
+  shape: Shape,
+  added: readonly NewField[],
+  unset: readonly string[],
+  objects: number,
+): ClassChange {
+  const record = shape.record!;
+  // Fields that are volatile now are neither left nor dropped: they are made again at every start.
+  const declared = new Set([
+    ...record.chain.flatMap(({ info }) => [...(info?.fields ?? []), ...(info?.assigned ?? [])]),
+    ...record.volatiles.keys(),
+  ]);
+  const kept = new Set(
+    record.withPrivates.flatMap((each) => {
+      const { className, names } = storedPrivates(shape, each);
+      return [...names.values()].map((field) => `${className} ${field}`);
+    }),
+  );
+  const dropped = shape.classes.flatMap(({ className, privates: names }) =>
+    names.filter((field) => !kept.has(`${className} ${field}`) && !record.volatiles.has(field)),
+  );
+  const left = shape.classes.flatMap(({ fields }) =>
+    fields.filter((field) => !declared.has(field) && shape.keys.includes(field)),
+  );
+  return {
+    name: record.name,
+    storedName: shape.storedName!,
+    objects,
+    added: added.map(({ name }) => name),
+    uninitialised: added
+      .filter(({ name, record: owner }) => owner.initialisers[name] === undefined)
+      .map(({ name }) => name),
+    dropped,
+    left,
+    unset,
+  };
+}
+
+function shortName(name: string): string {
+  return name.slice(name.lastIndexOf("#") + 1);
+}

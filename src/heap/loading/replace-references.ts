@@ -1,0 +1,53 @@
+/**
+ * Replaces objects by others wherever loaded objects refer to them: contents by the values that were decoded from them
+ * (decode-loaded.ts), and a constant of the program by an ordinary object if a turn has changed it.
+ */
+import { type ReplacedBy, replaceBy, replaceInside } from "../../codec/decoded-values.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { classOfInstance } from "../classes/class-registry.ts";
+import type { LoadedObjects } from "./loaded-objects.ts";
+import { ownNames } from "../objects/own-properties.ts";
+import type { Shape } from "../objects/shapes.ts";
+
+/** Some of the loaded objects, by index: those in `changed`, and all from `first` on. */
+export interface LoadedPart {
+  readonly changed: readonly number[];
+  readonly first: number;
+}
+
+export const allLoaded: LoadedPart = { changed: [], first: 0 };
+
+/** Calls `see` with each object of the part, and its shape. */
+export function eachLoaded(
+  { objects, shapes }: LoadedObjects,
+  { changed, first }: LoadedPart,
+  see: (object: object, shape: Shape) => void,
+): void {
+  for (const index of changed) see(objects.at(index), shapes.at(index));
+  for (let i = first; i < objects.length; i++) see(objects.at(i), shapes.at(i));
+}
+
+/** For objects that are not frozen yet. */
+export function replaceReferences(loaded: LoadedObjects, others: ReplacedBy, part = allLoaded): void {
+  const replace = replaceBy(others);
+  eachLoaded(loaded, part, (object, shape) => {
+    if (shape.isUsual && !shape.hasPrivates) replaceInside(object, shape.keys, replace);
+    else replaceInObject(object, replace);
+  });
+}
+
+/** Calls `replace` with each value that the object holds, and puts the result in its place. */
+export function replaceInObject(object: object, replace: (value: unknown) => unknown): void {
+  if (refAddress(object) !== undefined) return;
+  const isView = ArrayBuffer.isView(object);
+  replaceInside(
+    object,
+    isView ? ownNames(object, "typedArray", undefined) : Object.getOwnPropertyNames(object),
+    replace,
+  );
+  for (const { info } of classOfInstance(object)?.withPrivates ?? []) {
+    const before = info!.privates!.get(object);
+    const after = before.map(replace);
+    if (after.some((value, i) => !Object.is(value, before[i]))) info!.privates!.set(object, after);
+  }
+}

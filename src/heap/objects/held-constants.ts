@@ -1,0 +1,166 @@
+/**
+ * The constants of the program (constants.ts) that one heap refers to. The log names them, and recovery takes the
+ * program's own objects, so that `===` gives the same result after a restart. These objects are not persistent: several
+ * heaps of a process may refer to them, and they keep no marks of a heap.
+ *
+ * In the log, a constant is an object with its content, whose shape has the name (constant-definition.ts). Recovery
+ * does not need the content unless the program has other frozen data under that name. If a turn changes an
+ * instance, the constant becomes an ordinary object of that turn's heap.
+ */
+import { builtInPrototypes } from "../../codec/built-in.ts";
+import { classOfInstance, type ClassRecord, trackingPrototypes } from "../classes/class-registry.ts";
+import {
+  fieldValues,
+  forgetInstance,
+  frozenNameOf,
+  hashOfFrozen,
+  instanceOf,
+  isShallow,
+  noteInstances,
+} from "../classes/constants.ts";
+import { mark, shapeIn, unmark } from "./mark.ts";
+import { Shape, type ShapeTable } from "./shapes.ts";
+import { unusualness } from "../classes/unusual-objects.ts";
+
+interface Held {
+  /** 0 if the log does not know the constant. */
+  id: number;
+  readonly shape: Shape;
+}
+
+/** Further constants are stored like other objects: each needs a shape of its own. */
+const mostHeld = 2_000;
+
+/** Marks static and single instances, so that the barrier notices when a turn changes one. It is no heap's shape. */
+export const constantShape = new Shape(undefined as never, 0, "object", undefined, [], 0);
+
+/**
+ * Call it for each new heap, with the classes that are new: what the classes and modules of the program hold now, they
+ * also hold at the next start.
+ */
+export function markConstants(classes: readonly ClassRecord[]): void {
+  for (const object of noteInstances(classes)) if (shapeIn(object) === undefined) mark(object, 0, constantShape);
+}
+
+/** Marks prototypes, which all objects of the process share (shared-objects.ts). It is no heap's shape. */
+export const sharedShape = new Shape(undefined as never, 0, "dictionary", undefined, [], 0);
+
+/** Call it for each new heap, with the classes that are new. */
+export function markPrototypes(classes: readonly ClassRecord[]): void {
+  const ofClasses = classes.map(({ type }) => type.prototype);
+  for (const prototype of [...builtInPrototypes, ...trackingPrototypes.keys(), ...ofClasses])
+    if (shapeIn(prototype) === undefined) mark(prototype, 0, sharedShape);
+}
+
+/** Whether a write to the value with any name may concern other objects. */
+export function isShared(value: unknown): boolean {
+  return typeof value === "function" || (typeof value === "object" && value !== null && shapeIn(value) === sharedShape);
+}
+
+export class HeldConstants {
+  readonly #shapes: ShapeTable;
+  readonly #held = new Map<object, Held>();
+  /** Those that the open turn has made ordinary objects. */
+  readonly #released = new Map<object, Held>();
+
+  constructor(shapes: ShapeTable) {
+    this.#shapes = shapes;
+  }
+
+  get(object: object): Held | undefined {
+    return this.#held.get(object);
+  }
+
+  /** For a new reference to the object. Undefined if it is not a constant. */
+  hold(object: object): Held | undefined {
+    const known = this.#held.size === 0 ? undefined : this.#held.get(object);
+    if (known !== undefined) return known;
+    // Asking a proxy would run code of the program.
+    if (unusualness(object) !== undefined) return undefined;
+    const isInstance = isConstantInstance(object);
+    if ((!isInstance && Object.isExtensible(object)) || this.#held.size >= mostHeld) return undefined;
+    const shape = isInstance ? this.#instanceShape(object) : this.#frozenShape(object);
+    if (shape === undefined) return undefined;
+    const held = { id: 0, shape };
+    this.#held.set(object, held);
+    return held;
+  }
+
+  #instanceShape(object: object): Shape | undefined {
+    const known = instanceOf(object);
+    if (known === undefined || !isShallow(object)) return undefined;
+    const record = classOfInstance(object);
+    const constant = { ...known, object, hasChanged: false };
+    return this.#shapes.addConstant(constant, "instance", record, Object.keys(object));
+  }
+
+  #frozenShape(object: object): Shape | undefined {
+    const name = frozenNameOf(object);
+    if (name === undefined) return undefined;
+    const record = classOfInstance(object);
+    const constant = { name, fingerprint: hashOfFrozen(object), object, isStatic: false, hasChanged: false };
+    const kind =
+      record !== undefined
+        ? "instance"
+        : Array.isArray(object)
+          ? "denseArray"
+          : Object.getPrototypeOf(object) === null
+            ? "nullDictionary"
+            : "dictionary";
+    return this.#shapes.addConstant(constant, kind, record, Object.keys(object));
+  }
+
+  /** Called by recovery. */
+  restore(object: object, id: number, shape: Shape): void {
+    this.#held.set(object, { id, shape });
+  }
+
+  /** The patch that announced the constant is thrown away. Returns false for any other object. */
+  takeBack(object: object): boolean {
+    return this.#held.delete(object);
+  }
+
+  /** The constants of this heap that hold the object. */
+  holdersOf(object: object): readonly object[] {
+    return [...this.#held.keys()].filter((each) => fieldValues(each).includes(object));
+  }
+
+  /**
+   * A turn is about to change an instance, or something that a constant holds. Returns the constant's shape if
+   * this heap refers to it: then it is an ordinary object of the heap from now on.
+   */
+  release(object: object): Shape | undefined {
+    const held = this.#held.get(object);
+    if (held === undefined) {
+      forgetInstance(object);
+      unmark(object);
+      return undefined;
+    }
+    this.#held.delete(object);
+    this.#released.set(object, held);
+    mark(object, held.id, held.shape);
+    return held.shape;
+  }
+
+  /** Call it when a turn was undone: the constants that it changed are constants again. */
+  undo(): void {
+    for (const [object, held] of this.#released) {
+      this.#held.set(object, held);
+      if (instanceOf(object) !== undefined) mark(object, 0, constantShape);
+      else unmark(object);
+    }
+    this.#released.clear();
+  }
+
+  /** Call it when a turn was committed: the constants that it changed are ordinary objects from now on. */
+  commit(): void {
+    if (this.#released.size === 0) return;
+    for (const object of this.#released.keys()) forgetInstance(object);
+    this.#released.clear();
+  }
+}
+
+/** Whether the object is a static or single instance that no turn has changed. */
+export function isConstantInstance(object: object): boolean {
+  return shapeIn(object) === constantShape;
+}

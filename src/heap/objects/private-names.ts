@@ -1,0 +1,61 @@
+/**
+ * Finds a class's private fields among those that were stored. The names are the same, unless a compiler keeps the fields
+ * in variables: `_value2` may stand for `#value2`, or for a `#value` of the module's second class that has one. Such a
+ * name is stored as `#value~2` (compile/side-tables.ts). It means any field whose name differs only in digits at the end.
+ * `#~2` stands for a minified variable: then only the order of the fields is known.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { sameKeys } from "./shapes.ts";
+
+/**
+ * For each name that the class has now, the stored one with its value. Fields that are new or gone are left out. Errors:
+ * MK_CLASS_AMBIGUOUS if several fields differ only in digits and their number has changed.
+ */
+export function matchPrivates(
+  className: string,
+  stored: readonly string[],
+  now: readonly string[],
+): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  if (sameKeys(stored, now) || !(stored.some(isUncertain) || now.some(isUncertain))) {
+    for (const name of now) if (stored.includes(name)) found.set(name, name);
+    return found;
+  }
+  const isUnnamed = [...stored, ...now].some((name) => name.startsWith("#~"));
+  const before = byCertainPart(stored, isUnnamed);
+  for (const [part, names] of byCertainPart(now, isUnnamed)) {
+    const old = before.get(part) ?? [];
+    if (!names.some(isUncertain) && !old.some(isUncertain)) {
+      for (const name of names) if (old.includes(name)) found.set(name, name);
+    } else if (old.length === names.length) names.forEach((name, i) => found.set(name, old[i]!));
+    else if (old.length > 0) throw ambiguous(className, part);
+  }
+  return found;
+}
+
+function isUncertain(name: string): boolean {
+  return name.includes("~");
+}
+
+function byCertainPart(names: readonly string[], isUnnamed: boolean): ReadonlyMap<string, string[]> {
+  const parts = new Map<string, string[]>();
+  for (const name of names) {
+    const part = isUnnamed ? (name.endsWith("?") ? "?" : "") : name.replace(/~?_?\d*(\??)$/, "$1");
+    const known = parts.get(part);
+    if (known === undefined) parts.set(part, [name]);
+    else known.push(name);
+  }
+  return parts;
+}
+
+function ambiguous(className: string, part: string): MaceKenError {
+  return new MaceKenError(
+    "MK_CLASS_AMBIGUOUS",
+    `the number of ${className}'s private fields${part.length > 1 ? ` called ${part}, with or without digits,` : ""} has changed, and the build of the program does not tell them apart`,
+    {
+      remedy:
+        "Build the version that stored the data for target ES2022 or later and without minifying, and start it once. Then start this version, built in the same way.",
+      details: { class: className, field: part },
+    },
+  );
+}

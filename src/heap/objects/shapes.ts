@@ -1,0 +1,576 @@
+/**
+ * A shape holds everything that images do not repeat for each object: kind, class, property names in order, private
+ * names, and whether it is frozen, sealed or not extensible. Shapes are numbered as they are first written to the log.
+ * Numbers below `firstPropertyShape` are fixed kinds that need no definition; they are part of the log's format.
+ */
+import { assert } from "../../base/assert.ts";
+import type { Reader } from "../../codec/reader.ts";
+import { isEncoded } from "../../codec/value-codec.ts";
+import type { Writer } from "../../codec/writer.ts";
+import { currentPrivates, StandInRecord, type ClassRecord } from "../classes/class-registry.ts";
+import { classEntryOf, constantOfClasses, constantOfKeys, keysOf, type Constant } from "./constant-definition.ts";
+import { hasConstantInstances } from "../classes/constants.ts";
+import type { Heap } from "../images/heap.ts";
+import { demandLastingNames, hasLastingNames, noteOfTwin } from "../classes/lasting-names.ts";
+
+export type Kind =
+  | "denseArray"
+  | "array"
+  | "map"
+  | "set"
+  | "date"
+  | "regexp"
+  | "arrayBuffer"
+  | "typedArray"
+  | "error"
+  | "dictionary"
+  | "nullDictionary"
+  | "object"
+  | "nullObject"
+  | "instance"
+  /** In patches only: the changes that a turn made in an object. No object itself has such a kind. */
+  | "arrayChanges"
+  | "dictionaryChanges"
+  | "byteChanges";
+
+const fixedKinds: readonly Kind[] = [
+  "denseArray",
+  "array",
+  "map",
+  "set",
+  "date",
+  "regexp",
+  "arrayBuffer",
+  "typedArray",
+  "error",
+  "dictionary",
+  "nullDictionary",
+  "arrayChanges",
+  "dictionaryChanges",
+  "byteChanges",
+];
+/**
+ * The kinds that a defined shape can have. A built-in or dictionary has one if it belongs to a class, has own
+ * properties, or is not extensible.
+ */
+const definedKinds: readonly Kind[] = [
+  "object",
+  "nullObject",
+  "instance",
+  "denseArray",
+  "array",
+  "map",
+  "set",
+  "date",
+  "regexp",
+  "arrayBuffer",
+  "typedArray",
+  "error",
+  "dictionary",
+  "nullDictionary",
+];
+export type DefinedKind = Exclude<Kind, "arrayChanges" | "dictionaryChanges" | "byteChanges">;
+export const firstPropertyShape = 16;
+
+const keyedKinds: ReadonlySet<Kind> = new Set([
+  "denseArray",
+  "map",
+  "set",
+  "dictionary",
+  "nullDictionary",
+  "arrayBuffer",
+  "typedArray",
+]);
+
+/** 0 extensible, 1 not extensible, 2 sealed, 3 frozen. */
+export type Integrity = 0 | 1 | 2 | 3;
+
+export class Shape {
+  /** The one heap whose objects have this shape. */
+  readonly heap: Heap;
+  /** Set later for a planned shape. */
+  number: number;
+  readonly kind: Kind;
+  readonly record: ClassRecord | undefined;
+  readonly keys: readonly string[];
+  readonly integrity: Integrity;
+  /** A digit for the attributes of each key (own-properties.ts); "" if all are as an assignment makes them. */
+  readonly attributes: string;
+  /** Whether the barrier announces each change of such an object by its key, element or bytes. */
+  readonly isKeyed: boolean;
+  /** The class and its ancestors as they were when the shape was defined, the oldest first; an image holds their private fields in this order. */
+  readonly classes: readonly StoredClass[];
+  /** Whether images of this shape have private fields. */
+  readonly hasPrivates: boolean;
+  /** The name of the class when the shape was defined. */
+  readonly storedName: string | undefined;
+  /** The prototype of objects of this shape. Not meant for built-ins without a class. */
+  readonly prototype: object | null;
+  /**
+   * Whether the class still has this name and these fields, and they still persist. False for a shape of earlier code:
+   * its objects get another one in the first turn of the new code.
+   */
+  readonly isCurrent: boolean;
+  /**
+   * Whether objects of this shape have only private fields and properties as assignments make them. A for-in loop then
+   * lists all properties in order, many times faster than the engine's functions that return lists of names
+   * (`hasKeys`). It would also list methods that were assigned to the prototype. False for a planned shape, until the
+   * log defines it.
+   */
+  isUsual: boolean;
+  /**
+   * Whether a new object of this shape may be a static constant, or have a symbol that was not noted
+   * (unusual-objects.ts). Any code can make plain objects, but only compiled constructors make instances, which have
+   * symbols only if a field has a computed name. Looking for symbols costs half as much as writing a new object.
+   */
+  readonly needsLook: boolean;
+  /** Set if the one object of this shape is a constant of the program (held-constants.ts). */
+  readonly constant: Constant | undefined;
+
+  constructor(
+    heap: Heap,
+    number: number,
+    kind: Kind,
+    record: ClassRecord | undefined,
+    keys: readonly string[],
+    integrity: Integrity,
+    classes: readonly StoredClass[] = [],
+    storedName?: string,
+    attributes = "",
+    constant?: Constant,
+  ) {
+    this.heap = heap;
+    this.constant = constant;
+    this.number = number;
+    this.attributes = attributes;
+    this.isKeyed = keyedKinds.has(kind);
+    this.classes = classes;
+    this.hasPrivates = classes.some(({ privates }) => privates.length > 0);
+    this.storedName = storedName;
+    this.kind = kind;
+    this.record = record;
+    this.keys = keys;
+    this.integrity = integrity;
+    this.prototype =
+      record !== undefined
+        ? record.type.prototype
+        : kind === "nullObject" || kind === "nullDictionary"
+          ? null
+          : Object.prototype;
+    this.isCurrent =
+      record === undefined ||
+      record instanceof StandInRecord ||
+      (storedName === record.name &&
+        (record.info?.notes !== undefined || sameClasses(classes, classesOf(record))) &&
+        !keys.some((key) => record.volatiles.has(key)));
+    const isPlain =
+      kind === "object" ||
+      kind === "nullObject" ||
+      (kind === "instance" &&
+        record!.base.kind === "object" &&
+        record!.volatiles.size === 0 &&
+        !(record instanceof StandInRecord));
+    // New objects with the prototype of encoded values are not written with this shape, so they must not be found by it.
+    this.isUsual =
+      isPlain &&
+      integrity === 0 &&
+      attributes === "" &&
+      this.isCurrent &&
+      hasKeys(Object.create(this.prototype) as object, []) &&
+      !isEncoded(this.prototype);
+    if (record !== undefined) record.isStored = true;
+    this.needsLook =
+      record === undefined || hasConstantInstances(record) || record.chain.some(({ info }) => info?.computed === true);
+  }
+}
+
+/**
+ * Whether these are the names of the object's own properties, in this order. Only for objects that inherit no
+ * enumerable properties.
+ */
+export function hasKeys(object: object, keys: readonly string[]): boolean {
+  let i = 0;
+  for (const key in object) {
+    if (i === keys.length || key !== keys[i]) return false;
+    i++;
+  }
+  return i === keys.length;
+}
+
+/**
+ * Plain objects with more keys than this, or that would need more than `shapesMax` shapes, have their keys in each
+ * image.
+ */
+const keysMax = 40;
+const shapesMax = 20_000;
+
+/**
+ * Whether the shape is one of the fixed kinds, which need no definition: its images hold the content proper and nothing
+ * else.
+ */
+export function isFixed(shape: Shape): boolean {
+  return shape.number < firstPropertyShape;
+}
+
+/** Whether images of this shape hold values of own properties or private fields beside the content proper. */
+export function holdsOwn(shape: Shape): boolean {
+  return shape.number >= firstPropertyShape;
+}
+
+interface Slot {
+  last: Shape | undefined;
+  readonly byKeys: Map<string, Shape>;
+  /** Shapes that objects have, and the log does not define yet. */
+  planned?: Map<string, Shape>;
+}
+
+/** Up to this many recent shapes of a class are tried before an object's keys are listed. */
+const recentMax = 8;
+
+/** The shapes of one heap. */
+export class ShapeTable {
+  readonly heap: Heap;
+  readonly #shapes: Shape[] = [];
+  readonly #slots = new Map<object | string, Slot>();
+  /** The usual shapes that were found last, by prototype, the latest first. */
+  readonly #recent = new Map<object | null, Shape[]>();
+  /**
+   * Whether the log calls classes as a minified bundle did, though their real names are known by now. Only this bundle
+   * can read it, so a snapshot is due.
+   */
+  holdsFormerNames = false;
+  /** Whether the log holds minified names already, from before they were refused. Such a program goes on. */
+  #hasPassingNames = false;
+  /** The shapes of the fixed kinds, which need no definition. */
+  readonly fixed: Readonly<Record<string, Shape>>;
+
+  constructor(heap: Heap) {
+    this.heap = heap;
+    this.fixed = Object.fromEntries(
+      fixedKinds.map((kind, number) => [kind, new Shape(heap, number, kind, undefined, [], 0)]),
+    );
+  }
+
+  /**
+   * How many shapes are defined in the log or in the record being written. The number of the next one is this plus
+   * `firstPropertyShape`.
+   */
+  get size(): number {
+    return this.#shapes.length;
+  }
+
+  /**
+   * Returns the shape for an object with these keys, and makes it if it is new. Undefined if the object should be a
+   * dictionary.
+   */
+  find(
+    kind: DefinedKind,
+    record: ClassRecord | undefined,
+    keys: readonly string[],
+    integrity: Integrity,
+    attributes = "",
+  ): Shape | undefined {
+    const slot = this.#slotOf(kind, record);
+    const last = slot.last;
+    if (
+      last !== undefined &&
+      last.integrity === integrity &&
+      last.attributes === attributes &&
+      last.kind === kind &&
+      sameKeys(last.keys, keys)
+    )
+      return last;
+    const mayBeDictionary = kind === "object" || kind === "nullObject";
+    if (mayBeDictionary && keys.length > keysMax && attributes === "") return undefined;
+    const text = slotText(kind, keys, integrity, attributes);
+    let shape = slot.byKeys.get(text);
+    if (shape === undefined) {
+      if (mayBeDictionary && this.#shapes.length >= shapesMax) return undefined;
+      if (record !== undefined && !this.#hasPassingNames) demandLastingNames(record);
+      const twin = record === undefined || record.isStored ? undefined : noteOfTwin(record);
+      if (twin !== undefined) this.heap.note({ message: twin });
+      const made = new Shape(
+        this.heap,
+        firstPropertyShape + this.#shapes.length,
+        kind,
+        record,
+        keys.slice(),
+        integrity,
+        classesOf(record),
+        record?.name,
+        attributes,
+      );
+      shape = asPlanned(made, slot.planned?.get(text));
+      this.#shapes.push(shape);
+      slot.byKeys.set(text, shape);
+    }
+    slot.last = shape;
+    if (shape.isUsual) this.#noteRecent(shape);
+    return shape;
+  }
+
+  /**
+   * The shape for objects that already have these keys, though the log will show it only later. The patch that first
+   * writes one of them defines it.
+   */
+  plan(kind: "object" | "instance", record: ClassRecord | undefined, keys: readonly string[]): Shape {
+    const slot = this.#slotOf(kind, record);
+    const text = slotText(kind, keys, 0, "");
+    const known = slot.byKeys.get(text) ?? slot.planned?.get(text);
+    if (known !== undefined) return known;
+    const shape = new Shape(this.heap, Infinity, kind, record, keys, 0, classesOf(record), record?.name);
+    markPlanned(shape);
+    slot.planned ??= new Map();
+    slot.planned.set(text, shape);
+    return shape;
+  }
+
+  /** The shapes of classes that the program has changed since. */
+  get outdated(): readonly Shape[] {
+    return this.#shapes.filter((shape) => !shape.isCurrent);
+  }
+
+  /** Makes the shape of a constant of the program: an instance, or frozen data, whose keys belong to the content. */
+  addConstant(constant: Constant, kind: DefinedKind, record: ClassRecord | undefined, keys: readonly string[]): Shape {
+    const isInstance = record !== undefined;
+    const shape = new Shape(
+      this.heap,
+      firstPropertyShape + this.#shapes.length,
+      kind,
+      record,
+      isInstance ? keys : keysOf(constant),
+      constant.isStatic || Object.isExtensible(constant.object) ? 0 : 3,
+      isInstance ? [classEntryOf(constant), ...classesOf(record)] : [],
+      record?.name,
+      "",
+      constant,
+    );
+    this.#shapes.push(shape);
+    return shape;
+  }
+
+  /** Returns the object's shape if it is one of the usual shapes that were found last. */
+  findUsual(object: object): Shape | undefined {
+    const recent = this.#recent.get(Object.getPrototypeOf(object) as object | null);
+    if (recent === undefined) return undefined;
+    for (let i = 0; i < recent.length; i++) {
+      const shape = recent[i]!;
+      if (hasKeys(object, shape.keys)) return shape;
+    }
+    return undefined;
+  }
+
+  #noteRecent(shape: Shape): void {
+    const { prototype } = shape;
+    const recent = this.#recent.get(prototype);
+    if (recent === undefined) this.#recent.set(prototype, [shape]);
+    else if (!recent.includes(shape)) {
+      recent.unshift(shape);
+      if (recent.length > recentMax) recent.pop();
+    }
+  }
+
+  /** The names of all properties that stored objects of the class have ever had. */
+  keysOf(record: ClassRecord): ReadonlySet<string> {
+    return new Set(this.#shapes.flatMap((shape) => (shape.record === record ? shape.keys : none)));
+  }
+
+  at(number: number): Shape | undefined {
+    return number < firstPropertyShape ? this.fixed[fixedKinds[number]!] : this.#shapes[number - firstPropertyShape];
+  }
+
+  /** Forgets shapes made since the table had `size` entries: the record that defined them was thrown away. */
+  truncate(size: number): void {
+    if (this.#shapes.length === size) return;
+    const gone = new Set(this.#shapes.splice(size));
+    this.#recent.clear();
+    for (const slot of this.#slots.values()) {
+      if (slot.last !== undefined && gone.has(slot.last)) slot.last = undefined;
+      for (const [text, shape] of slot.byKeys) if (gone.has(shape)) slot.byKeys.delete(text);
+      for (const shape of slot.planned?.values() ?? []) if (gone.has(shape)) markPlanned(shape);
+    }
+  }
+
+  /** Adds a definition from the log. If the number is already known, both definitions must agree. */
+  define(number: number, definition: ShapeDefinition): Shape {
+    const { kind, record, keys, integrity, classes, storedName, attributes, constant } = definition;
+    const known = this.at(number);
+    if (known !== undefined) {
+      assert(known.kind === kind && sameKeys(known.keys, keys), "a shape number has one meaning");
+      return known;
+    }
+    // A snapshot may define a shape that a later record defines again; between them numbers can be missing for a while.
+    let shape = new Shape(this.heap, number, kind, record, keys, integrity, classes, storedName, attributes, constant);
+    // A class that changed since gets a new shape when its objects are written again, and so do new objects if the
+    // class has other notes.
+    if (shape.isCurrent && (record?.info?.notes === undefined || sameClasses(classes, classesOf(record)))) {
+      const slot = this.#slotOf(kind, record);
+      const text = slotText(kind, keys, integrity, attributes);
+      shape = asPlanned(shape, slot.planned?.get(text));
+      slot.byKeys.set(text, shape);
+    }
+    this.#shapes[number - firstPropertyShape] = shape;
+    if (record !== undefined && !hasLastingNames(record)) this.#hasPassingNames = true;
+    if (storedName !== undefined && record?.info?.former?.names.includes(storedName) === true)
+      this.holdsFormerNames = true;
+    return shape;
+  }
+
+  #slotOf(kind: Kind, record: ClassRecord | undefined): Slot {
+    const owner: object | string = record ?? kind;
+    let slot = this.#slots.get(owner);
+    if (slot === undefined) {
+      slot = { last: undefined, byKeys: new Map() };
+      this.#slots.set(owner, slot);
+    }
+    return slot;
+  }
+}
+
+/** The log does not define the shape: its objects are written in full, which defines it. */
+function markPlanned(shape: Shape): void {
+  shape.number = Infinity;
+  shape.isUsual = false;
+}
+
+/** Objects may have the planned shape already, so it stays, and gets the number of the one made now. */
+function asPlanned(made: Shape, planned: Shape | undefined): Shape {
+  if (planned === undefined) return made;
+  planned.number = made.number;
+  planned.isUsual = made.isUsual;
+  return planned;
+}
+
+/** The class and its ancestors, those that declare fields or have notes. */
+function classesOf(record: ClassRecord | undefined): StoredClass[] {
+  const stored: StoredClass[] = [];
+  for (const { name, info } of record?.chain ?? []) {
+    const privates = info?.privates?.names ?? none;
+    const fields = info?.notes?.() ?? info?.fields?.filter((field) => !field.startsWith("#")) ?? none;
+    if (privates.length + fields.length > 0) stored.push({ className: name, privates, fields });
+  }
+  return stored;
+}
+
+const none: readonly string[] = [];
+
+function sameClasses(a: readonly StoredClass[], b: readonly StoredClass[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(
+      (each, i) =>
+        each.className === b[i]!.className &&
+        sameKeys(each.privates, b[i]!.privates) &&
+        sameKeys(each.fields, b[i]!.fields),
+    )
+  );
+}
+
+/** Shapes are numbered below this in any log: a larger number is damage, not a table to grow. */
+export const shapeNumbersMax = 10_000_000;
+
+function slotText(kind: Kind, keys: readonly string[], integrity: Integrity, attributes: string): string {
+  return `${kind}${integrity}${attributes}${JSON.stringify(keys)}`;
+}
+
+export function sameKeys(a: readonly string[], b: readonly string[]): boolean {
+  const count = a.length;
+  if (count !== b.length) return false;
+  for (let i = 0; i < count; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+/** A flag in a definition's first byte: attributes follow the keys. */
+const withAttributes = 0x80;
+
+export function writeShapeDefinition(writer: Writer, shape: Shape): void {
+  const { kind, keys, attributes } = shape;
+  writer.u8(definedKinds.indexOf(kind) * 4 + shape.integrity + (attributes === "" ? 0 : withAttributes));
+  if (mayHaveClass(kind)) {
+    writer.string(shape.storedName ?? "");
+    writer.uint(shape.classes.length);
+    for (const { className, privates, fields } of shape.classes) {
+      writer.string(className);
+      writeStrings(writer, privates);
+      writeStrings(writer, fields);
+    }
+  }
+  writeStrings(writer, keys);
+  for (let i = 0; i < attributes.length; i++) writer.u8(attributes.charCodeAt(i));
+}
+
+/** Whether objects of this kind can belong to a class: all except plain objects. */
+function mayHaveClass(kind: Kind): boolean {
+  return kind !== "object" && kind !== "nullObject" && kind !== "dictionary" && kind !== "nullDictionary";
+}
+
+/** A class as it was when a shape of it was defined. */
+export interface StoredClass {
+  readonly className: string;
+  readonly privates: readonly string[];
+  /** The public fields it declared; an object may have lost some and have others. For classes that have notes: these. */
+  readonly fields: readonly string[];
+}
+
+export interface ShapeDefinition {
+  readonly kind: Kind;
+  readonly integrity: Integrity;
+  readonly record: ClassRecord | undefined;
+  readonly storedName: string | undefined;
+  readonly classes: readonly StoredClass[];
+  readonly keys: readonly string[];
+  readonly attributes: string;
+  readonly constant: Constant | undefined;
+}
+
+/** `resolve` finds the classes that names in the log mean. */
+export function readShapeDefinition(reader: Reader, resolve: ClassResolver): ShapeDefinition {
+  const head = reader.u8();
+  const kind = definedKinds[(head & ~withAttributes) >> 2];
+  if (kind === undefined) return reader.fail("unknown kind of shape");
+  let storedName: string | undefined;
+  const classes: StoredClass[] = [];
+  if (mayHaveClass(kind)) {
+    const name = reader.string();
+    if (name === "" && kind === "instance") return reader.fail("an instance without a class");
+    const count = reader.count();
+    for (let i = 0; i < count; i++) {
+      const className = reader.string();
+      const privates = currentPrivates(className, readStrings(reader));
+      classes.push({ className, privates, fields: readStrings(reader) });
+    }
+    if (name !== "") storedName = name;
+  }
+  const keys = readStrings(reader);
+  const constant = constantOfClasses(classes) ?? constantOfKeys(keys, kind);
+  const isMissing = constant?.isStatic === true && constant.object === undefined;
+  const record =
+    storedName === undefined ? undefined : resolve(isMissing ? constant.name : storedName, classes, kind, keys);
+  let attributes = "";
+  if (head >= withAttributes) for (let i = 0; i < keys.length; i++) attributes += String.fromCharCode(reader.u8());
+  if (!/^[0-7]*$/.test(attributes)) return reader.fail("unknown attributes of a property");
+  return { kind, integrity: (head & 3) as Integrity, record, storedName, classes, keys, attributes, constant };
+}
+
+/**
+ * Finds the class that a name in the log means. `kind` is the kind of its instances, such as "map" if the class extends
+ * Map.
+ */
+export type ClassResolver = (
+  name: string,
+  classes: readonly StoredClass[],
+  kind: Kind,
+  keys: readonly string[],
+) => ClassRecord;
+
+function writeStrings(writer: Writer, strings: readonly string[]): void {
+  writer.uint(strings.length);
+  for (const string of strings) writer.string(string);
+}
+
+function readStrings(reader: Reader): string[] {
+  const strings: string[] = [];
+  const count = reader.count();
+  for (let i = 0; i < count; i++) strings.push(reader.string());
+  return strings;
+}

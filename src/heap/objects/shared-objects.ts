@@ -1,0 +1,91 @@
+/**
+ * Keeps data out of what all objects of a process share: the prototypes of the engine and of the program's classes, and
+ * the engine's functions. A name like `__proto__` or `constructor` in data from a caller leads there, when a program
+ * merges the data into an object or follows a path of names. Neither undo nor the log knows these objects, so a turn that
+ * puts data into one is refused, and the data are taken out again. Only writes with computed names count, and functions
+ * may be added: libraries do both when they are loaded late.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { builtInPrototypes } from "../../codec/built-in.ts";
+import { checkNames } from "../../codec/turned-objects.ts";
+
+/** The engine's own: native-writers.ts wraps the public ones. */
+const { defineProperty, setPrototypeOf } = Object;
+
+type Descriptors = ReadonlyMap<string, PropertyDescriptor>;
+
+/** The properties that shared objects had before the open turn wrote to them. */
+const written = new Map<object, Descriptors>();
+
+/** Called before a turn writes a property with a computed name to a shared prototype or to any function. */
+export function noteSharedWrite(object: object): void {
+  if (written.has(object) || (typeof object === "function" && !isOfEngine(object))) return;
+  written.set(object, descriptorsOf(object));
+}
+
+let engineFunctions: ReadonlySet<unknown> | undefined;
+
+/** Whether names lead from any value to the function. */
+function isOfEngine(method: object): boolean {
+  if (engineFunctions === undefined) {
+    const holders = [...builtInPrototypes, Function.prototype].flatMap((each) => [each, each.constructor]);
+    engineFunctions = new Set([
+      ...holders,
+      ...holders.flatMap((each) => Array.from(descriptorsOf(each).values(), ({ value }) => value as unknown)),
+    ]);
+  }
+  return engineFunctions.has(method);
+}
+
+/** Inherits nothing: what the turn has put into Object.prototype would count as a part of each descriptor. */
+function descriptorsOf(object: object): Descriptors {
+  return new Map(
+    Object.getOwnPropertyNames(object).map((key) => [
+      key,
+      setPrototypeOf(Object.getOwnPropertyDescriptor(object, key)!, null) as PropertyDescriptor,
+    ]),
+  );
+}
+
+interface SharedProperty {
+  readonly object: object;
+  readonly key: string;
+}
+
+/** Takes out what the turn has put into shared objects. To be called before it ends. Returns one of the properties. */
+export function restoreShared(): SharedProperty | undefined {
+  if (written.size === 0) return undefined;
+  let found: SharedProperty | undefined;
+  for (const [object, before] of written) {
+    const now = descriptorsOf(object);
+    for (const key of new Set([...now.keys(), ...before.keys()])) {
+      if (!isData(now.get(key), before.get(key))) continue;
+      found ??= { object, key };
+      if (before.has(key)) defineProperty(object, key, before.get(key)!);
+      else delete (object as Record<string, unknown>)[key];
+    }
+  }
+  written.clear();
+  return found;
+}
+
+/** Whether the property has got another value that may come from a caller, or none. */
+function isData(now: PropertyDescriptor | undefined, before: PropertyDescriptor | undefined): boolean {
+  if (now === undefined) return true;
+  const isCode = typeof now.value === "function" || now.get !== undefined || now.set !== undefined;
+  return !isCode && (before === undefined || !Object.is(before.value, now.value));
+}
+
+/** Errors: MK_VALUE_NOT_PERSISTENT, if the open turn has put data into a shared object. */
+export function demandNothingShared(): void {
+  const found = restoreShared();
+  if (found === undefined) return;
+  const { object, key } = found;
+  const owner = typeof object === "function" ? object : (object as { constructor?: unknown }).constructor;
+  const name = typeof owner === "function" ? owner.name : "an object";
+  throw new MaceKenError(
+    "MK_VALUE_NOT_PERSISTENT",
+    `the turn changed ${JSON.stringify(key)} of ${typeof object === "function" ? `the function ${name}` : `the prototype of ${name}`}, which all objects of the process share`,
+    { remedy: checkNames, details: { key } },
+  );
+}
