@@ -108,8 +108,8 @@ function isAbandoned(lock) {
 
 /** With the compiler just built. The maps lead on to the sources. */
 async function compileLibrary() {
-  const { compileModule } = await import("../dist/compile/compile-module.js");
-  const { classPathOf } = await import("../dist/compile/class-path.js");
+  const { compileModule } = await import("../dist/compile/module/compile-module.js");
+  const { classPathOf } = await import("../dist/compile/text/class-path.js");
   const { runtimeModule } = await import("../dist/compile/compile-for-bundler.js");
   const folder = join(dist, "library");
   for (const name of readdirSync(folder, { recursive: true }).filter((each) => each.endsWith(".js"))) {

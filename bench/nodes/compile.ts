@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { compileModule, type CompileInput } from "#maceken/compile/compile-module.js";
+import { compileModule, type CompileInput } from "#maceken/compile/module/compile-module.js";
 import { obey } from "../lib/obey.ts";
 import { profilerCommands } from "../lib/profiler.ts";
 

@@ -1,6 +1,6 @@
 /**
  * The functions that compiled async functions call: the member `d` of the barrier, as described in
- * compile/async-contract.ts. Defines a class of frames for each function, and starts calls; the rest is in the imported
+ * compile/awaits/async-contract.ts. Defines a class of frames for each function, and starts calls; the rest is in the imported
  * files.
  */
 import type { AwaitPlace } from "../base/frame-class.ts";

@@ -1,6 +1,6 @@
 /**
  * The resources that `using` and `await using` declare in a block that waits, and whether to await the disposal of
- * each, as an object of the heap. Has the same interface and order as compile/using-helper.ts, which is for blocks that
+ * each, as an object of the heap. Has the same interface and order as compile/text/using-helper.ts, which is for blocks that
  * do not wait.
  */
 import { touch } from "../heap/changes/barrier.ts";

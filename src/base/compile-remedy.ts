@@ -5,7 +5,7 @@
 const loader = Symbol.for("maceken.loader");
 
 interface Surroundings {
-  /** Set by compile/loader.ts. */
+  /** Set by compile/loader/loader.ts. */
   readonly [loader]?: boolean;
   readonly Bun?: unknown;
   readonly Deno?: unknown;

@@ -1,6 +1,6 @@
 /**
  * How the log names the classes of call frames (async/call-frame.ts), and what it keeps of the awaits of their functions,
- * so that suspended calls can go on in later texts of them. The compiler writes it (compile/await-places.ts), and
+ * so that suspended calls can go on in later texts of them. The compiler writes it (compile/awaits/await-places.ts), and
  * async/moved-frames.ts reads it.
  */
 

@@ -6,8 +6,8 @@ import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { parseSync } from "oxc-parser";
 import { compileForBundler, ownPackage, runtimeModule } from "./compile-for-bundler.ts";
-import type { CompiledModule } from "./compile-module.ts";
-import { isTypeScript } from "./module-format.ts";
+import type { CompiledModule } from "./module/compile-module.ts";
+import { isTypeScript } from "./text/module-format.ts";
 
 interface ProcessSettings {
   execArgv: string[];

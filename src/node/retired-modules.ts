@@ -1,8 +1,8 @@
 /** Loads the modules that an app lists as `retired`, through the compiler, before its data are read. */
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { MaceKenError, messageOf } from "../base/error.ts";
-import { classPathOf } from "../compile/class-path.ts";
-import { retiredMark } from "../compile/module-format.ts";
+import { classPathOf } from "../compile/text/class-path.ts";
+import { retiredMark } from "../compile/text/module-format.ts";
 import { retireClasses } from "../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../service/app.ts";
 

@@ -15,7 +15,7 @@ import { Reader } from "#maceken/codec/reader.js";
 import { Heap } from "#maceken/heap/images/heap.js";
 import { HeapLoader } from "#maceken/heap/loading/heap-loader.js";
 import { HeapHarness } from "../lib/heap-harness.ts";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 
 const source = readFileSync(new URL(import.meta.url), "utf8");
 

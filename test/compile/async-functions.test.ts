@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import remapping from "@jridgewell/remapping";
 import type { MaceKenError } from "#maceken/index.js";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { compileScript, mockRuntime } from "./barrier-harness.ts";
 
 const compile = (code: string, filename = "shop.ts") =>

@@ -3,8 +3,8 @@
  * can be seen. In the compiled run each mutation must have been announced: by a touch of that object, after the last await.
  */
 import { inspect } from "node:util";
-import type { BarrierRuntime, ClassInfo } from "#maceken/compile/barrier-contract.js";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import type { BarrierRuntime, ClassInfo } from "#maceken/compile/writes/barrier-contract.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 
 export interface Registration {
   readonly constructor: new (...args: never[]) => object;

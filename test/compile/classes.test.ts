@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { compileScript, mockRuntime, type MockRuntime, type Registration } from "./barrier-harness.ts";
 
 function evaluate(

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import typescript from "typescript-javascript";
-import { compileModule } from "#maceken/compile/compile-module.js";
-import { decoratorsOf, type Decorators } from "#maceken/compile/decorators.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
+import { decoratorsOf, type Decorators } from "#maceken/compile/text/decorators.js";
 import { mockRuntime } from "./barrier-harness.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "maceken-decorators-"));

@@ -6,9 +6,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { CompileCache } from "#maceken/compile/cache.js";
-import { classPathOf } from "#maceken/compile/class-path.js";
-import { SourceCompiler } from "#maceken/compile/source-compiler.js";
+import { CompileCache } from "#maceken/compile/loader/cache.js";
+import { classPathOf } from "#maceken/compile/text/class-path.js";
+import { SourceCompiler } from "#maceken/compile/loader/source-compiler.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 
 const root = temporaryDirectory("encodings");

@@ -8,8 +8,8 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { parseSync } from "oxc-parser";
-import { compileModule } from "#maceken/compile/compile-module.js";
-import { detectFormat } from "#maceken/compile/detect-format.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
+import { detectFormat } from "#maceken/compile/module/detect-format.js";
 
 const installed = join(dirname(createRequire(import.meta.url).resolve("zod/package.json")), "..");
 

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { SourceMap } from "node:module";
 import { test } from "node:test";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { mockRuntime } from "./barrier-harness.ts";
 
 const compile = (code: string, filename = "m.mjs") =>

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { test } from "node:test";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { classOf, resolveClass } from "#maceken/heap/classes/class-registry.js";
 import { retireClasses } from "#maceken/heap/loading/retired-classes.js";
 import { installRuntime } from "#maceken/async/install.js";

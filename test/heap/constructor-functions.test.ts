@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { HeapHarness } from "../lib/heap-harness.ts";
 
 function load(source: string, classPath: string): any {

@@ -4,7 +4,7 @@
  */
 import { createRequire } from "node:module";
 import * as maceken from "#maceken/index.js";
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 

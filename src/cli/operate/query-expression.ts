@@ -3,7 +3,7 @@
  * from outside of their class, and iterators have the methods of newer versions of Node.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { stripTypes } from "../../compile/strip-types.ts";
+import { stripTypes } from "../../compile/text/strip-types.ts";
 import { fieldsOf } from "../../observe/words/view.ts";
 
 /** Errors: MK_QUERY_FAILED. */

@@ -2,8 +2,8 @@
 import { accessSync, constants, existsSync, mkdirSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import { compileAhead } from "../../compile/ahead-of-time.ts";
-import { cacheDirectory } from "../../compile/cache.ts";
+import { compileAhead } from "../../compile/loader/ahead-of-time.ts";
+import { cacheDirectory } from "../../compile/loader/cache.ts";
 import type { CommandInput, CommandSpec } from "../common/command.ts";
 import { exitCode } from "../common/exit-codes.ts";
 import { print, printJson } from "../common/output.ts";

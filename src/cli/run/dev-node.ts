@@ -3,9 +3,9 @@
  * and stops when the parent process asks it to or has ended.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { Declarations } from "../../compile/declarations.ts";
-import { isCompilable } from "../../compile/module-format.ts";
-import { programFiles } from "../../compile/reachable-modules.ts";
+import { Declarations } from "../../compile/loader/declarations.ts";
+import { isCompilable } from "../../compile/text/module-format.ts";
+import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import type { MaceNode } from "../../node/mace-node.ts";
 import { nodeInternals } from "../../node/node.ts";
 import { exampleCalls } from "./example-calls.ts";

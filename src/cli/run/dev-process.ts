@@ -2,7 +2,7 @@
  * The process of one node of `maceken dev`. A node has one process at a time: when a file is saved, a new one starts as
  * soon as the last one has ended. One that was killed starts again, and one that has failed when its files change.
  */
-import { programFiles } from "../../compile/reachable-modules.ts";
+import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { type DevChild, startDevChild } from "./dev-child.ts";
 import type { Ready } from "./dev-node.ts";
 import { exitCode } from "../common/exit-codes.ts";

@@ -353,7 +353,7 @@ export function demandOwnBarrier(): void {
 
 /**
  * The functions that compiled modules find in the global variable `__macekenBarrier`. install.ts adds `r`, `f` and `d`.
- * The contract is in compile/barrier-contract.ts.
+ * The contract is in compile/writes/barrier-contract.ts.
  */
 export const barrier = {
   w: touch,

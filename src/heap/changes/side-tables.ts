@@ -1,6 +1,6 @@
 /**
  * Makes the entries of WeakMaps and WeakSets part of the heap, where a class keeps state of its objects in them
- * (compile/side-tables.ts finds these classes). For the rest of the heap each entry is a private field of the object.
+ * (compile/classes/side-tables.ts finds these classes). For the rest of the heap each entry is a private field of the object.
  * Writes are noticed by methods on the table itself, so it does not matter which code writes. Entries of objects whose
  * class does not use the table in this way are a cache: they are neither stored nor undone. Some compilers use hidden
  * properties instead of tables.

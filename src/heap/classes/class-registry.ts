@@ -14,7 +14,7 @@ type Class = (abstract new (
   ...args: never[]
 ) => object) & { readonly prototype: object; readonly persistentName?: string };
 
-/** A WeakMap or WeakSet with state of a class: compile/barrier-contract.ts. */
+/** A WeakMap or WeakSet with state of a class: compile/writes/barrier-contract.ts. */
 export type TableEntry = readonly [name: string, table: unknown, how?: 1 | 2 | (() => object)];
 
 /** The compiler's information about the members of a class. */

@@ -1,6 +1,6 @@
 /**
  * Registers classes that are written without `class`, as older libraries do. Compiled modules tell which functions and
- * prototypes may be such classes (compile/constructor-functions.ts). They are registered when a heap is made or meets an
+ * prototypes may be such classes (compile/classes/constructor-functions.ts). They are registered when a heap is made or meets an
  * unknown object: by then their modules have loaded, and prototypes are not replaced any more.
  */
 import { builtInOfPrototype } from "../../codec/built-in.ts";

@@ -1,5 +1,5 @@
 /**
- * Volatile fields are never stored, but made again at every start. The compiler finds them (compile/volatile-fields.ts)
+ * Volatile fields are never stored, but made again at every start. The compiler finds them (compile/classes/volatile-fields.ts)
  * and passes them to the class registry. This file only has the function that runs when a field is made.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Replaces the classes of an earlier version of a module. That version is loaded beside the current one because some of
- * its functions are still suspended (compile/retired-module.ts). Each of its classes is replaced by the current class
+ * its functions are still suspended (compile/classes/retired-module.ts). Each of its classes is replaced by the current class
  * of the same name, and the old functions reach the private members of that class through accessors.
  */
 import { MaceKenError } from "../../base/error.ts";

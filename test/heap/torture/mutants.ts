@@ -24,7 +24,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "pop is no mutator to the compiler",
-    file: "compile/barrier-contract.js",
+    file: "compile/writes/barrier-contract.js",
     text: '"push", "pop", "shift"',
     fault: '"push", "shift"',
   },

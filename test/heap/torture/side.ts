@@ -2,7 +2,7 @@
  * One run of a program's text: a graph, the aliases that the program keeps outside of it, and what it logged. The model is a side whose
  * text and classes are evaluated as they stand; the other side's went through the compiler, and its graph is a heap's.
  */
-import { compileModule } from "#maceken/compile/compile-module.js";
+import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { builds } from "../../lib/builds.ts";
 import { classesText } from "./classes.ts";
 import { addShared, watchingNames, withIntended } from "./prototypes.ts";

@@ -1,0 +1,89 @@
+/**
+ * The run-time functions that compiled async functions use, as the member `d` of the barrier (barrier-contract.ts). The
+ * code in async/ implements them; docs/internals/durable-await.md shows a function before and after compilation. This
+ * file contains no behaviour.
+ */
+
+import type { AwaitPlace } from "../../base/frame-class.ts";
+
+/**
+ * Runs a function from one await to the next. Returns `waiting` if it waits again. If `failed` is true, `value` is
+ * thrown at the await where the function waited.
+ */
+type Step = (this: unknown, frame: object, value: unknown, failed: boolean) => unknown;
+
+/** Makes a frame with a field for each variable that may be needed after an await. */
+export type FrameClass = new (result: object, self: unknown, captured: readonly object[]) => object;
+
+export interface AsyncRuntime {
+  /** True during a turn: an async function that is called now is durable. Otherwise it runs as it is written. */
+  readonly on: boolean;
+
+  /**
+   * Definition: called once for each function, from the static block at the end of its class. Returns `frames`, which
+   * the heap knows from then on. `owner` is the class, or the module's path for a function that belongs to the module.
+   * `lines` contains the line of each await in the original file; `inBlocks` lists the awaits that are in a `catch` or
+   * `finally` block. `places` is called when a frame is stored for the first time (await-places.ts).
+   */
+  f(
+    frames: FrameClass,
+    step: Step,
+    owner: (abstract new (...args: never) => unknown) | string,
+    name: string,
+    hash: string,
+    lines: readonly number[],
+    inBlocks?: readonly number[],
+    places?: () => readonly AwaitPlace[],
+  ): FrameClass;
+
+  /**
+   * Start: runs a call up to its first await and returns its promise. `captured` contains what the function uses of the
+   * functions around it.
+   */
+  s(frames: FrameClass, self: unknown, args: ArrayLike<unknown>, captured?: readonly object[]): object;
+
+  /** Await: a step ends with `return a(frame, at, value)`. Its variables are already in the frame. */
+  a(frame: object, at: number, value: unknown): unknown;
+
+  /**
+   * At an await: what the frame keeps of a variable that is not needed any more, in case a later text of the function
+   * needs it.
+   */
+  k(frame: object, value: unknown): unknown;
+
+  /** Replaces `Promise` in durable code. */
+  readonly P: unknown;
+
+  /**
+   * The iterator of a `for … of` whose body waits. `method` is given for `object.entries()`, `keys()` and `values()`,
+   * and is "in" for `for … in`.
+   */
+  i(iterable: unknown, method?: string): Iterator<unknown>;
+
+  /** The iterator of a `for await`. */
+  j(iterable: unknown, method?: string): object;
+
+  /**
+   * Closes the iterator of a loop that was left early. `failed` is true if an error ended the loop: that error takes
+   * precedence over errors here. For an asynchronous iterator, await the result unless it is undefined.
+   */
+  c(iterator: object, failed: boolean): unknown;
+
+  /**
+   * Called at the beginning of a `catch` block whose `try` block waits. Returns the error for the block, or throws the
+   * error on. `block` is the block's number in the function.
+   */
+  e(frame: object, block: number, error: unknown): unknown;
+
+  /** Called at the end of such a block, and of a `finally` block. */
+  l(frame: object): void;
+
+  /** Returns the object that `using` needs in a block that waits. */
+  u(): object;
+
+  /** The function cannot be durable: throws MK_AWAIT_UNSUPPORTED with this text. */
+  x(problem: string): never;
+
+  /** Returns the current class that corresponds to a class of a retired module (retired-module.ts). */
+  n<T extends object>(type: T): T;
+}

@@ -1,0 +1,333 @@
+/**
+ * Makes async functions durable: async methods of classes, and functions that the module wraps in `durable(…)`. Each
+ * function keeps its text and also gets steps. Every call decides which of the two runs. This happens before the write
+ * barrier is added, which then sees ordinary functions. docs/internals/durable-await.md shows the result.
+ */
+import { bare, forEachChild, isClass, isFunction, type Node, suspends } from "../text/ast.ts";
+import { AsyncNames, choosePrefix, runtime } from "./async-names.ts";
+import { isDurable, Storage } from "./async-storage.ts";
+import { AwaitPlaces } from "./await-places.ts";
+import { lowerFunction } from "./await-statements.ts";
+import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import { Refusal } from "../text/compile-error.ts";
+import { contentHash } from "../text/content-hash.ts";
+import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
+import { type OutputPiece, outputOf } from "./step-output.ts";
+import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
+import { structureOf } from "../text/structure.ts";
+import { renderFunction } from "./untouched-text.ts";
+import { namesIn, Variables } from "./variables.ts";
+
+/**
+ * Part of every function's hash, so that a stored frame never continues in steps with another layout. Raise it when
+ * steps number their awaits or name their fields differently.
+ */
+const layoutVersion = 1;
+
+export interface AsyncInput {
+  readonly code: string;
+  readonly program: Node;
+  readonly classPath: string;
+  /** The line of a place in `code`, counted from one in the original file. */
+  readonly lineOf: (at: number) => number;
+}
+
+export interface AsyncOutput {
+  readonly code: string;
+  readonly mappings: DecodedMappings;
+}
+
+interface Edit {
+  readonly start: number;
+  readonly end: number;
+  readonly pieces: readonly OutputPiece[];
+}
+
+/**
+ * Returns undefined if the module has nothing to make durable. Throws Refusal for a service's function that cannot be
+ * durable.
+ */
+export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
+  const module = new AsyncModule(input);
+  module.visit(input.program, undefined);
+  if (module.edits.length === 0) return undefined;
+  const text = new MappedText(input.code);
+  let from = 0;
+  // Edits at the same place stay in the order in which they were made.
+  for (const { start, end, pieces } of module.edits.sort((a, b) => a.start - b.start || a.end - b.end)) {
+    text.copy({ start: from, end: start });
+    for (const piece of pieces) {
+      if (typeof piece === "string") text.add(piece);
+      else if ("name" in piece) text.add(piece.name, piece.at);
+      else text.copy(piece);
+    }
+    from = end;
+  }
+  text.copy({ start: from, end: input.code.length });
+  return { code: text.toString(), mappings: text.mappings };
+}
+
+const statementLists: ReadonlySet<string> = new Set([
+  "Program",
+  "BlockStatement",
+  "FunctionBody",
+  "StaticBlock",
+  "SwitchCase",
+]);
+
+/** The definitions for all durable functions of one class or of one call of `durable`. */
+interface Definitions {
+  readonly variables: string[];
+  readonly steps: OutputPiece[];
+  readonly calls: string[];
+  readonly titles: Set<string>;
+  usesSuper: boolean;
+}
+
+class AsyncModule {
+  readonly #input: AsyncInput;
+  readonly #prefix: string;
+  readonly #durable: MacekenImports;
+  readonly #services: Set<string>;
+  readonly #changing: Set<string>;
+  readonly edits: Edit[] = [];
+  #frames = 0;
+
+  constructor(input: AsyncInput) {
+    this.#input = input;
+    this.#prefix = choosePrefix(input.code);
+    this.#durable = importsOf(input.program, "durable");
+    this.#services = new Set(importsOf(input.program, "Service").functions);
+    this.#changing = changingNames(input.program);
+  }
+
+  /** `place`: where to declare the variables that a class found here needs. */
+  visit(node: Node, place: Edit | undefined): void {
+    if (isClass(node)) this.#class(node, place);
+    else if (node.type === "CallExpression" && isCallOf("durable", node, this.#durable)) this.#durableCall(node);
+    if (statementLists.has(node.type)) {
+      const isProgram = node.type === "Program";
+      for (const statement of (node["consequent"] ?? node["body"]) as Node[])
+        this.visit(statement, { start: statement.start, end: statement.start, pieces: [isProgram ? "var " : "let "] });
+      return;
+    }
+    if (node.type === "ArrowFunctionExpression" && node["expression"] === true) {
+      const body: Node = node["body"];
+      for (const parameter of node["params"] as Node[]) this.visit(parameter, undefined);
+      return this.visit(body, { start: body.start, end: body.end, pieces: ["arrow"] });
+    }
+    const inner = isFunction(node) ? undefined : place;
+    forEachChild(node, (child) => this.visit(child, inner));
+  }
+
+  #class(node: Node, place: Edit | undefined): void {
+    const methods = (node["body"].body as Node[]).filter(
+      (member) =>
+        member.type === "MethodDefinition" &&
+        member["kind"] === "method" &&
+        member["static"] !== true &&
+        isDurable(member["value"]),
+    );
+    if (node["superClass"]?.type === "Identifier" && this.#services.has(node["superClass"].name) && node["id"] !== null)
+      this.#services.add(node["id"].name);
+    const isService = node["superClass"]?.type === "Identifier" && this.#services.has(node["superClass"].name);
+    if (isService)
+      for (const member of node["body"].body as Node[])
+        if (member.type === "MethodDefinition" && member["static"] !== true && !isDurable(member["value"]))
+          this.#demandNoWaitInside(member["value"]);
+    if (methods.length === 0 || place === undefined) return;
+    const definitions: Definitions = { variables: [], steps: [], calls: [], titles: new Set(), usesSuper: false };
+    for (const method of methods) this.#method(method, definitions, isService);
+    if (definitions.variables.length === 0) return;
+    const home = definitions.usesSuper ? "__proto__:Object.getPrototypeOf(this.prototype)," : "";
+    const end = node["body"].end - 1;
+    this.edits.push({
+      start: end,
+      end,
+      pieces: [`;static{const ${this.#prefix}o={${home}`, ...definitions.steps, `};${definitions.calls.join("")}}`],
+    });
+    this.#declare(place, definitions.variables);
+  }
+
+  /**
+   * Refuses async functions that wait inside a synchronous method of a service. The method returns before they have
+   * finished waiting, so they would continue outside of turns and be lost at a restart.
+   */
+  #demandNoWaitInside(method: Node): void {
+    forEachChild(method, (child) => {
+      if (isClass(child) || (child.type === "CallExpression" && isCallOf("durable", child, this.#durable))) return;
+      if (isDurable(child) && suspends(child["body"]))
+        throw new Refusal(
+          child.start,
+          "an async function with `await` is inside a method of a service that is not async",
+        );
+      this.#demandNoWaitInside(child);
+    });
+  }
+
+  /**
+   * Declares the variables in the nearest list of statements, so that a class that is evaluated twice gets separate
+   * functions each time.
+   */
+  #declare({ start, end, pieces }: Edit, variables: readonly string[]): void {
+    const list = variables.join(",");
+    if (pieces[0] !== "arrow") return void this.edits.push({ start, end, pieces: [`${pieces[0] as string}${list};`] });
+    this.edits.push({ start, end: start, pieces: [`{let ${list};return (`] }, { start: end, end, pieces: [")}"] });
+  }
+
+  #method(method: Node, definitions: Definitions, isService: boolean): void {
+    const { code } = this.#input;
+    const key: Node = method["key"];
+    const fn: Node = method["value"];
+    const name =
+      method["computed"] === true
+        ? `[${code.slice(key.start, key.end)}]`
+        : key.type === "PrivateIdentifier"
+          ? `#${key["name"]}`
+          : String(key["name"] ?? key["value"]);
+    const start = this.#compile(fn, name, definitions, "this", isService);
+    const named = method["computed"] === true ? code.lastIndexOf("[", key.start) : key.start;
+    const parameters = afterParameters(code, fn);
+    const counted = (fn["params"] as Node[]).findIndex(
+      ({ type }) => type === "AssignmentPattern" || type === "RestElement",
+    );
+    const length = counted < 0 ? fn["params"].length : counted;
+    const names = Array.from({ length }, (_, index) => `${this.#prefix}a${index}`);
+    this.edits.push(
+      { start: method.start, end: named, pieces: [] },
+      {
+        start: fn.start,
+        end: fn["body"].start,
+        pieces: [
+          `(${names.join(",")}){if(${runtime}.on)${start("this", "arguments")};return (async`,
+          { start: fn.start, end: parameters },
+          "=>",
+        ],
+      },
+      { start: method.end, end: method.end, pieces: [").apply(this,arguments)}"] },
+    );
+  }
+
+  #durableCall(node: Node): void {
+    const [given] = node["arguments"] as Node[];
+    const fn = given === undefined ? undefined : bare(given);
+    if (fn === undefined || !isDurable(fn))
+      throw new Refusal(node.start, "`durable(…)` needs an async function that is written between its parentheses");
+    const definitions: Definitions = { variables: [], steps: [], calls: [], titles: new Set(), usesSuper: false };
+    const start = this.#compile(
+      fn,
+      fn["id"]?.name ?? `durable${++this.#frames}`,
+      definitions,
+      JSON.stringify(this.#input.classPath),
+      true,
+    );
+    const args = `${this.#prefix}a`;
+    this.edits.push(
+      {
+        start: fn.start,
+        end: fn.start,
+        pieces: [
+          `(()=>{var ${definitions.variables.join(",")};const ${this.#prefix}o={`,
+          ...definitions.steps,
+          `};${definitions.calls.join("")}return (...${args})=>{if(${runtime}.on)${start("void 0", args)};return (`,
+        ],
+      },
+      { start: fn.end, end: fn.end, pieces: [`)(...${args})}})(),1`] },
+    );
+  }
+
+  /** Compiles `fn`. Returns a function that writes the call which runs `fn` in steps. */
+  #compile(
+    fn: Node,
+    name: string,
+    definitions: Definitions,
+    owner: string,
+    isDemanded: boolean,
+  ): (self: string, args: string) => string {
+    const { code, lineOf } = this.#input;
+    const own: Definitions = { variables: [], steps: [], calls: [], titles: definitions.titles, usesSuper: false };
+    try {
+      const frames = this.#unit(fn, name, own, owner).compileInner(fn).frames;
+      definitions.variables.push(...own.variables);
+      definitions.steps.push(...own.steps);
+      definitions.calls.push(...own.calls);
+      definitions.usesSuper ||= code.slice(fn.start, fn.end).includes("super");
+      return (self, args) => `return ${runtime}.s(${frames},${self},${args})`;
+    } catch (error) {
+      if (!(error instanceof Refusal) || isDemanded) throw error;
+      return () => `${runtime}.x(${JSON.stringify(`${name}, line ${lineOf(error.offset)}: ${error.told(lineOf)}`)})`;
+    }
+  }
+
+  #unit(outermost: Node, name: string, definitions: Definitions, owner: string): AsyncUnit {
+    const { code, lineOf } = this.#input;
+    const variables = new Variables(outermost);
+    const hash = contentHash(`${layoutVersion} ${structureOf(outermost)}`).slice(0, 12);
+    const known = new Map<Node, CompiledInner>();
+    const storage = new Storage(variables);
+    const unit: AsyncUnit = {
+      code,
+      storage,
+      names: new AsyncNames(code, this.#prefix, variables.free),
+      places: new AwaitPlaces(code, outermost, storage),
+      changing: this.#changing,
+      compileInner: (node) => {
+        let inner = known.get(node);
+        if (inner !== undefined) return inner;
+        const number = ++this.#frames;
+        const title = known.size === 0 ? name : `${name}.${known.size}`;
+        const frames = `${this.#prefix}F${number}`;
+        // Registered before it is compiled, because the function may call itself.
+        inner = { frames, captured: unit.storage.capturedBy(node) };
+        known.set(node, inner);
+        const writer = new StepWriter(unit, node, inner.captured, renderFunction);
+        lowerFunction(writer);
+        const output = outputOf(writer);
+        const lines: number[] = [];
+        for (const [at, place] of output.waits) lines[at] = lineOf(place);
+        const inBlocks = output.waits.flatMap(([at, , isInBlock]) => (isInBlock ? [at] : []));
+        definitions.variables.push(frames);
+        // Stack traces show this name.
+        const step = JSON.stringify(definitions.titles.has(title) ? `${title}~${number}` : title);
+        definitions.titles.add(title);
+        definitions.steps.push(step, ...output.step, ",\n");
+        definitions.calls.push(
+          `${frames}=${runtime}.f(${output.frames},${this.#prefix}o[${step}],${owner},${JSON.stringify(title)},"${hash}",[${Array.from(lines, (line) => line ?? 0).join(",")}],[${inBlocks.join(",")}]${output.places.length === 0 ? "" : `,()=>${JSON.stringify(output.places)}`});`,
+        );
+        return inner;
+      },
+    };
+    return unit;
+  }
+}
+
+/** The place after the closing parenthesis of a method's parameters. */
+function afterParameters(code: string, fn: Node): number {
+  let at = (fn["params"] as Node[]).at(-1)?.end ?? fn.start + 1;
+  while (code[at] !== ")") {
+    if (code.startsWith("//", at)) at = code.indexOf("\n", at);
+    else if (code.startsWith("/*", at)) at = code.indexOf("*/", at) + 1;
+    at++;
+  }
+  return at + 1;
+}
+
+/**
+ * All names that are assigned to somewhere in the module, also inside functions. A variable with such a name is not
+ * treated as a constant.
+ */
+function changingNames(program: Node): Set<string> {
+  const names = new Set<string>();
+  const visit = (node: Node): void => {
+    const target: Node | undefined =
+      node.type === "AssignmentExpression"
+        ? node["left"]
+        : node.type === "UpdateExpression"
+          ? node["argument"]
+          : undefined;
+    if (target !== undefined) for (const name of namesIn(target)) names.add(name["name"]);
+    forEachChild(node, visit);
+  };
+  visit(program);
+  return names;
+}

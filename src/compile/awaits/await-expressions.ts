@@ -1,0 +1,303 @@
+/**
+ * Cuts expressions at their awaits. The parts before an await are evaluated first and their values are kept; the parts
+ * after it remain an expression. So everything is evaluated in the order in which it is written. Two things are read
+ * late, because functions cannot be stored: the method in `o.m(await x)`, and constants of the module, which are never
+ * kept.
+ */
+import { bare, chainNext, type Node } from "../text/ast.ts";
+import { Refusal } from "../text/compile-error.ts";
+import type { Piece, Slot } from "./step-text.ts";
+import { use, type StepWriter } from "./step-writer.ts";
+import { isSteady, render } from "./untouched-text.ts";
+
+/**
+ * Returns the text that is left of an expression after its awaits. That text must be evaluated immediately, and once.
+ */
+export function lower(writer: StepWriter, node: Node): Piece[] {
+  if (!writer.unit.storage.variables.waits.has(node)) return render(writer, node);
+  switch (node.type) {
+    case "AwaitExpression":
+      return writer.wait(lower(writer, node["argument"]), node);
+    case "ParenthesizedExpression":
+      return ["(", ...lower(writer, node["expression"]), ")"];
+    case "SequenceExpression": {
+      const parts = [...(node["expressions"] as Node[])];
+      const last = parts.pop()!;
+      for (const part of parts) writer.code(lower(writer, part));
+      return lower(writer, last);
+    }
+    case "LogicalExpression":
+      return logical(writer, node);
+    case "ConditionalExpression":
+      return conditional(writer, node);
+    case "AssignmentExpression":
+      return assignment(writer, node);
+    case "ChainExpression":
+      return chain(writer, node);
+    case "CallExpression":
+    case "NewExpression":
+      return [...call(writer, node)];
+    case "TaggedTemplateExpression":
+      return withOperands(writer, node, [...receiver(writer, node["tag"]), ...(node["quasi"].expressions as Node[])]);
+    case "MemberExpression":
+      return withOperands(writer, node, [
+        node["object"],
+        ...(node["computed"] === true ? [node["property"] as Node] : []),
+      ]);
+    case "BinaryExpression":
+      return withOperands(
+        writer,
+        node,
+        [node["left"], node["right"]].filter(({ type }) => type !== "PrivateIdentifier"),
+      );
+    case "TemplateLiteral":
+      return withOperands(writer, node, node["expressions"], "text");
+    case "ArrayExpression":
+      return withOperands(
+        writer,
+        node,
+        (node["elements"] as (Node | null)[]).filter((element) => element !== null),
+      );
+    case "ObjectExpression":
+      return withOperands(
+        writer,
+        node,
+        (node["properties"] as Node[]).flatMap((each) =>
+          each.type === "SpreadElement"
+            ? [each]
+            : each["computed"] === true
+              ? [each["key"], each["value"]]
+              : [each["value"]],
+        ),
+        "object",
+      );
+    case "UnaryExpression":
+    case "UpdateExpression":
+      return unary(writer, node);
+    case "SpreadElement":
+      return ["...", ...lower(writer, node["argument"])];
+    case "ImportExpression":
+      return withOperands(writer, node, [node["source"]]);
+    default:
+      throw new Refusal(node.start, "`await` is not supported in this place");
+  }
+}
+
+type Holder = "list" | "text" | "object";
+
+/**
+ * The node's text, with `operands` cut at their awaits. They are listed in the order in which the node evaluates them.
+ */
+function withOperands(writer: StepWriter, node: Node, operands: readonly Node[], holder: Holder = "list"): Piece[] {
+  return render(writer, node, lowerAll(writer, operands, holder));
+}
+
+function lowerAll(writer: StepWriter, operands: readonly Node[], holder: Holder = "list"): Map<Node, Piece[]> {
+  const { waits } = writer.unit.storage.variables;
+  const texts = new Map<Node, Piece[]>();
+  const last = operands.findLastIndex((operand) => waits.has(operand));
+  operands.forEach((operand, index) => {
+    if (index > last || (index < last && isSteady(writer, operand))) return;
+    const text = lower(writer, operand);
+    texts.set(operand, index === last ? text : hold(writer, operand, text, holder));
+  });
+  return texts;
+}
+
+/** Evaluates an operand now and keeps its value. */
+function hold(writer: StepWriter, node: Node, text: readonly Piece[], holder: Holder): Piece[] {
+  if (node.type === "SpreadElement")
+    return ["...", keep(writer, node, holder === "object" ? ["{", ...text, "}"] : ["[", ...text, "]"], holder)];
+  // A template converts each value to a string before it evaluates the next one.
+  return [keep(writer, node, holder === "text" ? ["`${", ...text, "}`"] : text, holder === "text" ? "text" : "value")];
+}
+
+/** Keeps the value of `text`, which is made from `node`. */
+function keep(writer: StepWriter, node: Node, text: readonly Piece[], role = "value"): Piece {
+  const slot = writer.temporary(node, role);
+  writer.set(slot, text);
+  return use(slot);
+}
+
+/**
+ * The parts of a callee that are evaluated before the arguments. The method itself is not: it is read when it is
+ * called.
+ */
+function receiver(writer: StepWriter, callee: Node): Node[] {
+  const inner = bare(callee);
+  if (inner.type === "Identifier" || inner.type === "Super") return [];
+  if (inner.type !== "MemberExpression") return [callee];
+  const object: Node = inner["object"];
+  const key: Node[] = inner["computed"] === true ? [inner["property"]] : [];
+  return isConstantPath(writer, object) ? key : [object, ...key];
+}
+
+/**
+ * Whether the node is a constant of the module or reached from one, such as `Math`, `z.string` or `Shop.registry`. It
+ * may hold functions, so it is never kept.
+ */
+function isConstantPath(writer: StepWriter, node: Node): boolean {
+  const inner = bare(node);
+  if (inner.type === "MemberExpression") return inner["computed"] !== true && isConstantPath(writer, inner["object"]);
+  return (
+    inner.type === "Super" ||
+    (inner.type === "Identifier" &&
+      !writer.unit.storage.variables.meaning.has(inner) &&
+      !writer.unit.changing.has(inner["name"]))
+  );
+}
+
+function call(writer: StepWriter, node: Node): Piece[] {
+  return withOperands(writer, node, [...receiver(writer, node["callee"]), ...(node["arguments"] as Node[])]);
+}
+
+function unary(writer: StepWriter, node: Node): Piece[] {
+  const argument = bare(node["argument"]);
+  if (node["operator"] === "delete" && argument.type === "ChainExpression")
+    throw new Refusal(node.start, "`await` is not supported in `delete` with `?.`");
+  if (argument.type !== "MemberExpression") return withOperands(writer, node, [node["argument"]]);
+  return withOperands(writer, node, [
+    argument["object"],
+    ...(argument["computed"] === true ? [argument["property"] as Node] : []),
+  ]);
+}
+
+/** Writes the code that `then` adds so that it only runs if `test` is true. */
+function when(writer: StepWriter, test: readonly Piece[], then: () => void): void {
+  const end = writer.label();
+  writer.add("branch", ["!(", ...test, ")"], { to: end });
+  then();
+  writer.place(end);
+}
+
+/** For each operator, the condition under which the right side is evaluated. */
+const needsRight: Readonly<Record<string, (slot: Slot) => Piece[]>> = {
+  "&&": (slot) => [use(slot)],
+  "||": (slot) => ["!", use(slot)],
+  "??": (slot) => [use(slot), "==null"],
+};
+
+function logical(writer: StepWriter, node: Node): Piece[] {
+  const slot = writer.temporary(node, "value");
+  writer.set(slot, lower(writer, node["left"]));
+  when(writer, needsRight[node["operator"] as string]!(slot), () => writer.set(slot, lower(writer, node["right"])));
+  return [use(slot)];
+}
+
+function conditional(writer: StepWriter, node: Node): Piece[] {
+  const slot = writer.temporary(node, "value");
+  const otherwise = writer.label();
+  const end = writer.label();
+  writer.add("branch", ["!(", ...lower(writer, node["test"]), ")"], { to: otherwise });
+  writer.set(slot, lower(writer, node["consequent"]));
+  writer.jump(end);
+  writer.place(otherwise);
+  writer.set(slot, lower(writer, node["alternate"]));
+  writer.place(end);
+  return [use(slot)];
+}
+
+function assignment(writer: StepWriter, node: Node): Piece[] {
+  const { waits } = writer.unit.storage.variables;
+  const left = bare(node["left"]);
+  const operator: string = node["operator"];
+  if (left.type !== "Identifier" && left.type !== "MemberExpression") {
+    if (waits.has(left)) throw new Refusal(left.start, "`await` is not supported inside a destructuring pattern");
+    return ["(", ...render(writer, left), "=", ...lower(writer, node["right"]), ")"];
+  }
+  // Evaluate object and key first, then read the old value, then evaluate the right side.
+  const parts =
+    left.type === "Identifier"
+      ? []
+      : [left["object"] as Node, ...(left["computed"] === true ? [left["property"] as Node] : [])];
+  const texts = new Map<Node, Piece[]>();
+  const waitsLater = waits.has(node["right"]);
+  const last = parts.findLastIndex((part) => waits.has(part));
+  parts.forEach((part, index) => {
+    if (isSteady(writer, part)) return;
+    if (waitsLater || index < last) texts.set(part, [keep(writer, part, lower(writer, part))]);
+    else if (index === last) texts.set(part, lower(writer, part));
+  });
+  const place = (): Piece[] => (left.type === "Identifier" ? assigned(writer, left) : render(writer, left, texts));
+  if (operator === "=") return ["(", ...place(), "=", ...lower(writer, node["right"]), ")"];
+  if (!waitsLater) return ["(", ...place(), operator, ...lower(writer, node["right"]), ")"];
+  const old = writer.temporary(left, "value");
+  writer.set(old, left.type === "Identifier" ? render(writer, left) : place());
+  const short = needsRight[operator.slice(0, -1)];
+  if (short === undefined)
+    return ["(", ...place(), "=", use(old), operator.slice(0, -1), "(", ...lower(writer, node["right"]), "))"];
+  when(writer, short(old), () => writer.set(old, [...place(), "=", ...lower(writer, node["right"])]));
+  return [use(old)];
+}
+
+function assigned(writer: StepWriter, name: Node): Piece[] {
+  const variable = writer.unit.storage.variables.meaning.get(name);
+  return (
+    (variable === undefined ? undefined : writer.reference(variable, false, name.start, true)) ?? [
+      { start: name.start, end: name.end },
+    ]
+  );
+}
+
+/**
+ * An optional chain such as `a?.b(await c)`. If anything after its first link waits, it is evaluated link by link from
+ * the left.
+ */
+function chain(writer: StepWriter, node: Node): Piece[] {
+  const { waits } = writer.unit.storage.variables;
+  const links: Node[] = [];
+  for (let link: Node | undefined = node["expression"]; link !== undefined; link = chainNext(link)) links.unshift(link);
+  const start = links[0]!;
+  const waitsBehind = links.slice(1).some((link) => partsOf(link).some((part) => waits.has(part)));
+  if (!waitsBehind) return render(writer, node, new Map([[start, lower(writer, start)]]));
+  const value = writer.temporary(node, "link");
+  const end = writer.label();
+  writer.set(value, lower(writer, start));
+  for (let i = 1; i < links.length; i++) {
+    const link = links[i]!;
+    const next = links[i + 1];
+    if (link["optional"] === true) leaveIfNone(writer, value, end);
+    if (link.type === "CallExpression") {
+      writer.set(value, [use(value), "(", ...list(writer, link["arguments"]), ")"]);
+      continue;
+    }
+    const key = link["computed"] === true ? lower(writer, link["property"]) : undefined;
+    const held = key === undefined || next?.type !== "CallExpression" ? key : [keep(writer, link["property"], key)];
+    const member: Piece[] =
+      held === undefined ? [".", { start: link["property"].start, end: link["property"].end }] : ["[", ...held, "]"];
+    if (next?.type !== "CallExpression") {
+      writer.set(value, [use(value), ...member]);
+      continue;
+    }
+    // The method is read when it is called, after the arguments.
+    if (next["optional"] === true) {
+      const present = writer.label();
+      writer.add("branch", [use(value), ...member, "!=null"], { to: present });
+      writer.set(value, ["void 0"]);
+      writer.jump(end);
+      writer.place(present);
+    }
+    writer.set(value, [use(value), ...member, "(", ...list(writer, next["arguments"]), ")"]);
+    i++;
+  }
+  writer.place(end);
+  return [use(value)];
+}
+
+function partsOf(link: Node): Node[] {
+  if (link.type === "CallExpression") return link["arguments"];
+  return link["computed"] === true ? [link["property"]] : [];
+}
+
+function list(writer: StepWriter, nodes: readonly Node[]): Piece[] {
+  const texts = lowerAll(writer, nodes);
+  return nodes.flatMap((node, index) => [...(index === 0 ? [] : [","]), ...(texts.get(node) ?? render(writer, node))]);
+}
+
+function leaveIfNone(writer: StepWriter, value: Slot, end: Parameters<StepWriter["jump"]>[0]): void {
+  const present = writer.label();
+  writer.add("branch", [use(value), "!=null"], { to: present });
+  writer.set(value, ["void 0"]);
+  writer.jump(end);
+  writer.place(present);
+}

@@ -1,0 +1,235 @@
+/**
+ * Describes each await of an async function, so that a call that waits there can go on in a later text of the function
+ * (async/moved-frames.ts): what is awaited, which loops and `try` blocks are open around it, and what the fields of the
+ * frame hold. Positions, blanks and `if` do not count. Has no influence on the compiled steps.
+ */
+import type { AwaitPlace } from "../../base/frame-class.ts";
+import { bare, forEachChild, isFunction, type Node } from "../text/ast.ts";
+import { isDurable, type Storage } from "./async-storage.ts";
+import { contentHash } from "../text/content-hash.ts";
+import type { Slot } from "./step-text.ts";
+import { structureOf } from "../text/structure.ts";
+import { Scope, Variable } from "./variables.ts";
+
+/** Something that is open where the function waits, and that the frame may have a part of. */
+interface OpenBlock {
+  readonly node: Node;
+  readonly kind: string;
+}
+
+const textMax = 60;
+
+export class AwaitPlaces {
+  readonly #code: string;
+  readonly #outermost: Node;
+  readonly #storage: Storage;
+  #keys: ReadonlyMap<Node, string> | undefined;
+  readonly #blocks = new Map<Node, readonly OpenBlock[]>();
+
+  constructor(code: string, outermost: Node, storage: Storage) {
+    this.#code = code;
+    this.#outermost = outermost;
+    this.#storage = storage;
+  }
+
+  /** Whether the slot is for a variable that has a value at `node` whenever control arrives there. */
+  hasValue({ content, remake }: Slot, node: Node): boolean {
+    if (!(content instanceof Variable) || remake !== undefined) return false;
+    return this.#variableAt(content, node, this.#blocksAround(node))?.endsWith("?") === false;
+  }
+
+  /**
+   * `node`: an `await`, or a `for await`. `live`: what the frame holds meanwhile, because it is needed later. `spare`:
+   * variables that it also holds if their values are small.
+   */
+  describe(at: number, node: Node, live: Iterable<Slot>, spare: readonly Slot[]): AwaitPlace {
+    this.#keys ??= this.#makeKeys();
+    const { start, end } = awaitedBy(node);
+    const text = this.#code.slice(start, end).replace(/\s+/g, " ");
+    const fields = new Map<string, string>();
+    const blocks = this.#blocksAround(node);
+    for (const slot of live) {
+      let content = this.#contentOf(slot, node, blocks);
+      // Two equal parts of one expression, such as `[f(), f(), await g()]`, are kept in their order.
+      while (content !== undefined && fields.has(content)) content += "'";
+      if (content !== undefined) fields.set(content, slot.name);
+    }
+    return [
+      at,
+      this.#keys.get(node)!,
+      text.length <= textMax ? text : `${text.slice(0, textMax - 1)}…`,
+      ...Array.from(fields, ([content, field]) => (content === field ? field : `${field}=${content}`)),
+      ...spare.map((slot) => {
+        const content = this.#contentOf(slot, node, blocks)!;
+        return content === slot.name ? `~${content}` : `~${slot.name}=${content}`;
+      }),
+    ];
+  }
+
+  /**
+   * Equal awaits are counted. If there are more or fewer of them in another text, the keys differ: nothing would say
+   * which is which.
+   */
+  #makeKeys(): Map<Node, string> {
+    const equal = new Map<string, Node[]>();
+    const visit = (node: Node): void => {
+      if (node.type === "AwaitExpression" || node["await"] === true) {
+        const blocks = this.#blocksAround(node).map(({ kind }) => kind);
+        const key = contentHash([...blocks, this.#structure(awaitedBy(node))].join("\n")).slice(0, 12);
+        const known = equal.get(key);
+        if (known === undefined) equal.set(key, [node]);
+        else known.push(node);
+      }
+      forEachChild(node, visit);
+    };
+    visit(this.#outermost);
+    const keys = new Map<Node, string>();
+    for (const [key, nodes] of equal)
+      nodes.forEach((node, index) => keys.set(node, nodes.length === 1 ? key : `${key} ${index + 1}/${nodes.length}`));
+    return keys;
+  }
+
+  /** Inner async functions are left out: they have frames and awaits of their own. */
+  #structure(node: Node): string {
+    return structureOf(node, isDurable);
+  }
+
+  /** From the outside to the inside, through all functions. */
+  #blocksAround(node: Node): readonly OpenBlock[] {
+    let blocks = this.#blocks.get(node);
+    if (blocks === undefined) this.#blocks.set(node, (blocks = this.#findBlocks(node)));
+    return blocks;
+  }
+
+  #findBlocks(node: Node): OpenBlock[] {
+    const { parents } = this.#storage.variables;
+    const blocks: OpenBlock[] = [];
+    if (node["await"] === true) blocks.push({ node, kind: this.#kindOf(node, node["body"])! });
+    for (let child = node, at = parents.get(node); at !== undefined; child = at, at = parents.get(at)) {
+      const kind = this.#kindOf(at, child);
+      if (kind !== undefined) blocks.unshift({ node: at, kind });
+    }
+    return blocks;
+  }
+
+  /**
+   * Only what has a state of its own counts, or catches what happens in it. The conditions of loops do not: they are
+   * evaluated again.
+   */
+  #kindOf(node: Node, child: Node): string | undefined {
+    switch (node.type) {
+      case "WhileStatement":
+      case "DoWhileStatement":
+        return node.type;
+      case "ForStatement":
+        return child === node["init"] ? undefined : node.type;
+      case "ForInStatement":
+      case "ForOfStatement":
+        return child === node["body"]
+          ? `${node.type} ${String(node["await"])} ${this.#structure(node["right"])}`
+          : undefined;
+      case "TryStatement": {
+        const last = node["finalizer"] === null ? "" : " finally";
+        if (child === node["block"]) return `try${node["handler"] === null ? "" : " catch"}${last}`;
+        if (child === node["handler"]) return `catch${last}`;
+        // The frame knows by a number where a `break` or `continue` wanted to go, so all of them must be the same.
+        const leaves = [node["block"], node["handler"]].some((part) => part !== null && this.#isLeft(part, node));
+        return leaves
+          ? `finally ${this.#structure(node["block"])} ${String(node["handler"] && this.#structure(node["handler"]))}`
+          : "finally";
+      }
+      default:
+        return isFunction(node) && node !== this.#outermost ? `function ${this.#nameOf(node)}` : undefined;
+    }
+  }
+
+  /** Whether a `break` or `continue` in `part` leads out of `statement`. */
+  #isLeft(part: Node, statement: Node): boolean {
+    const { variables } = this.#storage;
+    const target = variables.targets.get(part);
+    let isLeft = target !== undefined && !variables.isWithin(target, statement);
+    forEachChild(part, (child) => {
+      isLeft ||= this.#isLeft(child, statement);
+    });
+    return isLeft;
+  }
+
+  #nameOf(node: Node): string {
+    const parent = this.#storage.variables.parents.get(node);
+    return node["id"]?.name ?? (parent?.type === "VariableDeclarator" ? parent["id"].name : undefined) ?? "";
+  }
+
+  /** Undefined for what cannot have a value yet: it gets one before it is needed. */
+  #contentOf({ content, isCaptured }: Slot, node: Node, blocks: readonly OpenBlock[]): string | undefined {
+    if (content instanceof Variable) {
+      const name = this.#variableAt(content, node, blocks);
+      return name?.endsWith("?") === true ? undefined : name;
+    }
+    if (content instanceof Scope) {
+      const names = [...content.variables.values()]
+        .filter((variable) => this.#storage.isShared(variable))
+        .map((variable) => this.#variableAt(variable, node, blocks));
+      if (names.includes(undefined)) return undefined;
+      return isCaptured ? `[${names.join()}]` : `{${names.join()}}`;
+    }
+    const open = blocks.findIndex((block) => block.node === content?.node);
+    return open >= 0
+      ? `${content!.role} ${open}`
+      : `${content?.role} ${contentHash(this.#structure(content!.node)).slice(0, 12)}`;
+  }
+
+  /**
+   * The variable's name. If several variables of that name have a value at `node`, also says which it is, from the
+   * inside. Undefined if `node` is outside of its scope.
+   */
+  #variableAt(variable: Variable, node: Node, blocks: readonly OpenBlock[]): string | undefined {
+    const { variables } = this.#storage;
+    const { parents, scopes } = variables;
+    if (/^_usingCtx\d*$/.test(variable.name)) {
+      // The compiler of `using` numbers these through the module, and sets them at the beginning of their blocks.
+      const block = blocks.findLastIndex(
+        (each) => each.node.type === "TryStatement" && variables.isWithin(variable.declaration, each.node),
+      );
+      return block < 0 ? undefined : `using ${block}`;
+    }
+    let inside: Node | undefined = node;
+    while (inside !== undefined && !scopes.has(inside)) inside = parents.get(inside);
+    const visible: Variable[] = [];
+    for (let scope = inside && scopes.get(inside); scope !== undefined; scope = scope.parent) {
+      const found = scope.variables.get(variable.name);
+      if (found !== undefined) visible.push(found);
+    }
+    if (!visible.includes(variable)) return undefined;
+    const set = visible.filter((each) => this.#hasValue(each, node, blocks));
+    const place = set.indexOf(variable);
+    if (place < 0) return `${variable.field}?`;
+    return set.length === 1 ? variable.field : `${variable.field}^${place + 1}/${set.length}`;
+  }
+
+  #hasValue({ kind, scope, declaration }: Variable, node: Node, blocks: readonly OpenBlock[]): boolean {
+    const { variables } = this.#storage;
+    if (kind !== "let" && kind !== "const" && kind !== "var") return true;
+    if (variables.functionAround(node) !== scope.owner) return true;
+    let from = declaration.end;
+    for (
+      let at: Node | undefined = declaration;
+      at !== undefined && at !== scope.owner;
+      at = variables.parents.get(at)
+    ) {
+      if (at.type === "VariableDeclarator") from = at.end;
+      else if (at.type === "VariableDeclaration") {
+        const loop = variables.parents.get(at);
+        if (loop?.["left"] === at) from = loop["body"].start;
+        break;
+      }
+    }
+    // A `var` may have its value from the last turn of a loop.
+    return (
+      from <= node.start || (kind === "var" && blocks.some(({ node: { type } }) => /^(?:For|While|Do)/.test(type)))
+    );
+  }
+}
+
+function awaitedBy(node: Node): Node {
+  return node.type === "AwaitExpression" ? bare(node["argument"]) : (node["right"] as Node);
+}

@@ -1,0 +1,441 @@
+/**
+ * Cuts statements at their awaits. A statement without an await stays whole and uses the engine's own loops and `try`
+ * blocks. A statement with an await becomes labels and jumps, but only its outer structure: the parts without an await
+ * stay whole.
+ */
+import { bare, type Node } from "../text/ast.ts";
+import { lower } from "./await-expressions.ts";
+import { runtime } from "./async-names.ts";
+import { Refusal } from "../text/compile-error.ts";
+import type { Label, Piece, Slot } from "./step-text.ts";
+import { type Finally, type StepWriter, use } from "./step-writer.ts";
+import { render } from "./untouched-text.ts";
+import { namesIn, type Scope, Variable } from "./variables.ts";
+
+export function lowerFunction(writer: StepWriter): void {
+  const { node } = writer;
+  openScope(writer, node);
+  bindParameters(writer, node["params"]);
+  if (node["expression"] === true) writer.add("end", ["return ", ...lower(writer, node["body"])]);
+  else {
+    lowerAll(writer, node["body"].body);
+    writer.add("end", ["return"]);
+  }
+}
+
+function bindParameters(writer: StepWriter, parameters: readonly Node[]): void {
+  const { value } = writer.unit.names;
+  const given = writer.unit.storage.variables.scopes.get(writer.node)!.variables.get("arguments");
+  if (given?.kind === "arguments") assignVariable(writer, given, [`Array.from(${value})`]);
+  if (parameters.every(({ type }) => type === "Identifier")) {
+    parameters.forEach((parameter, index) => assignPattern(writer, parameter, [`${value}[${index}]`]));
+    return;
+  }
+  const text: Piece[] = ["(["];
+  parameters.forEach((parameter, index) => text.push(index === 0 ? "" : ",", ...render(writer, parameter)));
+  writer.code([...text, `]=${value});`]);
+}
+
+/** Writes the beginning of a block whose variables belong to the step. */
+function openScope(writer: StepWriter, node: Node): void {
+  const { storage } = writer.unit;
+  const scope = storage.variables.scopes.get(node);
+  if (scope === undefined) return;
+  const shared = [...scope.variables.values()].filter(
+    (variable) => storage.isInStep(variable) && storage.isShared(variable),
+  );
+  if (shared.length > 0)
+    writer.set(writer.scopeSlot(scope), [`{${shared.map(({ field }) => `${field}:void 0`).join(",")}}`]);
+  for (const variable of scope.variables.values()) {
+    if (variable.body?.type !== "FunctionDeclaration") continue;
+    if (storage.isRemade(variable)) writer.declareRemade(variable);
+    else assignVariable(writer, variable, render(writer, variable.body));
+  }
+}
+
+function assignVariable(writer: StepWriter, variable: Variable, value: readonly Piece[]): void {
+  const place = writer.reference(variable, false, undefined, true)!;
+  const [first] = place;
+  if (place.length === 1) writer.set((first as { slot: Slot }).slot, value);
+  else writer.code([...place, "=", ...value]);
+}
+
+function assignPattern(writer: StepWriter, pattern: Node, value: readonly Piece[]): void {
+  if (pattern.type === "Identifier") {
+    const variable = writer.unit.storage.variables.meaning.get(pattern);
+    if (variable !== undefined) return assignVariable(writer, variable, value);
+    return writer.code([{ start: pattern.start, end: pattern.end }, "=", ...value]);
+  }
+  demandNoWait(writer, pattern);
+  const targets = new Set(namesIn(pattern).map(({ start }) => start));
+  const sets: Slot[] = [];
+  const text = render(writer, pattern).map((piece) => {
+    if (typeof piece !== "object" || !("slot" in piece) || piece.at === undefined || !targets.has(piece.at))
+      return piece;
+    // What inner functions use is a property of an object, which stays.
+    if (!(piece.slot.content instanceof Variable)) return piece;
+    sets.push(piece.slot);
+    return { ...piece, isTarget: true };
+  });
+  writer.add("code", ["(", ...text, "=", ...value, ");"], { sets });
+}
+
+function demandNoWait(writer: StepWriter, pattern: Node): void {
+  if (writer.unit.storage.variables.waits.has(pattern))
+    throw new Refusal(pattern.start, "`await` is not supported inside a destructuring pattern");
+}
+
+function lowerAll(writer: StepWriter, statements: readonly Node[]): void {
+  for (const statement of statements) lowerStatement(writer, statement);
+}
+
+function lowerStatement(writer: StepWriter, node: Node): void {
+  const { storage } = writer.unit;
+  const { waits } = storage.variables;
+  if (node.type === "VariableDeclaration") return declare(writer, node);
+  if (node.type === "FunctionDeclaration") return;
+  if (node.type === "ExpressionStatement") return expressionStatement(writer, node["expression"]);
+  if (node.type === "ReturnStatement")
+    return writer.add("end", writer.leaveWith(node["argument"] === null ? undefined : lower(writer, node["argument"])));
+  if (!waits.has(node)) return writer.code(render(writer, node));
+  const head = onlyWaitingHead(writer, node);
+  if (head !== undefined) return writer.code(render(writer, node, new Map([[head, lower(writer, head)]])));
+  switch (node.type) {
+    case "BlockStatement":
+      openScope(writer, node);
+      return lowerAll(writer, node["body"]);
+    case "ThrowStatement":
+      return writer.add("end", ["throw ", ...lower(writer, node["argument"])]);
+    case "IfStatement":
+      return ifStatement(writer, node);
+    case "LabeledStatement": {
+      const end = writer.label();
+      writer.jumps.set(node, {
+        onBreak: end,
+        onContinue: undefined,
+        depth: writer.finals.length,
+        continueDepth: writer.finals.length,
+      });
+      lowerStatement(writer, node["body"]);
+      return writer.place(end);
+    }
+    case "WhileStatement":
+    case "DoWhileStatement":
+      return whileStatement(writer, node);
+    case "ForStatement":
+      return forStatement(writer, node);
+    case "ForInStatement":
+    case "ForOfStatement":
+      return iteration(writer, node);
+    case "SwitchStatement":
+      return switchStatement(writer, node);
+    case "TryStatement":
+      return tryStatement(writer, node);
+    default:
+      throw new Refusal(node.start, "`await` is not supported in this place");
+  }
+}
+
+/**
+ * The expression that the statement evaluates first, and once, if nothing else in the statement waits. The rest of the
+ * statement can then stay whole.
+ */
+function onlyWaitingHead(writer: StepWriter, node: Node): Node | undefined {
+  const { storage } = writer.unit;
+  let inner = node;
+  while (inner.type === "LabeledStatement") inner = inner["body"];
+  switch (inner.type) {
+    case "IfStatement":
+      return [inner["consequent"], inner["alternate"]].some(
+        (each: Node | null) => each !== null && storage.variables.waits.has(each),
+      )
+        ? undefined
+        : inner["test"];
+    case "ForInStatement":
+    case "ForOfStatement":
+      return storage.isBroken(inner) ? undefined : inner["right"];
+    case "SwitchStatement":
+      return storage.isBroken(inner) ? undefined : inner["discriminant"];
+    default:
+      return undefined;
+  }
+}
+
+function declare(writer: StepWriter, node: Node): void {
+  for (const { id, init } of node["declarations"] as { id: Node; init: Node | null }[]) {
+    const { storage } = writer.unit;
+    const variable = id.type === "Identifier" ? storage.variables.meaning.get(id) : undefined;
+    if (variable !== undefined && storage.isRemade(variable)) writer.declareRemade(variable);
+    else if (init !== null) assignPattern(writer, id, lower(writer, init));
+    else if (node["kind"] !== "var") assignPattern(writer, id, ["void 0"]);
+  }
+}
+
+function expressionStatement(writer: StepWriter, expression: Node): void {
+  let inner = expression;
+  while (inner.type === "ParenthesizedExpression") inner = inner["expression"];
+  if (inner.type === "AssignmentExpression" && inner["operator"] === "=" && inner["left"].type === "Identifier") {
+    return assignPattern(writer, inner["left"], lower(writer, inner["right"]));
+  }
+  const text = lower(writer, expression);
+  // The program does not use the value of this await.
+  if (text.length === 1 && text[0] === writer.unit.names.value) return;
+  writer.code([...text]);
+}
+
+/** Jumps to `to` if `test` is false. */
+function unless(writer: StepWriter, test: readonly Piece[], to: Label): void {
+  writer.add("branch", ["!(", ...test, ")"], { to });
+}
+
+function ifStatement(writer: StepWriter, node: Node): void {
+  const { test, consequent, alternate } = node as unknown as { test: Node; consequent: Node; alternate: Node | null };
+  const otherwise = writer.label();
+  unless(writer, lower(writer, test), otherwise);
+  lowerStatement(writer, consequent);
+  if (alternate === null) return writer.place(otherwise);
+  const end = writer.label();
+  writer.jump(end);
+  writer.place(otherwise);
+  lowerStatement(writer, alternate);
+  writer.place(end);
+}
+
+function whileStatement(writer: StepWriter, node: Node): void {
+  const isDo = node.type === "DoWhileStatement";
+  const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
+  writer.jumps.set(node, {
+    onBreak: end,
+    onContinue: next,
+    depth: writer.finals.length,
+    continueDepth: writer.finals.length,
+  });
+  writer.place(begin);
+  if (!isDo) {
+    writer.place(next);
+    unless(writer, lower(writer, node["test"]), end);
+    lowerStatement(writer, node["body"]);
+    writer.jump(next);
+  } else {
+    lowerStatement(writer, node["body"]);
+    writer.place(next);
+    unless(writer, lower(writer, node["test"]), end);
+    writer.jump(begin);
+  }
+  writer.place(end);
+}
+
+/** Copies the shared variables of the loop's head for each iteration, as the language requires. */
+function renew(writer: StepWriter, node: Node): void {
+  const { storage } = writer.unit;
+  const scope: Scope = storage.variables.scopes.get(node)!;
+  if (![...scope.variables.values()].some((variable) => storage.isShared(variable))) return;
+  const slot = writer.scopeSlot(scope);
+  writer.set(slot, ["{...", use(slot), "}"]);
+}
+
+function forStatement(writer: StepWriter, node: Node): void {
+  const { init, test, update, body } = node as unknown as Record<"init" | "test" | "update" | "body", Node | null>;
+  openScope(writer, node);
+  if (init?.type === "VariableDeclaration") declare(writer, init);
+  else if (init !== null && init !== undefined) expressionStatement(writer, init);
+  const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
+  writer.jumps.set(node, {
+    onBreak: end,
+    onContinue: next,
+    depth: writer.finals.length,
+    continueDepth: writer.finals.length,
+  });
+  renew(writer, node);
+  writer.place(begin);
+  if (test !== null) unless(writer, lower(writer, test), end);
+  lowerStatement(writer, body!);
+  writer.place(next);
+  renew(writer, node);
+  if (update !== null) expressionStatement(writer, update);
+  writer.jump(begin);
+  writer.place(end);
+}
+
+function switchStatement(writer: StepWriter, node: Node): void {
+  const value = writer.temporary(node["discriminant"], "value");
+  writer.set(value, lower(writer, node["discriminant"]));
+  openScope(writer, node);
+  const end = writer.label();
+  writer.jumps.set(node, {
+    onBreak: end,
+    onContinue: undefined,
+    depth: writer.finals.length,
+    continueDepth: writer.finals.length,
+  });
+  const cases = (node["cases"] as Node[]).map((each) => ({
+    test: each["test"] as Node | null,
+    body: each["consequent"] as Node[],
+    label: writer.label(),
+  }));
+  for (const { test, label } of cases)
+    if (test !== null) writer.add("branch", [use(value), "===(", ...lower(writer, test), ")"], { to: label });
+  writer.jump(cases.find(({ test }) => test === null)?.label ?? end);
+  for (const { body, label } of cases) {
+    writer.place(label);
+    lowerAll(writer, body);
+  }
+  writer.place(end);
+}
+
+// ---- code that must run on the way out of a block
+
+/**
+ * Compiles `body`, the inside of `node`, so that every way out of it leads to the code that follows. Errors arrive at
+ * `onThrow`.
+ */
+function guarded(writer: StepWriter, node: Node, onThrow: Label, body: () => void): Finally {
+  const [how, value] = [writer.temporary(node, "way"), writer.temporary(node, "value")];
+  const way: Finally = { entry: writer.label(), how, value, exits: [] };
+  const outer = writer.handler;
+  writer.handler = onThrow;
+  writer.finals.push(way);
+  body();
+  writer.finals.pop();
+  writer.handler = outer;
+  return way;
+}
+
+/** Remembers an error and leads it to the same place as every other way out. */
+function receive(writer: StepWriter, way: Finally, onThrow: Label): void {
+  writer.place(onThrow);
+  writer.set(way.how, ["1"]);
+  writer.set(way.value, [writer.unit.names.caught]);
+  writer.place(way.entry);
+}
+
+/** Continues to where control was going before. */
+function passOn(writer: StepWriter, { how, value, exits }: Finally): void {
+  writer.code(["if(", use(how), "===1)throw ", use(value)]);
+  writer.code([`${runtime}.l(${writer.unit.names.frame})`]);
+  writer.code(["if(", use(how), "===2){", ...writer.leaveWith([use(value)]), "}"]);
+  exits.forEach(({ to, depth }, index) =>
+    writer.code(["if(", use(how), `===${index + 3}){`, ...writer.leave(to, depth), "}"]),
+  );
+}
+
+function tryStatement(writer: StepWriter, node: Node): void {
+  const { block, handler, finalizer } = node as unknown as {
+    block: Node;
+    handler: Node | null;
+    finalizer: Node | null;
+  };
+  if (finalizer === null) return tryCatch(writer, block, handler!);
+  const onThrow = writer.label();
+  const way = guarded(writer, node, onThrow, () =>
+    handler === null ? lowerStatement(writer, block) : tryCatch(writer, block, handler),
+  );
+  writer.set(way.how, ["0"]);
+  writer.set(way.value, ["0"]);
+  writer.jump(way.entry);
+  receive(writer, way, onThrow);
+  inBlock(writer, () => lowerStatement(writer, finalizer));
+  passOn(writer, way);
+}
+
+function inBlock(writer: StepWriter, lowerBlock: () => void): void {
+  writer.blocks++;
+  lowerBlock();
+  writer.blocks--;
+}
+
+function tryCatch(writer: StepWriter, block: Node, clause: Node): void {
+  const outer = writer.handler;
+  const onThrow = writer.label();
+  const end = writer.label();
+  writer.handler = onThrow;
+  lowerStatement(writer, block);
+  writer.handler = outer;
+  writer.jump(end);
+  writer.place(onThrow);
+  const { caught, frame } = writer.unit.names;
+  writer.code([`${caught}=${runtime}.e(${frame},${++writer.catches},${caught})`]);
+  const { param, body } = clause as unknown as { param: Node | null; body: Node };
+  if (writer.unit.storage.variables.waits.has(clause)) {
+    openScope(writer, clause);
+    if (param !== null) assignPattern(writer, param, [caught]);
+    inBlock(writer, () => lowerStatement(writer, body));
+  } else if (param === null) lowerStatement(writer, body);
+  else writer.code(["{let ", ...render(writer, param), `=${caught};`, ...render(writer, body), "}"]);
+  writer.code([`${runtime}.l(${frame})`]);
+  writer.place(end);
+}
+
+// ---- for … in, for … of, for await
+
+function iteration(writer: StepWriter, node: Node): void {
+  const { result } = writer.unit.names;
+  const waits = node["await"] === true;
+  const iterator = writer.temporary(node, "iterator");
+  const [source, method] = node.type === "ForInStatement" ? [node["right"] as Node, "in"] : sourceOf(node["right"]);
+  writer.set(iterator, [
+    `${runtime}.${waits ? "j" : "i"}(`,
+    ...lower(writer, source),
+    method === undefined ? ")" : `,"${method}")`,
+  ]);
+  const [next, end, onThrow] = [writer.label(), writer.label(), writer.label()];
+  writer.place(next);
+  let got: readonly Piece[] = [result];
+  if (waits) got = writer.wait([use(iterator), ".next()"], node);
+  else writer.code([`${result}=`, use(iterator), ".next();"]);
+  writer.add("branch", [...got, ".done"], { to: end });
+  const depth = writer.finals.length;
+  const way = guarded(writer, node, onThrow, () => {
+    // `continue` stays inside the loop's guarded part; `break` leaves it.
+    writer.jumps.set(node, { onBreak: end, onContinue: next, depth, continueDepth: depth + 1 });
+    openScope(writer, node);
+    const head: Node = node["left"];
+    assignPattern(writer, head.type === "VariableDeclaration" ? head["declarations"][0].id : head, [...got, ".value"]);
+    lowerStatement(writer, node["body"]);
+  });
+  writer.jump(next);
+  receive(writer, way, onThrow);
+  const close: Piece[] = [`${runtime}.c(`, use(iterator), ",", use(way.how), "===1)"];
+  if (waits) inBlock(writer, () => waitForEnd(writer, way, close, node));
+  else writer.code([...close]);
+  passOn(writer, way);
+  writer.place(end);
+}
+
+/**
+ * Splits `list.entries()`, `list.keys()` and `list.values()` into list and method. The engine's own iterators do not
+ * reveal what they iterate over.
+ */
+function sourceOf(right: Node): [source: Node, method: string | undefined] {
+  const call = bare(right);
+  const callee: Node | undefined =
+    call.type === "CallExpression" && call["arguments"].length === 0 ? call["callee"] : undefined;
+  if (
+    callee?.type !== "MemberExpression" ||
+    callee["computed"] === true ||
+    callee["optional"] === true ||
+    callee["object"].type === "Super"
+  )
+    return [right, undefined];
+  const name: string = callee["property"].name;
+  return name === "entries" || name === "keys" || name === "values" ? [callee["object"], name] : [right, undefined];
+}
+
+/**
+ * Waits until an iterator that was left early is closed. An error while closing only counts if there was no error
+ * before.
+ */
+function waitForEnd(writer: StepWriter, way: Finally, close: readonly Piece[], node: Node): void {
+  const closing = writer.temporary(node, "end");
+  writer.set(closing, close);
+  const [over, onThrow] = [writer.label(), writer.label()];
+  writer.add("branch", [use(closing), "===void 0"], { to: over });
+  const outer = writer.handler;
+  writer.handler = onThrow;
+  writer.wait([use(closing)], node, true);
+  writer.handler = outer;
+  writer.jump(over);
+  writer.place(onThrow);
+  writer.code(["if(", use(way.how), `!==1)throw ${writer.unit.names.caught};`]);
+  writer.place(over);
+}

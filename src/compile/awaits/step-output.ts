@@ -1,0 +1,223 @@
+/**
+ * Turns a function's instructions into the text of its step: a `switch` over the places where control arrives. Where
+ * needed, it is inside a loop, which jumps go through, and a `try`, which finds the handler of an error. Also writes
+ * the class of the function's frames.
+ */
+import { runtime } from "./async-names.ts";
+import { type AwaitPlace, sparesField } from "../../base/frame-class.ts";
+import { Flow, type WaitFacts } from "./live-slots.ts";
+import { type Instruction, type Label, labelsOf, type Piece, type Slot, type SourceRange } from "./step-text.ts";
+import type { StepWriter } from "./step-writer.ts";
+
+/** Generated text, a range of the source, or a name that stands for a place in the source. */
+export type OutputPiece = string | SourceRange | { readonly name: string; readonly at: number };
+
+export interface StepOutput {
+  /** An expression: the function that makes a frame. */
+  readonly frames: string;
+  /** Parameters and body of the step, written like those of a method. */
+  readonly step: readonly OutputPiece[];
+  /** For each value of `$at`: where in the source the function waits. */
+  readonly waits: readonly (readonly [at: number, place: number, isInBlock: boolean])[];
+  readonly places: readonly AwaitPlace[];
+}
+
+export function outputOf(writer: StepWriter): StepOutput {
+  return new StepPrinter(writer).print();
+}
+
+class StepPrinter {
+  readonly #writer: StepWriter;
+  readonly #flow: Flow;
+  readonly #facts: ReadonlyMap<Instruction, WaitFacts>;
+  readonly #out: OutputPiece[] = [];
+  readonly #numbers = new Map<Label, number>();
+  /** Slots that the frame has a field for. */
+  readonly #fields: readonly Slot[];
+  readonly #waits: [number, number, boolean][] = [];
+  readonly #places: AwaitPlace[] = [];
+  #usesLoop = false;
+  #usesHandlers = false;
+
+  constructor(writer: StepWriter) {
+    this.#writer = writer;
+    this.#flow = new Flow(writer.instructions);
+    const { places } = writer.unit;
+    this.#facts = this.#flow.waits(writer.slots, (slot, { awaits }) => places.hasValue(slot, awaits!));
+    const kept = new Set<Slot>();
+    for (const { live, spare } of this.#facts.values())
+      for (const slot of [...live, ...spare]) if (slot.remake === undefined) kept.add(slot);
+    this.#fields = writer.slots.filter((slot) => slot.isCaptured || kept.has(slot));
+  }
+
+  print(): StepOutput {
+    const { names } = this.#writer.unit;
+    this.#numberPlaces();
+    const body = this.#body();
+    const head = `${this.#usesLoop || this.#usesHandlers ? `${names.loop}:for(;;)` : ""}${this.#usesHandlers ? "try{" : ""}switch(${names.next}){case 0:`;
+    const caught = `${names.caught}$`;
+    const tail = this.#usesHandlers
+      ? `}}catch(${caught}){if(${names.handler}===0)throw ${caught};${names.caught}=${caught};${names.next}=${names.handler}}`
+      : "}";
+    return {
+      frames: this.#frames(),
+      step: [
+        `(${names.frame},${names.value},${names.failed}){${this.#variables()}`,
+        ...this.#remade(),
+        head,
+        ...body,
+        `${tail}}`,
+      ],
+      waits: this.#waits,
+      places: this.#places,
+    };
+  }
+
+  #numberPlaces(): void {
+    const used = this.#flow.usedLabels();
+    let count = 0;
+    this.#writer.instructions.forEach((instruction, at) => {
+      if (!this.#flow.reached.has(at)) return;
+      const { kind, to } = instruction;
+      if (kind === "wait") this.#waits.push([count + 1, instruction.awaits!.start, instruction.isInBlock]);
+      if (kind === "wait" || (kind === "label" && used.has(to!))) this.#numbers.set(to!, ++count);
+    });
+    this.#usesHandlers = this.#writer.instructions.some(
+      ({ handler, kind }, at) =>
+        handler !== undefined && kind !== "label" && kind !== "jump" && this.#flow.reached.has(at),
+    );
+  }
+
+  #frames(): string {
+    const [result, self, captured] = ["r", "t", "c"];
+    const given = [...this.#writer.captured.values()];
+    const fields = this.#fields.map(
+      (slot) => `this.${slot.name}=${slot.isCaptured ? `${captured}[${given.indexOf(slot)}]` : "void 0"};`,
+    );
+    const keeps = [...this.#facts.values()].some(({ spare }) => spare.length > 0) ? `this["${sparesField}"]=1;` : "";
+    return `function(${result},${self},${captured}){this.$at=0;this.$result=${result};this.$awaits=null;this.$this=${self};${keeps}${fields.join("")}}`;
+  }
+
+  #variables(): string {
+    const { names } = this.#writer.unit;
+    const own = this.#writer.slots
+      .filter((slot) => slot.remake === undefined || slot.isPerTurn)
+      .map((slot) => (this.#fields.includes(slot) ? `${slot.name}=${names.frame}.${slot.name}` : slot.name));
+    return `var ${[...own, `${names.next}=${names.frame}.$at`, `${names.handler}=0`, names.caught, names.result].join(",")};`;
+  }
+
+  #remade(): OutputPiece[] {
+    return this.#writer.remade.flatMap((slot) => [`const ${slot.name}=`, ...this.#text(slot.remake!), ";"]);
+  }
+
+  #body(): OutputPiece[] {
+    const { instructions } = this.#writer;
+    let handler: Label | undefined;
+    instructions.forEach((instruction, at) => {
+      if (!this.#flow.reached.has(at)) return;
+      const { kind, to } = instruction;
+      if (kind === "label") {
+        if (!this.#numbers.has(to!)) return;
+        handler = to!.handler;
+        this.#out.push(`\ncase ${this.#numbers.get(to!)!}:${this.#handlerText(handler)}`);
+        return;
+      }
+      if (kind === "jump") {
+        if (!this.#isNext(to!, at)) this.#out.push(this.#goTo(to!));
+        return;
+      }
+      if (instruction.handler !== handler) {
+        handler = instruction.handler;
+        this.#out.push(this.#handlerText(handler));
+      }
+      this.#print(instruction);
+    });
+    return this.#out;
+  }
+
+  #isNext(label: Label, at: number): boolean {
+    const { instructions } = this.#writer;
+    for (let next = at + 1; next < instructions.length; next++) {
+      if (instructions[next]!.kind !== "label") return false;
+      if (instructions[next]!.to === label) return true;
+    }
+    return false;
+  }
+
+  #handlerText(handler: Label | undefined): string {
+    return this.#usesHandlers
+      ? `${this.#writer.unit.names.handler}=${handler === undefined ? 0 : this.#numbers.get(handler)!};`
+      : "";
+  }
+
+  #goTo(label: Label): string {
+    const { names } = this.#writer.unit;
+    this.#usesLoop = true;
+    return `${names.next}=${this.#numbers.get(label)!};continue ${names.loop};`;
+  }
+
+  #print(instruction: Instruction): void {
+    const { kind, text, to } = instruction;
+    const { names } = this.#writer.unit;
+    const bound = this.#boundBy(text);
+    if (bound.size > 0) this.#out.push(`{const ${[...bound].map(([slot, name]) => `${name}=${slot.name}`).join(",")};`);
+    const printed = this.#text(text, bound);
+    if (labelsOf(text).length > 0) this.#usesLoop = true;
+    if (kind === "code" || kind === "end") this.#out.push(...printed, ";");
+    else if (kind === "branch") this.#out.push("if(", ...printed, `){${this.#goTo(to!)}}`);
+    else this.#out.push(`${names.result}=`, ...printed, ";");
+    if (bound.size > 0) this.#out.push("}");
+    if (kind === "wait") this.#wait(instruction);
+  }
+
+  #wait(instruction: Instruction): void {
+    const { names } = this.#writer.unit;
+    const { live, spare, stale } = this.#facts.get(instruction)!;
+    const number = this.#numbers.get(instruction.to!)!;
+    const kept = [...live].filter((slot) => slot.remake === undefined);
+    if (!instruction.isClosing)
+      this.#places.push(this.#writer.unit.places.describe(number, instruction.awaits!, kept, spare));
+    const saved = [
+      ...kept.filter((slot) => !slot.isCaptured).map(({ name }) => `${names.frame}.${name}=${name};`),
+      ...spare.map(({ name }) => `${names.frame}.${name}=${runtime}.k(${names.frame},${name});`),
+    ];
+    const cleared = stale.filter((slot) => this.#fields.includes(slot)).map(({ name }) => `${names.frame}.${name}=`);
+    this.#out.push(
+      `${saved.join("")}${cleared.length === 0 ? "" : `${cleared.join("")}void 0;`}return ${runtime}.a(${names.frame},${number},${names.result});`,
+    );
+    this.#out.push(`\ncase ${number}:`);
+    if (this.#usesHandlers) this.#out.push(this.#handlerText(instruction.handler));
+    for (const slot of live) {
+      if (slot.remake === undefined || !slot.isPerTurn) continue;
+      const bound = this.#boundBy(slot.remake);
+      this.#out.push(
+        `{const ${[...bound].map(([each, name]) => `${name}=${each.name}`).join(",") || `${names.args}$=0`};${slot.name}=`,
+        ...this.#text(slot.remake, bound),
+        ";}",
+      );
+    }
+    // Only now, because the handler may call the functions of this iteration, which were created above.
+    this.#out.push(`if(${names.failed})throw ${names.value};`);
+  }
+
+  /**
+   * Variables of the current iteration that a function created here uses. The function captures the values that they
+   * have now.
+   */
+  #boundBy(text: readonly Piece[]): Map<Slot, string> {
+    const bound = new Map<Slot, string>();
+    for (const piece of text)
+      if (typeof piece === "object" && "slot" in piece && piece.isInner && piece.slot.isPerTurn)
+        bound.set(piece.slot, `${this.#writer.unit.names.args}${piece.slot.index}`);
+    return bound;
+  }
+
+  #text(text: readonly Piece[], bound?: ReadonlyMap<Slot, string>): OutputPiece[] {
+    return text.map((piece) => {
+      if (typeof piece === "string" || "start" in piece) return piece;
+      if ("label" in piece) return String(this.#numbers.get(piece.label)!);
+      const name = (piece.isInner ? bound?.get(piece.slot) : undefined) ?? piece.slot.name;
+      return piece.at === undefined ? name : { name, at: piece.at };
+    });
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * The data from which a step's text is made. Pieces are generated text, ranges of the source, and uses of the step's
+ * own variables and labels. Instructions are pieces together with what control flow does there. Makes no decisions.
+ */
+import type { Node } from "../text/ast.ts";
+import type { Scope, Variable } from "./variables.ts";
+
+/** A value that the step keeps for itself: `role` says which of those that it has for `node`. */
+export interface Temporary {
+  readonly node: Node;
+  readonly role: string;
+}
+
+/** A variable of a step. While the function waits, the frame keeps it if it is needed afterwards. */
+export class Slot {
+  /** Its name in the step's text, and the name of its field in the frame. */
+  readonly name: string;
+  readonly content: Variable | Scope | Temporary;
+  /**
+   * Created again in each iteration of a loop that the step goes through: functions must capture its value, not the
+   * variable.
+   */
+  readonly isPerTurn: boolean;
+  /** Set by the frame's constructor and never written after that. */
+  readonly isCaptured: boolean;
+  /**
+   * For a function that is created again instead of being stored: the text that creates it, with the slots that it
+   * needs.
+   */
+  remake: readonly Piece[] | undefined;
+  index = 0;
+
+  constructor(
+    name: string,
+    content: Slot["content"],
+    options: { readonly isPerTurn?: boolean; readonly isCaptured?: boolean } = {},
+  ) {
+    this.name = name;
+    this.content = content;
+    this.isPerTurn = options.isPerTurn ?? false;
+    this.isCaptured = options.isCaptured ?? false;
+  }
+}
+
+export class Label {
+  /** The handler that catches errors after this label. */
+  readonly handler: Label | undefined;
+  number = -1;
+
+  constructor(handler: Label | undefined) {
+    this.handler = handler;
+  }
+}
+
+export interface SourceRange {
+  readonly start: number;
+  readonly end: number;
+}
+
+export interface SlotUse {
+  readonly slot: Slot;
+  /** The use is inside a function, which may be called later. */
+  readonly isInner: boolean;
+  /** Where the name is in the source; undefined for generated uses. */
+  readonly at: number | undefined;
+  /** The slot only gets a value here; its old value is not read. */
+  readonly isTarget?: boolean;
+}
+
+export interface LabelUse {
+  readonly label: Label;
+  /** Slots that have got a new value by the time control arrives there. */
+  readonly sets?: readonly Slot[];
+}
+
+export type Piece = string | SourceRange | SlotUse | LabelUse;
+
+export interface Instruction {
+  /**
+   * code: a statement. branch: jumps to `to` if `text` is true. jump: jumps to `to`. wait: waits for the value of
+   * `text` and continues at `to`. end: `text` leaves the function or throws. label: control may arrive at `to` from
+   * elsewhere.
+   */
+  readonly kind: "code" | "branch" | "jump" | "wait" | "end" | "label";
+  readonly text: readonly Piece[];
+  /** The slots that the instruction overwrites. */
+  readonly sets: readonly Slot[];
+  readonly to: Label | undefined;
+  readonly handler: Label | undefined;
+  /** For `wait`: the `await` or `for await`, or the loop whose iterator is being closed. */
+  readonly awaits: Node | undefined;
+  readonly isClosing: boolean;
+  /** In a `catch` or `finally` block. */
+  readonly isInBlock: boolean;
+}
+
+/** The slots whose value the text reads. */
+export function slotsOf(text: readonly Piece[]): Slot[] {
+  const found: Slot[] = [];
+  for (const piece of text)
+    if (typeof piece === "object" && "slot" in piece && piece.isTarget !== true) found.push(piece.slot);
+  return found;
+}
+
+export function labelsOf(text: readonly Piece[]): LabelUse[] {
+  const found: LabelUse[] = [];
+  for (const piece of text) if (typeof piece === "object" && "label" in piece) found.push(piece);
+  return found;
+}

@@ -1,0 +1,289 @@
+/**
+ * One async function while it is compiled into a step: its slots, the variables that it captures from the functions
+ * around it, and its instructions so far. await-statements.ts and await-expressions.ts cut statements and expressions
+ * into instructions; step-output.ts makes the step's text from them.
+ */
+import { assert } from "../../base/assert.ts";
+import type { Node } from "../text/ast.ts";
+import type { AsyncNames } from "./async-names.ts";
+import type { AwaitPlaces } from "./await-places.ts";
+import type { Storage } from "./async-storage.ts";
+import { type Instruction, Label, type Piece, Slot } from "./step-text.ts";
+import type { Scope, Variable } from "./variables.ts";
+
+/** The data that an outermost async function shares with all functions inside it. */
+export interface AsyncUnit {
+  readonly code: string;
+  readonly storage: Storage;
+  readonly names: AsyncNames;
+  readonly places: AwaitPlaces;
+  /** All names that are assigned to somewhere in the module, so that they may not be constants. */
+  readonly changing: ReadonlySet<string>;
+  /**
+   * Compiles an inner function at the first request. The result contains the name of its frame class, which is in
+   * scope.
+   */
+  compileInner(node: Node): CompiledInner;
+}
+
+export interface CompiledInner {
+  readonly frames: string;
+  /** What its frames capture from the functions around it: variables, or the shared objects of scopes. */
+  readonly captured: readonly (Variable | Scope)[];
+}
+
+/**
+ * A `try … finally`, or a loop whose iterator must be closed, while its inside is compiled. Every way out goes through
+ * `entry`.
+ */
+export interface Finally {
+  readonly entry: Label;
+  /**
+   * How control left the inside: 0 at its end, 1 by an error, 2 by `return`; a higher number is an index into `exits`
+   * plus 3.
+   */
+  readonly how: Slot;
+  readonly value: Slot;
+  readonly exits: { readonly to: Label; readonly depth: number }[];
+}
+
+export interface JumpLabels {
+  readonly onBreak: Label;
+  readonly onContinue: Label | undefined;
+  /**
+   * How many `finals` still surround the code that runs after a `break`. `continueDepth` is the same for `continue`.
+   */
+  readonly depth: number;
+  readonly continueDepth: number;
+}
+
+export class StepWriter {
+  readonly unit: AsyncUnit;
+  readonly node: Node;
+  readonly instructions: Instruction[] = [];
+  readonly slots: Slot[] = [];
+  /** Slots for everything that the function captures from the functions around it. */
+  readonly captured = new Map<Variable | Scope, Slot>();
+  /** Functions that are created again at the beginning of the step. */
+  readonly remade: Slot[] = [];
+  /** Functions whose text is being repeated at the moment. Variables that they declare keep their names. */
+  readonly #remaking: Node[] = [];
+  readonly #own = new Map<Variable | Scope, Slot>();
+  readonly jumps = new Map<Node, JumpLabels>();
+  readonly finals: Finally[] = [];
+  handler: Label | undefined;
+  /** `catch` blocks so far. */
+  catches = 0;
+  /** How many `catch` and `finally` blocks are open. */
+  blocks = 0;
+  #renderRemade: (node: Node) => Piece[];
+
+  constructor(
+    unit: AsyncUnit,
+    node: Node,
+    captured: readonly (Variable | Scope)[],
+    renderRemade: (writer: StepWriter, node: Node) => Piece[],
+  ) {
+    this.unit = unit;
+    this.node = node;
+    this.#renderRemade = (body) => renderRemade(this, body);
+    for (const key of captured)
+      this.captured.set(
+        key,
+        this.#addSlot("scope" in key ? unit.names.forVariable(key) : unit.names.forScope(), key, { isCaptured: true }),
+      );
+  }
+
+  // ---- slots
+
+  #addSlot(
+    name: string,
+    content: Slot["content"],
+    options?: { readonly isPerTurn?: boolean; readonly isCaptured?: boolean },
+  ): Slot {
+    const slot = new Slot(name, content, options);
+    slot.index = this.slots.length;
+    this.slots.push(slot);
+    return slot;
+  }
+
+  /** A slot for a value that belongs to an expression or statement which waits. */
+  temporary(node: Node, role: string): Slot {
+    return this.#addSlot(this.unit.names.temporary(), { node, role });
+  }
+
+  /** The text that refers to a variable in the step. Undefined if the variable stays as it was written. */
+  reference(variable: Variable, isInner: boolean, at: number | undefined, isTarget = false): Piece[] | undefined {
+    const { storage } = this.unit;
+    const { scope } = variable;
+    const isOwn = scope.owner === this.node;
+    if (!isOwn && [this.node, ...this.#remaking].some((node) => storage.variables.isWithin(scope.owner, node)))
+      return undefined;
+    if (isOwn && !storage.isInStep(variable)) return undefined;
+    const slot = (found: Slot): Piece => ({ slot: found, isInner, at, isTarget });
+    if (storage.isRemade(variable)) return [slot(this.#remadeSlot(variable))];
+    if (storage.isShared(variable)) return [{ slot: this.scopeSlot(scope), isInner, at }, `.${variable.field}`];
+    if (isOwn) return [slot(this.#ownSlot(variable))];
+    return [slot(this.#capturedSlot(variable))];
+  }
+
+  #ownSlot(variable: Variable): Slot {
+    let slot = this.#own.get(variable);
+    if (slot === undefined) {
+      slot = this.#addSlot(this.unit.names.forVariable(variable), variable, {
+        isPerTurn: this.unit.storage.isPerTurn(variable.scope),
+      });
+      this.#own.set(variable, slot);
+    }
+    return slot;
+  }
+
+  /** The slot of the object that holds those variables of a scope that inner functions share. */
+  scopeSlot(scope: Scope): Slot {
+    if (scope.owner !== this.node) return this.#capturedSlot(scope);
+    let slot = this.#own.get(scope);
+    if (slot === undefined) {
+      slot = this.#addSlot(this.unit.names.forScope(), scope, { isPerTurn: this.unit.storage.isPerTurn(scope) });
+      this.#own.set(scope, slot);
+    }
+    return slot;
+  }
+
+  #capturedSlot(key: Variable | Scope): Slot {
+    const slot = this.captured.get(key);
+    assert(slot !== undefined, "what a function takes from around it is known before it is compiled");
+    return slot;
+  }
+
+  /**
+   * The slot of a function that is created again: at the beginning of the step, or at its declaration in each iteration
+   * of its loop.
+   */
+  #remadeSlot(variable: Variable): Slot {
+    let slot = this.#own.get(variable);
+    if (slot === undefined) {
+      const isPerTurn = variable.scope.owner === this.node && this.unit.storage.isPerTurn(variable.scope);
+      slot = this.#addSlot(this.unit.names.forVariable(variable), variable, { isPerTurn });
+      this.#own.set(variable, slot);
+      slot.remake = [];
+      // These functions refer to each other's variables instead of capturing their values, because the other function
+      // may not exist yet.
+      this.#remaking.push(variable.body!);
+      slot.remake = this.#renderRemade(variable.body!).map((piece) =>
+        typeof piece === "object" && "slot" in piece && piece.slot.remake !== undefined
+          ? { ...piece, isInner: false }
+          : piece,
+      );
+      this.#remaking.pop();
+      if (!isPerTurn) this.remade.push(slot);
+    }
+    return slot;
+  }
+
+  /**
+   * Handles the declaration of a function that is created again. If the beginning of the step creates it, there is
+   * nothing left to do.
+   */
+  declareRemade(variable: Variable): void {
+    const slot = this.#remadeSlot(variable);
+    if (slot.isPerTurn) this.set(slot, slot.remake!);
+  }
+
+  // ---- instructions
+
+  add(
+    kind: Instruction["kind"],
+    text: readonly Piece[],
+    more: {
+      readonly sets?: readonly Slot[];
+      readonly to?: Label;
+      readonly awaits?: Node;
+      readonly isClosing?: boolean;
+    } = {},
+  ): void {
+    this.instructions.push({
+      kind,
+      text,
+      sets: more.sets ?? [],
+      to: more.to,
+      handler: this.handler,
+      awaits: more.awaits,
+      isClosing: more.isClosing === true,
+      isInBlock: this.blocks > 0,
+    });
+  }
+
+  code(text: readonly Piece[]): void {
+    this.add("code", text);
+  }
+
+  set(slot: Slot, value: readonly Piece[]): void {
+    this.add("code", [{ slot, isInner: false, at: undefined, isTarget: true }, "=", ...value], { sets: [slot] });
+  }
+
+  label(handler = this.handler): Label {
+    return new Label(handler);
+  }
+
+  place(label: Label): void {
+    assert(label.handler === this.handler, "a label is placed where its handler is in force");
+    this.add("label", [], { to: label });
+  }
+
+  jump(to: Label): void {
+    this.add("jump", [], { to });
+  }
+
+  /**
+   * Waits for `value`. Returns the text that refers to the result. `awaits`: the `await` or `for await`; or, with
+   * `isClosing`, the loop whose iterator is closed.
+   */
+  wait(value: readonly Piece[], awaits: Node, isClosing = false): Piece[] {
+    const to = this.label();
+    this.add("wait", value, { to, awaits, isClosing });
+    return [this.unit.names.value];
+  }
+
+  /** The text of a jump to `to` that passes through all `finally` blocks on the way. */
+  leave(to: Label, depth: number): Piece[] {
+    const inner = this.finals.at(-1);
+    if (inner === undefined || this.finals.length <= depth) return this.#goTo(to);
+    let index = inner.exits.findIndex((exit) => exit.to === to);
+    if (index < 0) index = inner.exits.push({ to, depth }) - 1;
+    return [
+      target(inner.how),
+      `=${index + 3};`,
+      target(inner.value),
+      "=0;",
+      ...this.#goTo(inner.entry, [inner.how, inner.value]),
+    ];
+  }
+
+  #goTo(label: Label, sets: readonly Slot[] = []): Piece[] {
+    const { names } = this.unit;
+    return [`${names.next}=`, { label, sets }, `;continue ${names.loop}`];
+  }
+
+  /** The text of a `return`, without braces. `value` is undefined for a `return` without a value. */
+  leaveWith(value: readonly Piece[] | undefined): Piece[] {
+    const inner = this.finals.at(-1);
+    if (inner === undefined) return value === undefined ? ["return"] : ["return ", ...value];
+    return [
+      target(inner.value),
+      "=",
+      ...(value ?? ["void 0"]),
+      ";",
+      target(inner.how),
+      "=2;",
+      ...this.#goTo(inner.entry, [inner.how, inner.value]),
+    ];
+  }
+}
+
+function target(slot: Slot): Piece {
+  return { slot, isInner: false, at: undefined, isTarget: true };
+}
+
+export function use(slot: Slot): Piece {
+  return { slot, isInner: false, at: undefined };
+}

@@ -1,0 +1,265 @@
+/**
+ * Writes the text of a statement or expression that stays whole within a step. The text stays as it was written, except
+ * for names of variables that are now kept elsewhere, jumps to places that are now part of the step, inner async
+ * functions, and `Promise`.
+ */
+import { bare, forEachChild, isFunction, type Node } from "../text/ast.ts";
+import { runtime } from "./async-names.ts";
+import { isDurable } from "./async-storage.ts";
+import { Refusal } from "../text/compile-error.ts";
+import type { Piece } from "./step-text.ts";
+import type { StepWriter } from "./step-writer.ts";
+import { namesIn, Scope } from "./variables.ts";
+
+interface Replacement {
+  readonly start: number;
+  readonly end: number;
+  readonly text: readonly Piece[];
+}
+
+/** `replaced`: for parts that were already compiled, their new text. */
+export function render(writer: StepWriter, node: Node, replaced?: ReadonlyMap<Node, readonly Piece[]>): Piece[] {
+  const renderer = new Renderer(writer, replaced);
+  renderer.visit(node, false);
+  return renderer.textOf(node.start, node.end);
+}
+
+/** The text, an expression, of a function that the step creates again. */
+export function renderFunction(writer: StepWriter, node: Node): Piece[] {
+  const renderer = new Renderer(writer, undefined);
+  renderer.visit(node, true);
+  return renderer.textOf(node.start, node.end);
+}
+
+class Renderer {
+  readonly #writer: StepWriter;
+  readonly #replaced: ReadonlyMap<Node, readonly Piece[]> | undefined;
+  readonly #replacements: Replacement[] = [];
+  /** Where expression statements begin: a parenthesis there might continue the line before. */
+  readonly #statementStarts = new Set<number>();
+
+  constructor(writer: StepWriter, replaced: ReadonlyMap<Node, readonly Piece[]> | undefined) {
+    this.#writer = writer;
+    this.#replaced = replaced;
+  }
+
+  textOf(start: number, end: number): Piece[] {
+    const pieces: Piece[] = [];
+    let from = start;
+    this.#replacements.sort((a, b) => a.start - b.start || a.end - b.end);
+    for (const each of this.#replacements) {
+      if (each.start > from) pieces.push({ start: from, end: each.start });
+      pieces.push(...each.text);
+      from = each.end;
+    }
+    if (end > from) pieces.push({ start: from, end });
+    return pieces;
+  }
+
+  #replace(start: number, end: number, text: readonly Piece[]): void {
+    this.#replacements.push({ start, end, text });
+  }
+
+  /** `isInner`: the node is inside a function, which may be called later. */
+  visit(node: Node, isInner: boolean): void {
+    const replaced = this.#replaced?.get(node);
+    if (replaced !== undefined) return this.#replace(node.start, node.end, replaced);
+    const { unit } = this.#writer;
+    const { storage } = unit;
+    if (isFunction(node)) {
+      if (isDurable(node)) return this.#asyncFunction(node);
+      if (node["async"] === true) throw new Refusal(node.start, "an async generator is made inside an async function");
+      for (const parameter of node["params"] as Node[]) this.visit(parameter, true);
+      return this.visit(node["body"], true);
+    }
+    switch (node.type) {
+      case "Identifier": {
+        const text = this.#name(node, isInner);
+        if (text !== undefined) this.#replace(node.start, node.end, text);
+        return;
+      }
+      case "ExpressionStatement":
+        this.#statementStarts.add(node.start);
+        break;
+      case "Property":
+        return this.#property(node, isInner);
+      case "MemberExpression":
+        this.visit(node["object"], isInner);
+        if (node["computed"] === true) this.visit(node["property"], isInner);
+        return;
+      case "CallExpression":
+      case "TaggedTemplateExpression":
+        if (this.#isUsingHelper(node)) return this.#replace(node.start, node.end, [`${runtime}.u()`]);
+        this.#callee(node["callee"] ?? node["tag"], isInner);
+        break;
+      case "AssignmentExpression":
+        if (node["operator"] === "=" && node["left"].type === "Identifier") {
+          const text = this.#name(node["left"], isInner, true);
+          if (text !== undefined) this.#replace(node["left"].start, node["left"].end, text);
+          return this.visit(node["right"], isInner);
+        }
+        break;
+      case "VariableDeclaration":
+        if (node["kind"] === "var" && !isInner) return this.#var(node);
+        break;
+      case "LabeledStatement":
+        return this.visit(node["body"], isInner);
+      case "BreakStatement":
+      case "ContinueStatement": {
+        const jumps = this.#writer.jumps.get(storage.variables.targets.get(node)!);
+        if (isInner || jumps === undefined) return;
+        const way =
+          node.type === "BreakStatement"
+            ? this.#writer.leave(jumps.onBreak, jumps.depth)
+            : this.#writer.leave(jumps.onContinue!, jumps.continueDepth);
+        return this.#replace(node.start, node.end, ["{", ...way, "}"]);
+      }
+      case "ReturnStatement":
+        if (isInner || this.#writer.finals.length === 0) break;
+        return this.#replace(node.start, node.end, [
+          "{",
+          ...this.#writer.leaveWith(node["argument"] === null ? undefined : render(this.#writer, node["argument"])),
+          "}",
+        ]);
+    }
+    forEachChild(node, (child) => this.visit(child, isInner));
+  }
+
+  #name(node: Node, isInner: boolean, isTarget = false): Piece[] | undefined {
+    const variable = this.#writer.unit.storage.variables.meaning.get(node);
+    if (variable === undefined) return node["name"] === "Promise" ? [`${runtime}.P`] : undefined;
+    return this.#writer.reference(variable, isInner, node.start, isTarget);
+  }
+
+  /** `{x}` becomes `{x: …}` if x has another name now. */
+  #property(node: Node, isInner: boolean): void {
+    const value: Node = node["value"];
+    if (node["computed"] === true) this.visit(node["key"], isInner);
+    if (node["method"] === true && isDurable(value)) return this.#asyncMethod(node);
+    if (node["shorthand"] === true) {
+      const name = value.type === "AssignmentPattern" ? value["left"] : value;
+      const text = this.#replaced?.get(name) ?? this.#name(name, isInner);
+      // `__proto__: …` would set the prototype.
+      const key = name["name"] === "__proto__" ? `["__proto__"]` : (name["name"] as string);
+      if (text !== undefined) this.#replace(name.start, name.end, [`${key}:`, ...text]);
+      if (value.type === "AssignmentPattern") this.visit(value["right"], isInner);
+      return;
+    }
+    this.visit(value, isInner);
+  }
+
+  /** Makes sure that `f()` does not get the object that now holds `f` as `this`. */
+  #callee(callee: Node, isInner: boolean): void {
+    if (callee.type !== "Identifier" || this.#replaced?.has(callee) === true) return;
+    const text = this.#name(callee, isInner);
+    if (text === undefined || text.length < 2) return;
+    this.#replace(callee.start, callee.start, [this.#statementStarts.has(callee.start) ? "0,(0," : "(0,"]);
+    this.#replace(callee.end, callee.end, [")"]);
+  }
+
+  /** A `var` in a statement that stays whole declares a variable of the function, so here it only assigns. */
+  #var(node: Node): void {
+    const declarations = node["declarations"] as { id: Node; init: Node | null }[];
+    const names = namesIn(node);
+    const moved = names.some((name) => {
+      const text = this.#name(name, false);
+      return (
+        text !== undefined && (text.length > 1 || (text[0] as { slot: { name: string } }).slot.name !== name["name"])
+      );
+    });
+    if (!moved) {
+      // The step declares the variable as `var` too, which does no harm.
+      for (const { init } of declarations) if (init !== null) this.visit(init, false);
+      for (const { id } of declarations) if (id.type !== "Identifier") this.visit(id, false);
+      for (const { id } of declarations) if (id.type === "Identifier") this.#name(id, false);
+      return;
+    }
+    const parent = this.#writer.unit.storage.variables.parents.get(node);
+    const isHead = parent?.type === "ForInStatement" || parent?.type === "ForOfStatement";
+    const text: Piece[] = [];
+    for (const { id, init } of declarations) {
+      if (init === null && !isHead) continue;
+      if (text.length > 0) text.push(",");
+      const pattern = render(this.#writer, id);
+      if (init === null) text.push(...pattern);
+      else
+        text.push(
+          id.type === "ObjectPattern" ? "(" : "",
+          ...pattern,
+          "=",
+          ...render(this.#writer, init),
+          id.type === "ObjectPattern" ? ")" : "",
+        );
+    }
+    const end = parent?.type === "ForStatement" || isHead ? "" : ";";
+    this.#replace(node.start, node.end, text.length === 0 ? [end] : [...text, end]);
+  }
+
+  #isUsingHelper(node: Node): boolean {
+    const callee: Node | undefined = node["callee"];
+    return (
+      callee?.type === "MemberExpression" &&
+      callee["object"].name === "babelHelpers" &&
+      callee["property"].name === "usingCtx"
+    );
+  }
+
+  // ---- inner async functions
+
+  #asyncFunction(node: Node): void {
+    const { args } = this.#writer.unit.names;
+    const call = this.#start(node);
+    if (node.type === "ArrowFunctionExpression")
+      return this.#replace(node.start, node.end, [`(...${args})=>`, ...call(args)]);
+    this.#replace(node.start, node.end, [`function ${node["id"]?.name ?? ""}(...${args}){return `, ...call(args), "}"]);
+  }
+
+  #asyncMethod(property: Node): void {
+    const { args } = this.#writer.unit.names;
+    const key: Node = property["key"];
+    const value: Node = property["value"];
+    // Removes the `async` before the key.
+    const from = property["computed"] === true ? this.#writer.unit.code.lastIndexOf("[", key.start) : key.start;
+    this.#replace(property.start, from, []);
+    this.#replace(value.start, value.end, [`(...${args}){return `, ...this.#start(value)(args), "}"]);
+  }
+
+  #start(node: Node): (args: string) => Piece[] {
+    const writer = this.#writer;
+    const { frames, captured } = writer.unit.compileInner(node);
+    const given: Piece[] = [];
+    for (const key of captured) {
+      if (given.length > 0) given.push(",");
+      if (key instanceof Scope) given.push({ slot: writer.scopeSlot(key), isInner: true, at: undefined });
+      else given.push(...(writer.reference(key, true, undefined) ?? [key.name]));
+    }
+    return (args) => [`${runtime}.s(${frames},this,${args}`, ...(given.length === 0 ? [] : [",[", ...given, "]"]), ")"];
+  }
+}
+
+/**
+ * Whether evaluating the node later, after an await, gives the same value and has no effect. Then its value need not be
+ * kept.
+ */
+export function isSteady(writer: StepWriter, node: Node): boolean {
+  const inner = bare(node);
+  if (isFunction(inner)) return true;
+  switch (inner.type) {
+    case "Literal":
+      return inner["regex"] === undefined;
+    case "ThisExpression":
+    case "Super":
+      return true;
+    case "TemplateLiteral":
+      return inner["expressions"].length === 0;
+    case "UnaryExpression":
+      return inner["operator"] !== "delete" && bare(inner["argument"]).type === "Literal";
+    case "Identifier": {
+      const variable = writer.unit.storage.variables.meaning.get(inner);
+      if (variable !== undefined) return variable.isConstant;
+      return !writer.unit.changing.has(inner["name"]);
+    }
+    default:
+      return false;
+  }
+}

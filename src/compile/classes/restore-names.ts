@@ -1,0 +1,190 @@
+/**
+ * Gives the classes and private members of a bundle the names that they have in its sources, with the help of its source
+ * map. The classes' names are written into notes, which the write barrier reads. If there is no map, the notes say which
+ * names a minifier has chosen, and the heap refuses to store objects of these classes.
+ */
+import MagicString from "magic-string";
+import { bare, forEachChild, isClass, type Node } from "../text/ast.ts";
+import { classPathOf } from "../text/class-path.ts";
+import { constructorOf } from "./constructor-fields.ts";
+import { earlierMapOf } from "../text/earlier-map.ts";
+import type { TextRange } from "../text/flat-text.ts";
+import { bundledClasses } from "./minified-names.ts";
+import { OriginalClasses } from "./original-classes.ts";
+import { BundleMap, type OriginalPlace } from "../text/source-map.ts";
+import type { StrippedModule } from "../text/strip-types.ts";
+
+/** What is known about a class of a bundle. */
+export interface ClassNote {
+  /** The name under which to register the class. */
+  readonly name?: string;
+  /** The name that earlier versions of MaceKen took from the source map, if it differs. */
+  readonly former?: string;
+  /** Names that a minifier has chosen: of the class, and of private members, with "#". */
+  readonly minified?: readonly string[];
+  /** The private names in the bundle that now have others, with "#". */
+  readonly renamed?: Readonly<Record<string, string>>;
+  /** The private fields, with "#", for which a compiler has made variables, by the names of these. */
+  readonly tables?: Readonly<Record<string, string>>;
+}
+
+export interface BundleInput {
+  readonly code: string;
+  readonly filename: string;
+  readonly classPath: string;
+  readonly program: Node;
+  readonly comments: () => readonly TextRange[];
+}
+
+const noteStart = "maceken:";
+
+/** The note that `restoreNames` has put into a class. */
+export function noteOf(definition: Node): ClassNote {
+  const [first] = definition["body"].body as Node[];
+  const text: unknown = first?.type === "StaticBlock" ? first["body"][0]?.expression?.value : undefined;
+  return typeof text === "string" && text.startsWith(noteStart)
+    ? (JSON.parse(text.slice(noteStart.length)) as ClassNote)
+    : {};
+}
+
+/** Undefined if the module needs no notes: it is no bundle, or has no class, or neither a map nor a minifier's names. */
+export function restoreNames(input: BundleInput): StrippedModule | undefined {
+  const found = bundledClasses(input.code, input.program, input.classPath, input.comments);
+  const isMinified = found.some(({ name, written, privates }) => name !== written || privates.length > 0);
+  const sources = found.length === 0 ? undefined : sourcesOf(input, isMinified);
+  const classes = found.map((each) => ({
+    ...each,
+    original: sources?.nameOf(each.definition),
+    members: privateNames(each.definition, sources),
+  }));
+  const output = new MagicString(input.code);
+  const taken = new Set<string>();
+  for (const { definition, name, written, original, privates, members } of classes) {
+    const isKnown = original !== undefined && !taken.has(original.name);
+    if (isKnown) taken.add(original.name);
+    const tables = sources === undefined ? {} : tableNames(definition, sources);
+    const minified = privates.filter((each) => !members.has(each)).map((each) => `#${each}`);
+    if (!isKnown && name === undefined) minified.unshift(definition["id"]?.name ?? "class");
+    const note: ClassNote = {
+      ...(isKnown ? original : name === undefined ? {} : { name: `${input.classPath}#${name}` }),
+      ...(minified.length > 0 ? { minified } : {}),
+      ...(members.size > 0
+        ? { renamed: Object.fromEntries([...members].map(([from, to]) => [`#${from}`, `#${to}`])) }
+        : {}),
+      ...(Object.keys(tables).length > 0 ? { tables } : {}),
+    };
+    if (isKnown || minified.length > 0 || name !== written)
+      output.appendRight(definition["body"].start + 1, `static{${JSON.stringify(noteStart + JSON.stringify(note))}}`);
+  }
+  if (sources !== undefined)
+    renamePrivates(input.program, new Map(classes.map((each) => [each.definition, each.members])), output);
+  if (!output.hasChanged()) return undefined;
+  const { names, mappings } = output.generateMap({ source: input.filename, hires: "boundary" });
+  return { code: output.toString(), map: { version: 3, sources: [input.filename], names, mappings }, helper: "" };
+}
+
+interface Sources {
+  nameOf(definition: Node): { readonly name: string; readonly former?: string } | undefined;
+  /** The private name of the class member of which the node was made. */
+  privateAt(node: Node): string | undefined;
+}
+
+/** A file that a compiler made from one other is no bundle: it has the names of its source anyway. */
+function sourcesOf({ code, filename }: BundleInput, isMinified: boolean): Sources | undefined {
+  const text = earlierMapOf(filename, code)?.text;
+  if (text === undefined) return undefined;
+  let map: BundleMap;
+  try {
+    map = new BundleMap(text, filename, code);
+  } catch {
+    return undefined;
+  }
+  if (!isMinified && map.sourceCount < 2) return undefined;
+  const known = new Map<string, OriginalClasses | undefined>();
+  const classesOf = (source: string): OriginalClasses | undefined => {
+    if (!known.has(source)) {
+      const content = map.contentOf(source);
+      known.set(source, content === undefined ? undefined : new OriginalClasses(map.fileOf(source), content));
+    }
+    return known.get(source);
+  };
+  return {
+    nameOf(definition) {
+      // Terser maps an anonymous class by its parts only.
+      const parts = [definition, definition["id"], definition["superClass"], ...memberNames(definition)];
+      let place: OriginalPlace | undefined;
+      for (const part of parts) if (part) place ??= map.placeOf(part.start);
+      const found = place && classesOf(place.source)?.nameAt(place.line, place.column);
+      if (place === undefined || found === undefined) return undefined;
+      const { name, former } = found;
+      const path = classPathOf(map.fileOf(place.source));
+      return { name: `${path}#${name}`, ...(former === name ? {} : { former: `${path}#${former}` }) };
+    },
+    privateAt(node) {
+      // SWC maps what follows the "#", Terser what stands before the name.
+      const { start }: Node = node["key"] ?? node;
+      const place = map.placeOf(start) ?? map.placeOf(start + 1) ?? map.placeOf(node.start);
+      return place && classesOf(place.source)?.privateAt(place.line, place.column);
+    },
+  };
+}
+
+function memberNames(definition: Node): readonly Node[] {
+  return (definition["body"].body as Node[]).flatMap(({ key }) => (key ? [key as Node] : []));
+}
+
+/** The original names of a class's private members, static ones too, by their names in the bundle. */
+function privateNames(definition: Node, sources: Sources | undefined): ReadonlyMap<string, string> {
+  const names = new Map<string, string>();
+  for (const member of definition["body"].body as Node[]) {
+    if (member["key"]?.type !== "PrivateIdentifier" || names.has(member["key"].name)) continue;
+    const original = sources?.privateAt(member);
+    if (original !== undefined) names.set(member["key"].name, original);
+  }
+  return new Set(names.values()).size === names.size ? names : new Map();
+}
+
+/** Constructors call helpers with the object and the variable: `add(this, a, 1000)` is mapped to `#limit = 1000`. */
+function tableNames(definition: Node, sources: Sources): Readonly<Record<string, string>> {
+  const names: Record<string, string> = {};
+  const visit = (node: Node): void => {
+    if (isClass(node)) return;
+    const given: readonly Node[] = node.type === "CallExpression" ? node["arguments"] : [];
+    if (given.some(({ type }) => type === "ThisExpression"))
+      for (const each of [...given, bare(node["callee"])["object"] as Node | undefined]) {
+        const name = each?.type === "Identifier" ? sources.privateAt(each) : undefined;
+        if (name !== undefined) names[each!["name"]] ??= `#${name}`;
+      }
+    forEachChild(node, visit);
+  };
+  const constructor = constructorOf(definition);
+  if (constructor !== undefined) visit(constructor["body"]);
+  return names;
+}
+
+function renamePrivates(
+  program: Node,
+  renamed: ReadonlyMap<Node, ReadonlyMap<string, string>>,
+  output: MagicString,
+): void {
+  // Members that keep their names must not get in the way of these.
+  const restored = new Set([...renamed.values()].flatMap((names) => [...names.values()]));
+  const visit = (node: Node, scopes: readonly ReadonlyMap<string, string>[]): void => {
+    if (node.type === "PrivateIdentifier") {
+      const name = scopes.findLast((each) => each.has(node["name"]))?.get(node["name"]) ?? node["name"];
+      // Unlike `overwrite`, this keeps a note in front of the name.
+      if (name !== node["name"]) output.update(node.start, node.end, `#${name}`);
+      return;
+    }
+    if (!isClass(node)) return forEachChild(node, (child) => visit(child, scopes));
+    const own = new Map(renamed.get(node));
+    for (const { key } of node["body"].body as Node[]) {
+      if (key?.type !== "PrivateIdentifier" || own.has(key.name)) continue;
+      let free: string = key.name;
+      while (restored.has(free)) free += "_";
+      own.set(key.name, free);
+    }
+    forEachChild(node, (child) => visit(child, child === node["body"] ? [...scopes, own] : scopes));
+  };
+  visit(program, []);
+}

@@ -1,3 +1,0 @@
-/** What the loader needs at its first cache miss. source-compiler.ts loads this file by its name, so the two stay side by side. */
-export * from "./compile-module.ts";
-export * from "./detect-format.ts";

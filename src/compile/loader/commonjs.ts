@@ -1,0 +1,59 @@
+/**
+ * The CommonJS half of the loader. Compiles everything that `require` loads, including ES modules if this version of
+ * Node can `require` them. Works on the main thread and hooks into the same two places as other tools:
+ * Module._extensions and Module.prototype._compile.
+ */
+import { readFileSync } from "node:fs";
+import Module from "node:module";
+import { isAbsolute } from "node:path";
+import { declaredFormat, isCompilable, type ModuleFormat } from "../text/module-format.ts";
+import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
+import { isRuntimeFile } from "./runtime-files.ts";
+import type { SourceCompiler } from "./source-compiler.ts";
+
+interface ModuleInternals {
+  prototype: { _compile(this: Module, content: string, filename: string, format?: string): unknown };
+  _extensions: Record<
+    string,
+    (module: Module & { _compile: ModuleInternals["prototype"]["_compile"] }, filename: string) => unknown
+  >;
+  _resolveFilename(this: unknown, request: string, ...rest: unknown[]): string;
+}
+
+export function installCommonJs(compiler: SourceCompiler): void {
+  const internals = Module as unknown as ModuleInternals;
+  const compile = internals.prototype._compile;
+  internals.prototype._compile = function (content, filename, format) {
+    if (!isAbsolute(filename) || !isCompilable(filename) || isRuntimeFile(filename))
+      return compile.call(this, content, filename, format);
+    // Without a format the text decides, whatever the file's name says: tools such as Next.js compile their own text so.
+    const compiled = compiler.compile(filename, content, knownFormat(format));
+    return compile.call(this, compiled.code, filename, compiled.format);
+  };
+
+  for (const extension of [".ts", ".tsx", ".mts", ".cts"]) {
+    internals._extensions[extension] = (module, filename) =>
+      module._compile(readFileSync(filename, "utf8"), filename, declaredFormat(filename));
+  }
+
+  const resolveFilename = internals._resolveFilename;
+  internals._resolveFilename = function (request, ...rest) {
+    try {
+      return resolveFilename.call(this, request, ...rest);
+    } catch (error) {
+      if (!isNotFound(error)) throw error;
+      for (const other of otherSpecifiers(request)) {
+        try {
+          return resolveFilename.call(this, other, ...rest);
+        } catch {
+          // If every attempt fails, report the error for the specifier that the program contains.
+        }
+      }
+      throw error;
+    }
+  };
+}
+
+function knownFormat(format: string | undefined): ModuleFormat | undefined {
+  return format === "module" || format === "commonjs" ? format : undefined;
+}

@@ -1,0 +1,3 @@
+/** What the loader needs at its first cache miss. source-compiler.ts loads this file by its name, so the two stay side by side. */
+export * from "../module/compile-module.ts";
+export * from "../module/detect-format.ts";

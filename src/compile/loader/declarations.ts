@@ -1,0 +1,49 @@
+/** Finds the classes and types that a program's sources declare, by name. Only reads the sources. */
+import { parseSync } from "oxc-parser";
+import { forEachChild, isClass, type Node } from "../text/ast.ts";
+import { isTypeScript } from "../text/module-format.ts";
+
+export class Declarations {
+  readonly #found = new Map<string, { readonly node: Node; readonly source: string }>();
+
+  /** Of two declarations with the same name, the first one counts. */
+  add(filename: string, source: string): void {
+    const lang = filename.endsWith("x") ? "tsx" : isTypeScript(filename) ? "ts" : "js";
+    const visit = (node: Node): void => {
+      const isDeclaration =
+        isClass(node) || node.type === "TSTypeAliasDeclaration" || node.type === "TSInterfaceDeclaration";
+      const name = isDeclaration ? (node["id"]?.name as string | undefined) : undefined;
+      if (name !== undefined && !this.#found.has(name)) this.#found.set(name, { node, source });
+      forEachChild(node, visit);
+    };
+    visit(parseSync(filename, source, { lang }).program as unknown as Node);
+  }
+
+  get(name: string): Node | undefined {
+    return this.#found.get(name)?.node;
+  }
+
+  /** The names in the `messages` table of a service's class. */
+  messagesOf(className: string): string[] {
+    const members = (this.get(className)?.["body"].body ?? []) as Node[];
+    const table = members.find((member) => member["static"] === true && member["key"]?.name === "messages");
+    const properties = (table?.["value"]?.properties ?? []) as Node[];
+    return properties.flatMap(({ key }) => key?.name ?? key?.value ?? []);
+  }
+
+  /**
+   * The code that gives the objects of a class their first values: the constructor, and the initialisers of fields, by
+   * field.
+   */
+  initialisersOf(className: string): Record<string, string> {
+    const { node, source = "" } = this.#found.get(className) ?? {};
+    if (node === undefined || !isClass(node)) return {};
+    const found: Record<string, string> = {};
+    for (const { type, kind, key, value, static: isStatic } of node["body"].body as Node[]) {
+      if (isStatic || value === null || value === undefined) continue;
+      const isInitial = type === "PropertyDefinition" || kind === "constructor";
+      if (isInitial) found[source.slice(key.start, key.end)] = source.slice(value.start, value.end);
+    }
+    return found;
+  }
+}

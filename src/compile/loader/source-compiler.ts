@@ -1,0 +1,130 @@
+/**
+ * Turns a file's text into the text that Node runs, using the cache. The compiler and its parser are only loaded at the
+ * first cache miss, so a program that was compiled before starts without them. Synchronous, because CommonJS is.
+ */
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { basename } from "node:path";
+import { buildUrl } from "../../base/package-place-node.ts";
+import type { CompileCache } from "./cache.ts";
+import { classPathOf } from "../text/class-path.ts";
+import type { CompiledModule } from "../module/compile-module.ts";
+import { contentHash } from "../text/content-hash.ts";
+import { decoratorsOf } from "../text/decorators.ts";
+import { earlierMapOf, mapChecksum } from "../text/earlier-map.ts";
+import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
+import { isMisread } from "../text/source-encoding.ts";
+
+type Compiler = typeof import("./compiler.ts");
+
+export interface RunnableSource {
+  readonly format: ModuleFormat;
+  readonly code: string;
+}
+
+export interface SourceCompilerOptions {
+  /** See `compilerVersion`. */
+  readonly version: string;
+  /**
+   * Whether to make source maps for JavaScript in node_modules, too. Without them, stack traces show the right lines
+   * (the barrier does not move lines), but columns may be slightly off. With them, Node parses every map at every
+   * start, which doubles the start time of a large program.
+   */
+  readonly dependencyMaps: boolean;
+  /** Whether stack traces lead through the maps of earlier build steps to the sources, as with --enable-source-maps. */
+  readonly earlierMaps: boolean;
+}
+
+export class SourceCompiler {
+  readonly #cache: CompileCache;
+  readonly #version: string;
+  readonly #dependencyMaps: boolean;
+  readonly #earlierMaps: boolean;
+  #compiler: Compiler | undefined;
+
+  constructor(cache: CompileCache, { version, dependencyMaps, earlierMaps }: SourceCompilerOptions) {
+    this.#cache = cache;
+    this.#version = version;
+    this.#dependencyMaps = dependencyMaps;
+    this.#earlierMaps = earlierMaps;
+  }
+
+  /** If `format` is undefined, the syntax decides. Throws MK_COMPILE_FAILED. */
+  compile(filename: string, source: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
+    const classPath = classPathOf(filename);
+    const isOwn = !isDependency(filename);
+    const sourceMap = this.#dependencyMaps || isTypeScript(filename) || isOwn;
+    const followsMap = this.#earlierMaps && isOwn && !isTypeScript(filename);
+    const decorators = decoratorsOf(filename, source);
+    const settings = JSON.stringify([sourceMap, isRetired, decorators]);
+    // What is stated as CommonJS is also what the syntax says.
+    const facts = [classPath, basename(filename), format === "module", settings, sampleOf(source)];
+    const keyWith = (map: string): string => `${this.#version}-${contentHash([...facts, map].join("\n"))}`;
+    // Few modules depend on their map, and reading it takes longer than all the rest: it is not looked at for the others.
+    const plainKey = keyWith("");
+    let mapKey = plainKey;
+    let known = followsMap ? undefined : this.#cache.read(plainKey, source);
+    if (known === undefined && isOwn) {
+      mapKey = keyWith(`${followsMap} ${mapChecksum(filename, source)}`);
+      known = this.#cache.read(mapKey, source);
+    }
+    if (known !== undefined && (format === undefined || format === known.format)) return known;
+    this.#compiler ??= loadCompiler();
+    const { compileModule, detectFormat, explainFormat, inlineMap } = this.#compiler;
+    const decided = format ?? detectFormat(filename, source);
+    let compiled: CompiledModule;
+    try {
+      compiled = compileModule({
+        code: source,
+        filename,
+        format: decided,
+        classPath,
+        sourceMap,
+        isRetired,
+        decorators,
+        isMisread: isOwn && isMisread(filename, source),
+      });
+    } catch (error) {
+      throw decided === "commonjs" && isOwn ? explainFormat(error, filename, source) : error;
+    }
+    const { code, map } = compiled;
+    const earlier = followsMap ? earlierMapOf(filename, source) : undefined;
+    // Without a change, the link to the earlier map still fits.
+    const isSame = code === source && earlier !== undefined;
+    const entry = { format: decided, code: isSame ? code : inlineMap(code, map, filename, earlier) };
+    this.#cache.write(followsMap || compiled.usesMap === true ? mapKey : plainKey, source, entry);
+    return entry;
+  }
+}
+
+function loadCompiler(): Compiler {
+  return withoutWarnings(() => createRequire(import.meta.url)("./compiler.js") as Compiler);
+}
+
+/**
+ * `require` of ES modules works in every version of Node that we support, but some versions warn that it is
+ * experimental. The warning is suppressed.
+ */
+export function withoutWarnings<T>(load: () => T): T {
+  const emitWarning = process.emitWarning;
+  process.emitWarning = () => undefined;
+  try {
+    return load();
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
+
+/** Tells most versions of a file apart, so that they do not take each other's place in the cache. */
+function sampleOf(source: string): string {
+  const middle = source.length >> 1;
+  return `${source.length} ${source.slice(middle, middle + 20)} ${source.slice(-20)}`;
+}
+
+/**
+ * Identifies the compiler, so that a new one does not use what an old one put into the cache. The build has written it
+ * (scripts/build.mjs), so that it stays the same wherever the package is copied to.
+ */
+export function compilerVersion(): string {
+  return readFileSync(new URL("compiler-version", buildUrl), "utf8");
+}

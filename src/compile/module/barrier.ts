@@ -1,0 +1,315 @@
+/**
+ * Walks a module's syntax tree and writes the barrier into the module. Decides which nodes are rewritten and in which
+ * order (outer before inner, as edits.ts requires). The rewriting itself is in write-targets.ts, mutator-calls.ts,
+ * class-registration.ts and class-revival.ts. Reads, declarations of variables and most literals stay unchanged.
+ */
+import { afterDirectives, bare, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
+import { type ClassName, classNamesOf } from "../classes/class-names.ts";
+import { classInfo, persistentFields, privateMembers } from "../classes/class-registration.ts";
+import { guardForRevival } from "../classes/class-revival.ts";
+import { Refusal } from "../text/compile-error.ts";
+import { firstStatements } from "../classes/constructor-fields.ts";
+import { constantsOf, constructorWrites, noConstructorWrites } from "../classes/constructor-writes.ts";
+import { ConstructorFunctions } from "../classes/constructor-functions.ts";
+import type { Edits } from "../text/edits.ts";
+import { FlatText, type TextRange } from "../text/flat-text.ts";
+import { LoweredModule } from "../classes/lowered-module.ts";
+import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import { moduleScopeOf, type ModuleOwner, type ModuleScope, type ModuleWrite } from "../classes/module-scope.ts";
+import { ModuleState } from "../writes/module-state.ts";
+import { type ClassNote, noteOf } from "../classes/restore-names.ts";
+import { callExpression, taggedTemplate } from "../writes/mutator-calls.ts";
+import { chooseNames, preludeText } from "../writes/prelude.ts";
+import { SideTables } from "../classes/side-tables.ts";
+import { misplaced, volatileFields } from "../classes/volatile-fields.ts";
+import { assignmentTarget, deleteTarget, patternTargets, updateTarget } from "../writes/write-targets.ts";
+
+export interface BarrierInput {
+  readonly code: string;
+  readonly program: Node;
+  readonly format: "module" | "commonjs";
+  readonly classPath: string;
+  readonly comments: () => readonly TextRange[];
+  /** A library that is written for MaceKen counts as a part of the program. */
+  readonly owner: ModuleOwner;
+}
+
+/** Something in the module that does not have the effect that it seems to have. */
+export interface Warning {
+  readonly offset: number;
+  readonly message: string;
+}
+
+/** Puts the barrier's edits into `edits`; returns the prelude, which belongs before the statement at `preludeAt`. */
+export function writeBarrier(
+  input: BarrierInput,
+  edits: Edits,
+): { prelude: string; preludeAt: number; warnings: readonly Warning[] } {
+  const state = new ModuleState(input.code, input.format, edits, chooseNames(input.code));
+  const scope = moduleScopeOf(input.program, input.code, input.owner);
+  const walker = new BarrierWalker(
+    state,
+    input.classPath,
+    importsOf(input.program, "volatile"),
+    new LoweredModule(input.program, input.code),
+    new FlatText(input.code, input.comments),
+    scope.writes,
+    input.owner === "library" ? undefined : constantsOf(input.program),
+  );
+  const variables = walker.walkProgram(input.program);
+  const body: readonly Node[] = input.program["body"];
+  const statements = registration(state, input.classPath, scope.constants) + walker.constructorsIn(input.program);
+  const prelude = preludeText({
+    names: state.names,
+    used: state.used,
+    variables,
+    statements,
+    mayRunEarly: mayRunEarly(input),
+  });
+  const first = body.find((statement) => typeof statement["directive"] !== "string");
+  return { prelude, preludeAt: first?.start ?? input.code.length, warnings: walker.warnings };
+}
+
+/**
+ * Whether a function of the module may run before its first statement. That needs a cycle, which only imports can
+ * create, and a function declaration, because no other function exists that early.
+ */
+function mayRunEarly({ program, format }: BarrierInput): boolean {
+  if (format !== "module") return false;
+  const body: readonly Node[] = program["body"];
+  const imports = body.some((statement) => statement["source"] !== undefined && statement["source"] !== null);
+  return imports && body.some((statement) => (statement["declaration"] ?? statement).type === "FunctionDeclaration");
+}
+
+/** Makes known what may be a constant. It is read when the heap needs it. */
+function registration(state: ModuleState, classPath: string, constants: ReadonlyMap<string, string>): string {
+  if (constants.size === 0) return "";
+  const variables = [...constants].map(([name, expression]) => `${name}:()=>${expression}`).join(",");
+  return `${state.use("n")}(${JSON.stringify(classPath)},()=>({${variables}}));`;
+}
+
+const none: readonly ModuleWrite[] = [];
+
+const buildFirst =
+  "Compile the program first, with `tsc` (target ES2022), and start the result: `node --import maceken/register dist/main.js`.";
+const legacyOrBuild = `If they are legacy decorators, as in Nest, TypeORM and class-validator, set "experimentalDecorators" in tsconfig.json. ${buildFirst}`;
+
+class BarrierWalker {
+  readonly #state: ModuleState;
+  readonly #classPath: string;
+  readonly #volatiles: MacekenImports;
+  readonly #module: LoweredModule;
+  /** Calls of `volatile` that were handled already: they mark a field, or are known not to. */
+  readonly #judged = new Set<Node>();
+  readonly warnings: Warning[] = [];
+  #names: ReadonlyMap<Node, ClassName> | undefined;
+  readonly #constructors: ConstructorFunctions;
+  readonly #flatText: FlatText;
+  readonly #writes: ModuleScope["writes"];
+  /** The module's constants. Undefined for a library, whose constructors do not matter. */
+  readonly #constants: ReadonlyMap<string, Node> | undefined;
+  /** For each variable or static field that functions change, the variable that says that this was looked at. */
+  readonly #flags = new Map<string, string>();
+  /** Functions in which a bundler has put whole modules. */
+  readonly #modules = new Set<Node>();
+  /** The declaration in the head of the `for` loop that is being visited. The semicolon of that head ends it. */
+  #loopHead: Node | null = null;
+  readonly #visit = (node: Node): void => this.visit(node);
+
+  constructor(
+    state: ModuleState,
+    classPath: string,
+    volatiles: MacekenImports,
+    module: LoweredModule,
+    flatText: FlatText,
+    writes: ModuleScope["writes"],
+    constants: ReadonlyMap<string, Node> | undefined,
+  ) {
+    this.#constants = constants;
+    this.#state = state;
+    this.#module = module;
+    this.#writes = writes;
+    this.#flatText = flatText;
+    this.#classPath = classPath;
+    this.#volatiles = volatiles;
+    this.#constructors = new ConstructorFunctions(state.code);
+  }
+
+  /**
+   * A statement that gives the heap the constructor functions that the body of `scope` declares; empty if there are
+   * none.
+   */
+  constructorsIn(scope: Node): string {
+    const names = this.#constructors.declaredIn(scope);
+    if (names.length === 0) return "";
+    return `${this.#state.use("i")}(${JSON.stringify(this.#classPath)},()=>({${names.join(",")}}));`;
+  }
+
+  /** Returns the names of the temporaries that the module needs outside of functions. */
+  walkProgram(program: Node): string[] {
+    const state = this.#state;
+    const temporaries: string[] = [];
+    state.functions.push({ node: program, maySuspend: state.format === "module", temporaries });
+    forEachChild(program, this.#visit);
+    state.functions.pop();
+    return state.usesSharedTemporary ? [state.names.t, ...temporaries] : temporaries;
+  }
+
+  visit(node: Node): void {
+    const state = this.#state;
+    if (isFunction(node)) return this.#visitFunction(node);
+    if (isClass(node)) return this.#visitClass(node);
+    for (const write of this.#writes.get(node) ?? none) this.#checkWrite(node, write);
+    switch (node.type) {
+      case "ExpressionStatement":
+        state.statementStarts.add(node.start);
+        this.#noteEnd(node);
+        break;
+      case "VariableDeclaration":
+        if (node !== this.#loopHead) this.#noteEnd(node);
+        break;
+      case "ReturnStatement":
+      case "ThrowStatement":
+      case "BreakStatement":
+      case "ContinueStatement":
+      case "DebuggerStatement":
+      case "DoWhileStatement":
+      case "PropertyDefinition":
+      case "ExportDefaultDeclaration":
+        this.#noteEnd(node);
+        break;
+      case "ForStatement":
+        this.#loopHead = node["init"];
+        break;
+      case "AssignmentExpression":
+        assignmentTarget(state, node);
+        break;
+      case "UpdateExpression":
+        updateTarget(state, node);
+        break;
+      case "UnaryExpression":
+        if (node["operator"] === "delete") deleteTarget(state, node);
+        break;
+      case "CallExpression":
+        // No warning outside of functions: there, the call does not cause anything to be stored.
+        if (state.functions.length > 1 && !this.#judged.has(node) && isCallOf("volatile", node, this.#volatiles))
+          this.warnings.push({ offset: node.start, message: misplaced });
+        this.#constructors.noteCall(node, state.functions.at(-1)!.node);
+        callExpression(state, node);
+        break;
+      case "TaggedTemplateExpression":
+        taggedTemplate(state, node);
+        break;
+      case "ChainExpression":
+        state.enterChain(node);
+        break;
+      case "ForInStatement":
+      case "ForOfStatement":
+        this.#loopHead = node["left"];
+        if (node["left"].type !== "VariableDeclaration") patternTargets(state, node["left"]);
+        break;
+      case "Property":
+        if (node["key"].type === "Literal") this.#modules.add(node["value"]);
+        break;
+      case "ObjectExpression":
+        if (node["properties"].some((property: Node) => property["kind"] === "get" || property["kind"] === "set"))
+          state.wrap(node, `${state.use("u")}(`);
+        break;
+      case "WithStatement":
+        // Inside `with`, an assignment to a plain name may write to this object.
+        state.wrap(node["object"], `${state.use("w")}(`);
+        break;
+      case "AccessorProperty":
+        throw new Refusal(node.start, "auto-accessors (`accessor x`) do not exist in Node yet", undefined, buildFirst);
+      case "Decorator":
+        throw new Refusal(node.start, "decorators do not exist in Node yet", undefined, legacyOrBuild);
+    }
+    forEachChild(node, this.#visit);
+  }
+
+  /** `counter++` becomes `(t1||(t1=m("shop/app#counter")),counter++)`: once it has returned true, `m` is not called again. */
+  #checkWrite(node: Node, { name, object, isStatic }: ModuleWrite): void {
+    const state = this.#state;
+    const key = `${isStatic} ${object ?? ""} ${name}`;
+    let flag = this.#flags.get(key);
+    if (flag === undefined) this.#flags.set(key, (flag = state.moduleVariable()));
+    const call = isStatic
+      ? `${state.use("s")}(${object},${JSON.stringify(name)})`
+      : `${state.use("m")}(${JSON.stringify(`${this.#classPath}#${name}`)}${object === undefined ? "" : `,${object}`})`;
+    state.wrapParenthesised(node, `(${flag}||(${flag}=${call}),`);
+  }
+
+  #noteEnd(node: Node): void {
+    if (this.#state.code[node.end - 1] !== ";") this.#state.edits.endsWithoutSemicolon(node.end);
+  }
+
+  #visitFunction(node: Node): void {
+    const { edits, functions } = this.#state;
+    const temporaries: string[] = [];
+    functions.push({ node, maySuspend: node["async"] === true || node["generator"] === true, temporaries });
+    const body: Node = node["body"];
+    const isExpression = body.type !== "BlockStatement" && body.type !== "FunctionBody";
+    const before = isExpression
+      ? edits.open(body.start, "")
+      : edits.close(afterDirectives(body["body"], body.start + 1), "");
+    const after = isExpression ? edits.close(body.end, "") : undefined;
+    for (const parameter of node["params"] as Node[]) this.visit(parameter);
+    this.visit(body);
+    functions.pop();
+    const constructors = this.constructorsIn(node);
+    if (constructors !== "") before.text = `;${constructors}`;
+    if (temporaries.length === 0) return;
+    before.text = `${isExpression ? "{" : ";"}var ${temporaries.join(",")};${constructors}${isExpression ? "return (" : ""}`;
+    if (after !== undefined) after.text = ")}";
+  }
+
+  #visitClass(node: Node): void {
+    const state = this.#state;
+    // Most modules have no classes.
+    this.#names ??= classNamesOf(state.functions[0]!.node, state.code, this.#classPath);
+    const { name, former } = this.#names.get(node)!;
+    const note = noteOf(node);
+    const registered = note.name ?? `${this.#classPath}#${name}`;
+    const block = state.edits.close(node["body"].start + 1, "");
+    const staticText = privateMembers(node).length > 0 ? guardForRevival(state, node) : "";
+    const first = firstStatements(node, this.#module);
+    const tables = new SideTables(state, node, { name, former, tables: note.tables }, first, this.#module);
+    const volatiles = volatileFields(node, this.#volatiles, this.#module, tables, (call, message) => {
+      this.#judged.add(call);
+      this.warnings.push({ offset: call.start, message });
+    });
+    for (const { value } of volatiles) this.#judged.add(bare(value));
+    const writes = this.#constants === undefined ? noConstructorWrites : constructorWrites(node, this.#constants);
+    const fields = persistentFields(node, volatiles, tables, first, this.#module, writes);
+    // The registration repeats the initialisers, with the barrier but without the guards around them.
+    const since = state.edits.mark();
+    for (const decorator of node["decorators"] ?? []) this.visit(decorator);
+    if (node["superClass"] !== null) this.visit(node["superClass"]);
+    this.visit(node["body"]);
+    const isLocal = state.functions.some((each, depth) => depth > 0 && !this.#modules.has(each.node));
+    const info = classInfo(
+      state,
+      { definition: node, volatiles, fields, tables, writes },
+      this.#flatText,
+      since,
+      isLocal,
+    );
+    const noted = withNote(info, note, tables.renamed, registered, `${this.#classPath}#${former}`);
+    block.text = `static{${state.use("r")}(this,${JSON.stringify(registered)}${noted === undefined ? "" : `,${noted}`});${staticText}}`;
+  }
+}
+
+/** Adds what is known about the names of the class and its private members to the text for the heap. */
+function withNote(
+  info: string | undefined,
+  note: ClassNote,
+  tables: Readonly<Record<string, string>>,
+  registered: string,
+  former: string,
+): string | undefined {
+  const parts: string[] = [];
+  if (note.minified !== undefined) parts.push(`minified:${JSON.stringify(note.minified)}`);
+  const names = [former, ...(note.former === undefined ? [] : [note.former])].filter((name) => name !== registered);
+  if (names.length > 0) parts.push(`former:${JSON.stringify({ names, privates: { ...tables, ...note.renamed } })}`);
+  return parts.length === 0 ? info : `{${info === undefined ? "" : `...${info},`}${parts.join(",")}}`;
+}

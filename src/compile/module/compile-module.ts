@@ -1,0 +1,281 @@
+/**
+ * Compiles the text of one module: removes types, adds the write barrier, registers every class, and makes a source map
+ * back to the text that the user wrote. Pure: it reads no files and caches nothing. Loaders and bundler plugins build
+ * on it.
+ */
+import remapping, { type SourceMapInput } from "@jridgewell/remapping";
+import MagicString from "magic-string";
+import { parseSync } from "oxc-parser";
+import type { Node } from "../text/ast.ts";
+import { makeDurable } from "../awaits/async-functions.ts";
+import { barrierName } from "../writes/barrier-contract.ts";
+import { writeBarrier } from "./barrier.ts";
+import { compileError, Refusal } from "../text/compile-error.ts";
+import type { Decorators } from "../text/decorators.ts";
+import { Edits } from "../text/edits.ts";
+import { Lines } from "../text/lines.ts";
+import { isDependency, isTypeScript } from "../text/module-format.ts";
+import { retireModule } from "../classes/retired-module.ts";
+import { restoreNames } from "../classes/restore-names.ts";
+import { notUtf8, refuseUtf16, replacement } from "../text/source-encoding.ts";
+import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip-types.ts";
+
+export type { SourceMapV3 } from "../text/strip-types.ts";
+
+export interface CompileInput {
+  readonly code: string;
+  /** Its extension decides whether types are removed. Appears in errors and as the map's only source. */
+  readonly filename: string;
+  readonly format: "module" | "commonjs";
+  /** Classes of this module are registered as `classPath#ClassName` (class-path.ts). */
+  readonly classPath: string;
+  /** False saves the work of making the map. Default true. */
+  readonly sourceMap?: boolean;
+  /**
+   * The text is JavaScript, whatever the file's name says, because an earlier step has removed the types. Default
+   * false.
+   */
+  readonly typesGone?: boolean;
+  /**
+   * The module belongs to an earlier version of the app and is loaded for its suspended functions (retired-module.ts).
+   * Default false.
+   */
+  readonly isRetired?: boolean;
+  /** How the file's decorators are meant, if they are legacy ones (decorators.ts). Default: they are refused. */
+  readonly decorators?: Decorators | undefined;
+  /** Characters were lost when the file was read (source-encoding.ts). Default false. */
+  readonly isMisread?: boolean;
+  /**
+   * If an ES module uses the barrier, its compiled text imports this module first, so that the runtime is in place.
+   * Default none.
+   */
+  readonly runtimeModule?: string;
+  /** A CommonJS module loads `runtimeModule` as well. Default false: the bundle's first module has loaded it. */
+  readonly requiresRuntime?: boolean;
+}
+
+export interface CompiledModule {
+  readonly code: string;
+  /** Maps the compiled text to the input. Null if nothing was changed or no map was requested. */
+  readonly map: SourceMapV3 | null;
+  /** The names of classes come from the map that a bundler has made, or would if it were there. */
+  readonly usesMap?: true;
+}
+
+/**
+ * Recognises the prelude in any formatting by a bundler. A text that has it is not compiled again: with a second
+ * barrier, its classes would be registered twice.
+ */
+const compiledBefore = new RegExp(`\\}\\s*=\\s*${barrierName}\\b`);
+
+/**
+ * Throws MK_COMPILE_FAILED, with the place, for text that is not a valid module of its format, and MK_AWAIT_UNSUPPORTED
+ * for an async function of a service that cannot be durable. Text that was compiled before, such as a bundle, is
+ * returned unchanged.
+ */
+export function compileModule({
+  code,
+  filename,
+  format,
+  classPath,
+  sourceMap = true,
+  typesGone = false,
+  isRetired = false,
+  isMisread = false,
+  decorators,
+  runtimeModule,
+  requiresRuntime = false,
+}: CompileInput): CompiledModule {
+  const text = code.charCodeAt(0) === 0xfeff ? code.slice(1) : code;
+  refuseUtf16(filename, text);
+  if (isMisread && looksBinary(text, filename)) throw notUtf8(filename);
+  const isSource = isTypeScript(filename) && !typesGone;
+  if (!isSource && text.includes(barrierName) && compiledBefore.test(text)) return { code: text, map: null };
+  const given = isSource ? undefined : parse(text, filename, format);
+  const stripped =
+    given === undefined ? stripTypes(text, filename, format, decorators) : restored(text, given, filename, classPath);
+  const typeless = stripped?.code ?? text;
+  const written = given === undefined || stripped !== undefined ? parse(typeless, filename, format) : given;
+  // What is at module scope in a bundle has names of the bundler or minifier, so nothing can be stored under them.
+  const isRestored = given !== undefined && stripped !== undefined;
+  const place = (offset: number): number =>
+    stripped?.map === undefined ? offset : originalOffset(text, typeless, offset, stripped.map);
+  const durable = refusing("MK_AWAIT_UNSUPPORTED", filename, text, place, () => {
+    if (!typeless.includes("async") || !isOwnModule(filename, typeless)) return undefined;
+    return makeDurable({
+      code: typeless,
+      program: written.program as unknown as Node,
+      classPath,
+      lineOf: lineFinder(typeless, stripped?.map),
+    });
+  });
+  const durableMap =
+    durable === undefined
+      ? undefined
+      : { version: 3 as const, sources: [filename], names: [], mappings: durable.mappings as unknown as string };
+
+  const current = durable?.code ?? typeless;
+  const script = isRetired
+    ? retireModule(current, parse(current, filename, format).program as unknown as Node)
+    : current;
+  const parsed = script === typeless ? written : parse(script, filename, format);
+  const edits = new Edits(script);
+  const placeInScript = (offset: number): number =>
+    place(durableMap === undefined ? offset : originalOffset(typeless, script, offset, durableMap));
+  const barrier = refusing("MK_COMPILE_FAILED", filename, text, placeInScript, () =>
+    writeBarrier(
+      {
+        code: script,
+        program: parsed.program as unknown as Node,
+        format,
+        classPath,
+        comments: () => parsed.comments,
+        owner: isRetired || isRestored ? "unknown" : isOwnModule(filename, typeless) ? "program" : "library",
+      },
+      edits,
+    ),
+  );
+  const loadRuntime =
+    barrier.prelude === "" || runtimeModule === undefined
+      ? ""
+      : format === "module"
+        ? `import ${JSON.stringify(runtimeModule)};`
+        : requiresRuntime
+          ? `require(${JSON.stringify(runtimeModule)});`
+          : "";
+  const warningAt = (offset: number, message: string): string =>
+    `${filename}:${text.slice(0, offset).split("\n").length}: ${message}`;
+  const warnings = new Set(barrier.warnings.map(({ offset, message }) => warningAt(placeInScript(offset), message)));
+  const lost = isMisread ? lostCharacter(typeless, written.comments) : undefined;
+  if (lost !== undefined)
+    warnings.add(warningAt(place(lost), "characters are lost here, because the file is not saved as UTF-8"));
+  const prelude = loadRuntime + (stripped?.helper ?? "") + barrier.prelude + warningText(warnings);
+  if (edits.empty && prelude === "") {
+    return { code: script, map: stripped?.map === undefined ? null : { ...stripped.map, sources: [filename] } };
+  }
+  const output = new MagicString(script);
+  edits.applyTo(output);
+  if (prelude !== "") output.prependRight(barrier.preludeAt, prelude);
+  // The steps of async functions are added at the end of their class and move the lines below, so they always need a
+  // map.
+  if (!sourceMap && durable === undefined) return { code: output.toString(), map: null };
+  const { names, mappings } = output.generateMap({ source: filename, hires: "boundary" });
+  let map: SourceMapV3 = { version: 3, sources: [filename], names, mappings };
+  for (const inner of [durableMap, stripped?.map]) if (inner !== undefined) map = combine(map, inner, filename);
+  return { code: output.toString(), map, ...(isRestored ? { usesMap: true } : {}) };
+}
+
+/** Whether the parser calls the text binary. It does so if characters were lost in places where it cannot continue. */
+function looksBinary(text: string, filename: string): boolean {
+  const { errors } = parseSync(filename, text);
+  return errors.some(({ message }) => message.includes("binary"));
+}
+
+/** Returns the place of the first lost character. Comments are ignored: there it does not matter. */
+function lostCharacter(
+  code: string,
+  comments: readonly { readonly start: number; readonly end: number }[],
+): number | undefined {
+  for (let at = code.indexOf(replacement); at >= 0; at = code.indexOf(replacement, at + 1))
+    if (!comments.some(({ start, end }) => start <= at && at < end)) return at;
+  return undefined;
+}
+
+/** Code that prints the warnings when the module runs, also when the module comes from the cache. */
+function warningText(warnings: ReadonlySet<string>): string {
+  return [...warnings]
+    .map((warning) => `globalThis.process?.emitWarning?.(${JSON.stringify(warning)},"MaceKenWarning");`)
+    .join("");
+}
+
+function parse(script: string, filename: string, format: "module" | "commonjs"): ReturnType<typeof parseSync> {
+  const parsed = parseSync("script.js", script, { lang: "js", sourceType: format });
+  const failure = parsed.errors.find(({ severity }) => severity === "Error");
+  if (failure !== undefined) throw compileError(filename, script, failure.labels[0]?.start ?? 0, failure.message);
+  return parsed;
+}
+
+/** Turns a Refusal that `work` throws into an error with its place in the original file. */
+function refusing<T>(
+  code: "MK_COMPILE_FAILED" | "MK_AWAIT_UNSUPPORTED",
+  filename: string,
+  text: string,
+  place: (offset: number) => number,
+  work: () => T,
+): T {
+  try {
+    return work();
+  } catch (error) {
+    if (error instanceof Refusal)
+      throw compileError(
+        filename,
+        text,
+        place(error.offset),
+        error.told((offset) => text.slice(0, place(offset)).split("\n").length),
+        code,
+        // The syntax is right here, so the usual remedy of MK_COMPILE_FAILED (fix the syntax error) would mislead.
+        error.remedy ?? (code === "MK_COMPILE_FAILED" ? "Write what the message names in another way." : undefined),
+      );
+    throw error;
+  }
+}
+
+/**
+ * The text with the original names, if it is a minified bundle. Packages are left alone: their text, and with it a
+ * minifier's names, only changes with their version.
+ */
+function restored(
+  code: string,
+  parsed: ReturnType<typeof parseSync>,
+  filename: string,
+  classPath: string,
+): StrippedModule | undefined {
+  if (!code.includes("class") || isDependency(filename)) return undefined;
+  const program = parsed.program as unknown as Node;
+  return restoreNames({ code, filename, classPath, program, comments: () => parsed.comments });
+}
+
+/**
+ * Whether the module belongs to the program. Packages in node_modules do if they are written for maceken and import it.
+ * Others keep their async functions, and what they do at module scope is their own business.
+ */
+function isOwnModule(filename: string, code: string): boolean {
+  return !isDependency(filename) || /["']maceken["'/]/.test(code);
+}
+
+/**
+ * Returns a function that finds the line of a place in `code`. The line is counted from one, in the text that `map`
+ * leads to.
+ */
+function lineFinder(code: string, map: SourceMapV3 | undefined): (at: number) => number {
+  const own = new Lines(code);
+  let decoded: number[][][] | undefined;
+  return (at) => {
+    const line = own.lineOf(at);
+    if (map === undefined) return line + 1;
+    decoded ??= remapping(map as SourceMapInput, () => null, { decodedMappings: true }).mappings as number[][][];
+    return (decoded[line]?.[0]?.[2] ?? line) + 1;
+  };
+}
+
+function combine(outer: SourceMapV3, inner: SourceMapV3, filename: string): SourceMapV3 {
+  const { names, mappings } = remapping([outer, inner] as SourceMapInput[], () => null);
+  return { version: 3, sources: [filename], names, mappings: mappings as string };
+}
+
+/**
+ * Returns the offset in `original` that corresponds to an offset in the text without types. For this, it composes a map
+ * of that single place with the map from removing the types.
+ */
+function originalOffset(original: string, script: string, offset: number, map: SourceMapV3): number {
+  const before = script.slice(0, offset).split("\n");
+  const place: SourceMapInput = {
+    version: 3,
+    sources: ["stripped"],
+    names: [],
+    mappings: [[[0, 0, before.length - 1, before.at(-1)?.length ?? 0]]],
+  };
+  const composed = remapping([place, map as SourceMapInput], () => null, { decodedMappings: true });
+  const [, , line = 0, column = 0] = (composed.mappings as number[][][])[0]?.[0] ?? [];
+  return original.split("\n").slice(0, line).join("\n").length + (line > 0 ? 1 : 0) + column;
+}

@@ -1,0 +1,95 @@
+/**
+ * Errors in the program's text, in a form that is useful to people: file, line, column, the line itself with a mark
+ * under the place, and the remedy. No stack trace of the compiler.
+ */
+import { basename, extname, join } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+
+/** Thrown if the compiler does not accept the code at this offset. */
+export class Refusal extends Error {
+  readonly offset: number;
+  /** Where the variable that the message names is declared. */
+  readonly declaration: number | undefined;
+  /** Given if the usual remedy of the error's code would mislead. */
+  readonly remedy: string | undefined;
+
+  constructor(offset: number, message: string, declaration?: number, remedy?: string) {
+    super(message);
+    this.offset = offset;
+    this.declaration = declaration;
+    this.remedy = remedy;
+  }
+
+  /** The message, with the line of the declaration if there is one. */
+  told(lineOf: (offset: number) => number): string {
+    return this.declaration === undefined
+      ? this.message
+      : `${this.message} (declared in line ${lineOf(this.declaration)})`;
+  }
+}
+
+/** `offset` counts UTF-16 code units; `line` and `column` in the details count from one. */
+export function compileError(
+  filename: string,
+  code: string,
+  offset: number,
+  problem: string,
+  errorCode: "MK_COMPILE_FAILED" | "MK_AWAIT_UNSUPPORTED" = "MK_COMPILE_FAILED",
+  remedy?: string,
+): MaceKenError {
+  const before = code.slice(0, offset);
+  const lineStart = before.lastIndexOf("\n") + 1;
+  const line = before.split("\n").length;
+  const column = offset - lineStart + 1;
+  const lineEnd = code.indexOf("\n", lineStart);
+  const text = code.slice(lineStart, lineEnd < 0 ? code.length : lineEnd).replace(/\r$/, "");
+  const from = Math.max(0, column - 101);
+  const shown = text.slice(from, from + 160).replaceAll("\t", " ");
+  const gutter = `${line} | `;
+  const frame = `${gutter}${shown}\n${" ".repeat(gutter.length + column - 1 - from)}^`;
+  return withoutStack(
+    new MaceKenError(errorCode, `${filename}:${line}:${column}: ${problem}\n${frame}`, {
+      details: { file: filename, line, column, problem },
+      ...(remedy === undefined ? {} : { remedy }),
+    }),
+  );
+}
+
+/**
+ * The error for a file that is an ES module by its text, but CommonJS by its name or by the package.json in
+ * `directory`.
+ */
+export function asFormatError(
+  { message, details }: MaceKenError,
+  filename: string,
+  directory: string | undefined,
+): MaceKenError {
+  const { problem } = details as { readonly problem: string };
+  const extension = extname(filename);
+  const isNamed = extension.startsWith(".c");
+  const why = isNamed
+    ? `a file named *${extension} is CommonJS`
+    : `${join(directory ?? "", "package.json")} says "type": "commonjs"`;
+  const other = `${basename(filename, extension)}${extension.endsWith("ts") || extension === ".tsx" ? ".mts" : ".mjs"}`;
+  return withoutStack(
+    new MaceKenError(
+      "MK_COMPILE_FAILED",
+      message.replace(problem, () => `${problem}: ${why}`),
+      {
+        details,
+        remedy: isNamed
+          ? `Name the file ${other}.`
+          : `Run \`npm pkg set type=module\` in that folder, or name the file ${other}.`,
+      },
+    ),
+  );
+}
+
+/**
+ * Node prints the stack of an error that a loader throws. The compiler's stack would hide the place that matters, so
+ * the message and the remedy replace it.
+ */
+export function withoutStack(error: MaceKenError): MaceKenError {
+  error.stack = `${error.name} [${error.code}]: ${error.message}\n  remedy: ${error.remedy}`;
+  return error;
+}

@@ -1,0 +1,47 @@
+/**
+ * Detects sources that were not saved as UTF-8. Every tool reads them as UTF-8, and the damaged text shows the mistake.
+ */
+import { isUtf8 } from "node:buffer";
+import { readFileSync } from "node:fs";
+import { MaceKenError } from "../../base/error.ts";
+import { withoutStack } from "./compile-error.ts";
+
+/** The character that a decoder puts in place of bytes that are not valid UTF-8. */
+export const replacement = "\ufffd";
+
+/** Throws MK_COMPILE_FAILED for UTF-16, in which every other byte of a program is zero. */
+export function refuseUtf16(filename: string, text: string): void {
+  if (!text.includes("\0")) return;
+  const beginning = text.slice(0, 1000);
+  const zeros = beginning.split("\0").length - 1;
+  if (zeros < beginning.length / 4) return;
+  throw encodingError(
+    filename,
+    "the file is saved as UTF-16",
+    "Save it as UTF-8. PowerShell's > writes UTF-16: use Out-File -Encoding utf8 there.",
+  );
+}
+
+/** The error for a text that cannot be compiled because characters were lost. */
+export function notUtf8(filename: string): MaceKenError {
+  return encodingError(filename, "the file is not saved as UTF-8", "Save it as UTF-8.");
+}
+
+function encodingError(filename: string, problem: string, remedy: string): MaceKenError {
+  const details = { file: filename, line: 1, column: 1, problem };
+  return withoutStack(new MaceKenError("MK_COMPILE_FAILED", `${filename}: ${problem}`, { remedy, details }));
+}
+
+/**
+ * Whether characters were lost when the file was read. The replacement character alone does not prove it: somebody may
+ * have written it.
+ */
+export function isMisread(filename: string, text: string): boolean {
+  if (!text.includes(replacement)) return false;
+  try {
+    return !isUtf8(readFileSync(filename));
+  } catch {
+    // A module that the bundler made itself: there is no file to read.
+    return false;
+  }
+}
