@@ -1,5 +1,5 @@
 /** What a kernel keeps of peers that have said one thing and are silent since, their connections closed for that. */
-import { defaultLimits } from "#maceken/kernel/kernel-options.js";
+import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { HubNode, usedBytes } from "../../test/lib/hub.ts";
 import { obey } from "../lib/obey.ts";
 

@@ -1,7 +1,7 @@
 /** A page of metrics with everything that a node can have on it, for the reference and for tests. */
 import { Histogram, Histograms } from "#maceken/base/histogram.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { noPeers } from "#maceken/kernel/kernel-options.js";
+import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
 import { metricsText } from "#maceken/observe/state/metrics.js";

@@ -7,7 +7,7 @@ import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.
 import { MaceKenError } from "../base/error.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { ArchiveHold } from "../log/disk/archive-hold.ts";
 import { openStore } from "./archive-location.ts";
 import type { FromThread, ThreadData, ToThread } from "./archive-thread.ts";

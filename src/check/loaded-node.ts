@@ -12,8 +12,8 @@ import { touch } from "../heap/changes/barrier.ts";
 import { HeapLoader } from "../heap/loading/heap-loader.ts";
 import { HeapSnapshot } from "../heap/images/heap-snapshot.ts";
 import { Heap } from "../heap/images/heap.ts";
-import { defaultLimits } from "../kernel/kernel-options.ts";
-import { parkingOf } from "../kernel/parking.ts";
+import { defaultLimits } from "../kernel/contract/kernel-options.ts";
+import { parkingOf } from "../kernel/waiting/parking.ts";
 import {
   declareTables,
   demandHistory,

@@ -5,8 +5,8 @@
 import { assert } from "../base/assert.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import type { Ownership } from "../driver/ports.ts";
-import type { CrashNote } from "../kernel/crash-note.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { CrashNote } from "../kernel/contract/crash-note.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
 import { type FileStore, MirroredDisk } from "../log/disk/mirrored-disk.ts";
 import { BeatThread } from "./beat-thread.ts";

@@ -2,7 +2,7 @@
  * The crash note of a node whose log is in PostgreSQL: beside the names of its files, because the next process may be on
  * another machine. The thread of the beats writes it, and this one waits for it, for a millisecond or so.
  */
-import type { CrashNote, Ending } from "../kernel/crash-note.ts";
+import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
 import type { BeatThread } from "./beat-thread.ts";
 import type { FileIds } from "./commit-plan.ts";
 

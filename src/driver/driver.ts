@@ -7,9 +7,9 @@
 import { leaveUnknownContext, runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { heldBackOutcome } from "../kernel/external.ts";
-import type { KernelEffect } from "../kernel/kernel-effect.ts";
-import type { ExternalRequest, KernelInput, Operation } from "../kernel/kernel-input.ts";
+import { heldBackOutcome } from "../kernel/requests/client-requests.ts";
+import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
+import type { ExternalRequest, KernelInput, Operation } from "../kernel/contract/kernel-input.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
 import { defaultSnapshotPolicy, isSnapshotDue, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";

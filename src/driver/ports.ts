@@ -5,8 +5,8 @@
  */
 import type { Outcome } from "../base/rejection.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { TimeOfStep } from "../kernel/kernel-clock.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { HostPort, Transport } from "../transport/transport.ts";

@@ -3,7 +3,7 @@
  * time to time, and notifies the operator when the shortage begins and when it is over. If others can take the space
  * that the log counts on, the log is asked even while nothing is lacking.
  */
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 

@@ -5,8 +5,8 @@
  */
 import type { Heap } from "../heap/images/heap.ts";
 import { noteSharedObjects } from "../heap/module-writes.ts";
-import type { Note } from "./kernel-effect.ts";
-import type { KernelCounters, KernelOptions } from "./kernel-options.ts";
+import type { Note } from "./contract/kernel-effect.ts";
+import type { KernelCounters, KernelOptions } from "./contract/kernel-options.ts";
 
 export interface AuditPorts {
   readonly heap: Heap;

@@ -3,7 +3,7 @@
  * becomes the next turn, what goes into its record, and what may leave when. The gate is here, so no driver can get it
  * wrong. The invariants K1 to K10 (ARCHITECTURE.md) meet in this file. Other files do the parts: turn/executor.ts runs
  * a turn, turn-queue.ts holds what waits to become one, turn-commit.ts writes records, protocol/ has the channels,
- * peers.ts the connections, and external.ts the requests from outside. Reads no clock, draws no randomness, performs no
+ * peers.ts the connections, and client-requests.ts the requests from outside. Reads no clock, draws no randomness, performs no
  * I/O.
  */
 import { assert, unreachable } from "../base/assert.ts";
@@ -17,29 +17,29 @@ import { TurnExecutor, type TurnResult } from "../turn/executor.ts";
 import type { WakeUpWork } from "../turn/life-cycle.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/node-state.ts";
 import type { OutgoingMessage, TurnOutputs } from "../turn/turn-outputs.ts";
-import { AnswerStorage } from "./answer-storage.ts";
+import { AnswerStorage } from "./requests/answer-storage.ts";
 import { auditSlice, auditWhole } from "./audit-turns.ts";
-import { ChannelRestarts } from "./channel-restarts.ts";
-import { ChannelTable } from "./channel-table.ts";
-import { ClockKeeper } from "./clock-keeper.ts";
-import { expireKeys, ExternalRequests, heldBackOutcome, oldestKeyAt } from "./external.ts";
-import type { Attempt } from "./crash-note.ts";
-import { DeadlyInputs, nothingRuns, type TurnGuard } from "./deadly-inputs.ts";
-import { KernelClock, type TimeOfStep } from "./kernel-clock.ts";
-import type { KernelEffect, Note } from "./kernel-effect.ts";
-import type { ExternalRequest, KernelInput } from "./kernel-input.ts";
+import { ChannelRestarts } from "./peers/channel-restarts.ts";
+import { ChannelTable } from "./records/channel-table.ts";
+import { ClockKeeper } from "./waiting/clock-keeper.ts";
+import { expireKeys, ExternalRequests, heldBackOutcome, oldestKeyAt } from "./requests/client-requests.ts";
+import type { Attempt } from "./contract/crash-note.ts";
+import { DeadlyInputs, nothingRuns, type TurnGuard } from "./start/deadly-inputs.ts";
+import { KernelClock, type TimeOfStep } from "./time/kernel-clock.ts";
+import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
+import type { ExternalRequest, KernelInput } from "./contract/kernel-input.ts";
 import {
   defaultLimits,
   outboxLimits,
   type KernelCounters,
   type KernelLimits,
   type KernelOptions,
-} from "./kernel-options.ts";
-import { LifeLedger, type LifeEvent } from "./life-ledger.ts";
-import { runOf } from "./input-names.ts";
-import { Intake } from "./intake.ts";
+} from "./contract/kernel-options.ts";
+import { LifeLedger, type LifeEvent } from "./records/run-ledger.ts";
+import { runOf } from "./waiting/input-names.ts";
+import { Intake } from "./requests/intake.ts";
 import { operationTurn } from "./operations.ts";
-import { OutboxStorage } from "./outbox-storage.ts";
+import { OutboxStorage } from "./peers/outbox-storage.ts";
 import {
   deadlyNote,
   deadlyEffect,
@@ -51,11 +51,11 @@ import {
   parkingOfDeadly,
   retryOf,
   type Parking,
-} from "./parking.ts";
-import { Peers } from "./peers.ts";
-import { TurnQueue, type NextTurn } from "./turn-queue.ts";
-import { TurnCommit } from "./turn-commit.ts";
-import { UnsyncedTurns } from "./unsynced-turns.ts";
+} from "./waiting/parking.ts";
+import { Peers } from "./peers/peers.ts";
+import { TurnQueue, type NextTurn } from "./waiting/turn-queue.ts";
+import { TurnCommit } from "./records/turn-commit.ts";
+import { UnsyncedTurns } from "./records/unsynced-turns.ts";
 
 const housekeepingMs = 60_000;
 const expiredPerTurn = 10_000;
@@ -202,7 +202,7 @@ export class Kernel {
   }
 
   /**
-   * Called after recovery.ts has loaded the snapshot and records: resumes what was pending, then runs the restart turn.
+   * Called after kernel-loader.ts has loaded the snapshot and records: resumes what was pending, then runs the restart turn.
    * Throws if something is wrong with the program.
    */
   resume(

@@ -16,8 +16,8 @@ import { dropEffect, pauseEffect, runEffectAgain } from "../turn/failed-effects.
 import { dropHeld, isHeldLetter, releaseHeld, waitsInLostCode } from "../turn/held-calls.ts";
 import { activeTurn, type ActiveTurn } from "../turn/active-turn.ts";
 import { waitingCalls } from "../turn/suspended-call.ts";
-import type { ChannelRestarts } from "./channel-restarts.ts";
-import type { Operation } from "./kernel-input.ts";
+import type { ChannelRestarts } from "./peers/channel-restarts.ts";
+import type { Operation } from "./contract/kernel-input.ts";
 
 export interface OperationPorts {
   readonly state: NodeState;

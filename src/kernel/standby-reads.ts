@@ -7,9 +7,9 @@ import type { Outcome } from "../base/rejection.ts";
 import { Writer } from "../codec/writer.ts";
 import { failureOutcome, type TurnResult } from "../turn/executor.ts";
 import type { TurnInput } from "../turn/turn-input.ts";
-import type { ExternalRequest } from "./kernel-input.ts";
+import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
-import type { KernelLoader } from "./recovery.ts";
+import type { KernelLoader } from "./start/kernel-loader.ts";
 
 export class StandbyReads {
   readonly #kernel: Kernel;

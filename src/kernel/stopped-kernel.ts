@@ -7,12 +7,12 @@ import { assert } from "../base/assert.ts";
 import { activeTurn } from "../turn/active-turn.ts";
 import { declareTables } from "../turn/node-state.ts";
 import { noteRetried } from "../turn/returned-work.ts";
-import type { Operation } from "./kernel-input.ts";
+import type { Operation } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
-import type { LifeEvent } from "./life-ledger.ts";
+import type { LifeEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
-import type { KernelLoader } from "./recovery.ts";
-import type { SystemInput } from "./turn-queue.ts";
+import type { KernelLoader } from "./start/kernel-loader.ts";
+import type { SystemInput } from "./waiting/turn-queue.ts";
 
 export class StoppedKernel {
   readonly #kernel: Kernel;

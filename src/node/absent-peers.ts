@@ -4,7 +4,7 @@
  * both sides wait for each other. Decides nothing.
  */
 import { setTimeout } from "../base/timers-node.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 
 const patienceMs = 60_000;
 

@@ -3,7 +3,7 @@
  * note is limited separately, so that a port scanner cannot hide other notes. Decides nothing about a connection.
  */
 import { errorCodes } from "../base/error-codes.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../observe/words/rare-notes.ts";
 
 const longestPauseMs = 10 * 60_000;

@@ -6,7 +6,7 @@
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { delay } from "../base/timers-node.ts";
-import type { Operation } from "../kernel/kernel-input.ts";
+import type { Operation } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { idOf } from "../heap/objects/mark.ts";
 import { effectReports } from "../observe/state/effects.ts";

@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import type { CrashNote, Ending } from "../kernel/crash-note.ts";
+import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
 
 export const crashNoteName = "maceken.running";
 

@@ -4,7 +4,7 @@
  * kernel decides what a letter contains and whether it can run again.
  */
 import { callsOf, firstLine, MaceKenError } from "../base/error.ts";
-import type { Operation } from "../kernel/kernel-input.ts";
+import type { Operation } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { canRetry } from "../kernel/operations.ts";
 import { sayAll } from "../observe/state/patch-words.ts";

@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
-import type { Operation } from "../kernel/kernel-input.ts";
+import type { Operation } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { canRetry } from "../kernel/operations.ts";
 import { effectsOf, type FoundEffect } from "../observe/state/effects.ts";

@@ -3,7 +3,7 @@
  * down for instance, is tried again without end, and so are all that come after it: their notes are limited.
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../observe/words/rare-notes.ts";
 import type { EffectPorts, FailedTry } from "./outside-effects.ts";
 

@@ -1,15 +1,15 @@
 /**
  * Knows which effect's code is running, so that one that ends the process is found, like an input of the kernel
- * (kernel/deadly-inputs.ts). After an unclean stop, each stretch of an effect's code is written down, down to callbacks
+ * (kernel/start/deadly-inputs.ts). After an unclean stop, each stretch of an effect's code is written down, down to callbacks
  * and code behind an `await`; while it only waits, nothing is, so a process that is killed for other reasons does not
  * count against it. This makes all promises of the process slower, so it ends after a minute.
  */
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { stackOf } from "../base/error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../base/timers-node.ts";
-import type { Attempt, CrashNote, Ending } from "../kernel/crash-note.ts";
-import { runOf } from "../kernel/input-names.ts";
-import { longLifeMs } from "../kernel/life-ledger.ts";
+import type { Attempt, CrashNote, Ending } from "../kernel/contract/crash-note.ts";
+import { runOf } from "../kernel/waiting/input-names.ts";
+import { longLifeMs } from "../kernel/records/run-ledger.ts";
 
 interface EffectRun {
   readonly key: string;

@@ -1,7 +1,7 @@
 /** Finds out who sends a request: calls the app's `authenticate`, and checks what it returns. */
 import { MaceKenError, nameAndMessageOf, stackOf } from "../base/error.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
-import type { Caller } from "../kernel/kernel-input.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
+import type { Caller } from "../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../service/http-options.ts";
 import { answerOf } from "./http-answer.ts";
 import type { HttpAnswer } from "./http-exchange.ts";

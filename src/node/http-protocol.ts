@@ -12,7 +12,7 @@ import { writeMessageValue } from "../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
 import { byteOf, outcomeFrom } from "../turn/outcome-bytes.ts";
-import type { ExternalRequest } from "../kernel/kernel-input.ts";
+import type { ExternalRequest } from "../kernel/contract/kernel-input.ts";
 
 export const valueMediaType = "application/vnd.maceken.value";
 

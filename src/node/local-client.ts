@@ -11,7 +11,7 @@ import { writeMessageValue } from "../codec/message-writer.ts";
 import { Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
 import { ownCopy } from "../heap/own-copy.ts";
-import type { ExternalRequest } from "../kernel/kernel-input.ts";
+import type { ExternalRequest } from "../kernel/contract/kernel-input.ts";
 import { askingEffects } from "./asking-effects.ts";
 import { demandKey } from "./idempotency-key.ts";
 import { methodProxy } from "./method-proxy.ts";

@@ -6,7 +6,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { Driver } from "../driver/driver.ts";
 import { findLog, type FoundLog } from "../driver/node-log.ts";
 import { SpaceWatch } from "../driver/space-watch.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { KnownSegments } from "../log/format/scan.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";

@@ -1,7 +1,7 @@
 /** What `startNode` can be told. checked-options.ts checks it. */
 import type { ArchiveOptions } from "../archive/archiving.ts";
 import type { Duration } from "../base/duration.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { App } from "../service/app.ts";
 
 /**

@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { clearTimeout, setTimeout, wallMs } from "../base/timers-node.ts";
 import { type DirectServer, listenDirectly, type MeetingPoint } from "./direct-connection.ts";
 import { LineChannel } from "./line-channel.ts";

@@ -4,8 +4,8 @@
  */
 import type { Outcome } from "../base/rejection.ts";
 import type { FoundLog } from "../driver/node-log.ts";
-import type { TimeOfStep } from "../kernel/kernel-clock.ts";
-import type { KernelEffect, Note } from "../kernel/kernel-effect.ts";
+import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { KnownSegments } from "../log/format/scan.ts";
 import type { HostPort } from "../transport/transport.ts";

@@ -6,7 +6,7 @@ import { resolve } from "node:path";
 import type { ArchiveOptions, Archiving } from "../archive/archiving.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { FoundDatabase, OwnedLog } from "../database/owned-log.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { ensureDirectory } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";

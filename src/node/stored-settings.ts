@@ -4,7 +4,7 @@
  */
 import { classOfInstance } from "../heap/classes/class-registry.ts";
 import { childrenOfObject } from "../heap/images/heap.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 
 const remedy =
   "Read the variable in a constant of the module, which each start does again. To change what is stored, send the service a message.";

@@ -10,7 +10,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { clearTimeout, delay, setTimeout, wallMs } from "../base/timers-node.ts";
 import { KernelFollower, rehearse } from "../driver/kernel-follower.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { readManifest } from "../log/disk/data-directory.ts";
 import { lockHolder } from "../log/disk/directory-lock-node.ts";

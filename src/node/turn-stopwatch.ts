@@ -7,7 +7,7 @@
 import { performance } from "node:perf_hooks";
 import { Histograms, type Histogram } from "../base/histogram.ts";
 import { setImmediate, wallMs } from "../base/timers-node.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../observe/words/rare-notes.ts";
 import type { TurnWatch } from "../turn/active-turn.ts";
 import { FailingHandlers } from "./failing-handlers.ts";

@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import { type DirectoryLock, lockDirectory } from "../log/disk/directory-lock-node.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 
 const firstPauseMs = 20;
 const longestPauseMs = 250;

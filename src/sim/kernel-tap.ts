@@ -4,11 +4,11 @@
  * the guards (turn-guards.ts) when a turn runs.
  */
 import { assert } from "../base/assert.ts";
-import type { TimeOfStep } from "../kernel/kernel-clock.ts";
-import type { KernelEffect } from "../kernel/kernel-effect.ts";
-import type { KernelInput } from "../kernel/kernel-input.ts";
+import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
+import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { NextTurn } from "../kernel/turn-queue.ts";
+import type { NextTurn } from "../kernel/waiting/turn-queue.ts";
 import type { TurnClock } from "../turn/active-turn.ts";
 import type { TurnResult } from "../turn/executor.ts";
 import type { TurnInput } from "../turn/turn-input.ts";

@@ -4,8 +4,8 @@
  */
 import type { FoundLog } from "../driver/node-log.ts";
 import type { Ownership } from "../driver/ports.ts";
-import type { TimeOfStep } from "../kernel/kernel-clock.ts";
-import type { KernelEffect } from "../kernel/kernel-effect.ts";
+import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import type { KnownSegments } from "../log/format/scan.ts";

@@ -1,5 +1,5 @@
 /** The crash note of a simulated node, which outlives its processes. Only the latest of them writes it. */
-import type { CrashNote, Ending } from "../kernel/crash-note.ts";
+import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
 
 export class SimulatedCrashNote {
   #running: Ending | undefined;

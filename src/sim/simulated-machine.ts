@@ -5,8 +5,8 @@
 import { AssertionFailure } from "../base/assert.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
-import type { KernelLimits, Peering } from "../kernel/kernel-options.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
+import type { KernelLimits, Peering } from "../kernel/contract/kernel-options.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { keepAfterPowerLoss, type DiskFaults, type PowerOutcome } from "./disk-faults.ts";

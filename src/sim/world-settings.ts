@@ -2,7 +2,7 @@
  * Settings that stay the same during a run and differ from seed to seed: how fast disks, links and clocks are, and how
  * large the files of a log are.
  */
-import type { KernelLimits } from "../kernel/kernel-options.ts";
+import type { KernelLimits } from "../kernel/contract/kernel-options.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import { between, oneOf, type ChoiceSource } from "./choices.ts";
 import type { LogSizes } from "./simulated-process.ts";

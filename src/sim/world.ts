@@ -6,8 +6,8 @@
  */
 import type { Outcome } from "../base/rejection.ts";
 import { span } from "../base/span.ts";
-import type { Note } from "../kernel/kernel-effect.ts";
-import type { Names, Peering } from "../kernel/kernel-options.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
+import type { Names, Peering } from "../kernel/contract/kernel-options.ts";
 import { between, type ChoiceSource } from "./choices.ts";
 import { DiskFaults } from "./disk-faults.ts";
 import { FaultInjection } from "./fault-injection.ts";

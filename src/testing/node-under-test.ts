@@ -5,7 +5,7 @@
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
 import type { Outcome } from "../base/rejection.ts";
-import type { Peering } from "../kernel/kernel-options.ts";
+import type { Peering } from "../kernel/contract/kernel-options.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import { deadLetterReports, type DeadLetterReport } from "../node/dead-letters.ts";
 import { LateHttp } from "../node/late-http.ts";

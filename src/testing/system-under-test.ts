@@ -7,7 +7,7 @@ import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
 import type { Outcome } from "../base/rejection.ts";
-import type { Peering } from "../kernel/kernel-options.ts";
+import type { Peering } from "../kernel/contract/kernel-options.ts";
 import type { SubmittedRequest } from "../node/http-edge.ts";
 import { localClient, type CallOptions } from "../node/local-client.ts";
 import { methodProxy } from "../node/method-proxy.ts";

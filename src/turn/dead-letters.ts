@@ -1,7 +1,7 @@
 /**
  * The table of dead letters: adds and removes them, and says whether there is room for more. Their number is limited, and
  * so is what they take together. What cannot become a letter because of that is not lost: its input stays where it is, and
- * is tried again later (kernel/parking.ts).
+ * is tried again later (kernel/waiting/parking.ts).
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { touch } from "../heap/changes/barrier.ts";

@@ -2,7 +2,7 @@
  * Which answers are kept for idempotency keys, so that a repetition gets the same answer (K10), and how long ones are.
  * They are stored as bytes from the first turn on, so that their size is known. Later they move into files beside the
  * log, and the key keeps only their place. The counts are part of the node's state: they are undone and recovered with it. This file does no I/O:
- * kernel/answer-storage.ts does.
+ * kernel/requests/answer-storage.ts does.
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";

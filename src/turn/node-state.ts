@@ -77,7 +77,7 @@ export class NodeState {
   }
 }
 
-/** What a node keeps of the machine's clocks (kernel/kernel-clock.ts), written at each start and whenever node time is set. */
+/** What a node keeps of the machine's clocks (kernel/time/kernel-clock.ts), written at each start and whenever node time is set. */
 export interface StoredClock {
   /** Identifies the run of the machine, from one boot to the next; empty where the system gives no name for it. */
   readonly boot: string;
@@ -269,7 +269,7 @@ export function withTrace(request: RequestMessage, trace: string | undefined): R
 
 /**
  * A message of the node to itself: a request, or the outcome of a local call or of a reply that had arrived before its
- * `when`. Also a peer's message whose handler failed (kernel/set-aside.ts). An outcome then names the peer.
+ * `when`. Also a peer's message whose handler failed (kernel/waiting/retry-lanes.ts). An outcome then names the peer.
  */
 export type LocalMessage =
   | { readonly request: RequestMessage }

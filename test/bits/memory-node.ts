@@ -3,10 +3,10 @@
  * as node.ts does. Talks to a peer that is played here, so that pins, inbox and outbox are in its records too.
  */
 import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
-import type { KernelInput } from "#maceken/kernel/kernel-input.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
+import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { KernelLoader, KernelSnapshot } from "#maceken/kernel/recovery.js";
+import { KernelLoader, KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import { openDataDirectory } from "#maceken/log/disk/data-directory.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
 import { readBlock } from "#maceken/log/writing/outbox-blocks.js";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";
 import type { PostgresPair } from "../lib/postgres.ts";

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { MaceKenError } from "#maceken/base/error.js";
 import { Driver } from "#maceken/driver/driver.js";
 import type { DrivenNode, DriverPorts } from "#maceken/driver/ports.js";
-import type { ExternalRequest, KernelInput } from "#maceken/kernel/kernel-input.js";
+import type { ExternalRequest, KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { DiskError } from "#maceken/log/disk/disk.js";
 import { withLogErrors } from "#maceken/log/disk/log-error.js";
 

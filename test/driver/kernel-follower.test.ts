@@ -12,7 +12,7 @@ import { KernelFollower } from "#maceken/driver/kernel-follower.js";
 import { findLog } from "#maceken/driver/node-log.js";
 import { app, Service, startNode, volatile, type MaceNode, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { noPeers } from "#maceken/kernel/kernel-options.js";
+import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";

@@ -8,7 +8,7 @@ import { describe, it } from "node:test";
 import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { generator } from "../lib/generator.ts";
 import { TestWorld, type TestNode } from "../lib/lone-node.ts";
 import { written } from "../lib/written.ts";

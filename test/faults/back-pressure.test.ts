@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
-import { noPeers } from "#maceken/kernel/kernel-options.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
+import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
 

@@ -16,7 +16,7 @@ import {
   type Reply,
 } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
-import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { waitingCalls } from "#maceken/turn/suspended-call.js";
 import { type TestNode, TestWorld } from "../lib/lone-node.ts";
 

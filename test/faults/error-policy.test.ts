@@ -17,7 +17,7 @@ import {
 } from "#maceken/index.js";
 import { suspendedCallReports, suspendedCallText } from "#maceken/observe/state/suspended.js";
 import type { DeadLetter } from "#maceken/turn/node-state.js";
-import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { waitingCalls } from "#maceken/turn/suspended-call.js";
 import { codeOf, TestNode, TestWorld } from "../lib/lone-node.ts";

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref, Rejection, Service, type Messages, type Outcome } from "#maceken/index.js";
-import type { Operation } from "#maceken/kernel/kernel-input.js";
-import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
+import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
 
 const effects = { charge: ([who]: [who: string]) => who, hang: (_: []) => {} };

@@ -15,7 +15,7 @@ import {
   type Outcome,
   type Ref,
 } from "#maceken/index.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";

@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { defaultLimits } from "#maceken/kernel/kernel-options.js";
-import { KernelSnapshot } from "#maceken/kernel/recovery.js";
+import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
+import { KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import { hubApp, HubNode, nameOf, usedBytes, type Hub } from "../lib/hub.ts";
 import { TestWorld } from "../lib/lone-node.ts";
 

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, ref, Service, startNode, type MaceNode, type Messages, type Outcome, type Ref } from "#maceken/index.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
 import { TestWorld } from "../lib/lone-node.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, ref, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { DiskError } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";

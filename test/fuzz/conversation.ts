@@ -2,7 +2,7 @@
  * A peer of a kernel, played with knowledge of the kernel's own marks: what it says is valid until somebody bends it. Remembers which
  * calls wait for its answer.
  */
-import { incarnationTowards } from "#maceken/kernel/channel-restarts.js";
+import { incarnationTowards } from "#maceken/kernel/peers/channel-restarts.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, readPayload, requestPayload } from "#maceken/turn/payload.js";

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
 import { Reader } from "#maceken/codec/reader.js";
-import { ChannelTable } from "#maceken/kernel/channel-table.js";
-import { RecordNames } from "#maceken/kernel/record-names.js";
-import { readChannel, readRecord } from "#maceken/kernel/record.js";
+import { ChannelTable } from "#maceken/kernel/records/channel-table.js";
+import { RecordNames } from "#maceken/kernel/records/record-names.js";
+import { readChannel, readRecord } from "#maceken/kernel/records/record.js";
 import { OutboxWatch } from "#maceken/protocol/outbox-watch.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { encodeManifest, manifestFormat, manifestName } from "#maceken/log/disk/manifest.js";

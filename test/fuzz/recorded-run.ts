@@ -1,7 +1,7 @@
 /** Records and channels as a kernel writes them: two simulated nodes that talk, recorded. */
 import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { writeChannel } from "#maceken/kernel/record.js";
+import { writeChannel } from "#maceken/kernel/records/record.js";
 import { TestWorld } from "../lib/lone-node.ts";
 
 class Talker extends Service {

@@ -11,7 +11,7 @@ import type { Kernel } from "#maceken/kernel/kernel.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { TurnClock } from "#maceken/turn/active-turn.js";
 import { TurnExecutor, type ParkOptions, type TurnResult } from "#maceken/turn/executor.js";
-import { stepAside, type StepAside } from "#maceken/kernel/set-aside.js";
+import { stepAside, type StepAside } from "#maceken/kernel/waiting/retry-lanes.js";
 import { encodeArguments } from "#maceken/turn/payload.js";
 import type { TurnInput } from "#maceken/turn/turn-input.js";
 import { stateText } from "./state-text.ts";

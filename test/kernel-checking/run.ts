@@ -4,7 +4,7 @@
  */
 import { AssertionFailure } from "#maceken/base/assert.js";
 import { frameType } from "#maceken/protocol/frame.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";

@@ -1,5 +1,5 @@
 /** What a run consists of: nodes, and what clients and the world around them do. Data; nothing runs here. */
-import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { Order } from "./worker.ts";
 
 export type Doing =

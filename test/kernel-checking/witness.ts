@@ -3,7 +3,7 @@
  * noted when it happens, and must be so for as long as that turn survives, and may leave its node only when the disk has that turn.
  */
 import { Reader } from "#maceken/codec/reader.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import type { Channel } from "#maceken/protocol/channel.js";
 import { frameType, readHello } from "#maceken/protocol/frame.js";

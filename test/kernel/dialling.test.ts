@@ -1,9 +1,9 @@
 /** When a peer is dialled again: no delay grows with how long it has been away; what many peers cost together is bounded. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Dialling } from "#maceken/kernel/dialling.js";
-import type { KernelEffect, Note } from "#maceken/kernel/kernel-effect.js";
-import { defaultLimits } from "#maceken/kernel/kernel-options.js";
+import { Dialling } from "#maceken/kernel/peers/dialling.js";
+import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
+import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
 
 function dialling(peers: readonly string[], restsFirst = false) {
   const delays: number[] = [];

@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, Service, type Messages, type Outcome } from "#maceken/index.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
-import type { KernelInput } from "#maceken/kernel/kernel-input.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
+import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import type { KernelOptions, Peering } from "#maceken/kernel/kernel-options.js";
+import type { KernelOptions, Peering } from "#maceken/kernel/contract/kernel-options.js";
 import { protocolVersion, frameType, writeHello, type Hello } from "#maceken/protocol/frame.js";
 import { written } from "../lib/written.ts";
 import { codeOf } from "../lib/lone-node.ts";

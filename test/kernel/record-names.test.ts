@@ -4,8 +4,8 @@ import { it } from "node:test";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { app, Service, type Messages } from "#maceken/index.js";
-import { RecordNames } from "#maceken/kernel/record-names.js";
-import { readRecord } from "#maceken/kernel/record.js";
+import { RecordNames } from "#maceken/kernel/records/record-names.js";
+import { readRecord } from "#maceken/kernel/records/record.js";
 import { TestWorld, type TestNode } from "../lib/lone-node.ts";
 
 class Counter extends Service {

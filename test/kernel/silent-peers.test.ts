@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
-import type { KernelInput } from "#maceken/kernel/kernel-input.js";
-import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
+import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import { written } from "../lib/written.ts";

@@ -3,8 +3,8 @@
  */
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import type { ExternalRequest } from "#maceken/kernel/kernel-input.js";
-import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
+import type { ExternalRequest } from "#maceken/kernel/contract/kernel-input.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelWorld } from "./kernel-world/world.ts";
 import type { SimulatedNode } from "./kernel-world/simulated-node.ts";
 

@@ -24,7 +24,7 @@ const protocol: readonly Mutant[] = [
   },
   {
     name: "greeting-acks-received",
-    file: "kernel/peers.js",
+    file: "kernel/peers/peers.js",
     invariant: "K6",
     find: "Math.min(hello.consumed, channel.released)",
     replace: "Math.min(hello.received, channel.released)",
@@ -96,7 +96,7 @@ const protocol: readonly Mutant[] = [
   },
   {
     name: "meeting-not-durable",
-    file: "kernel/introductions.js",
+    file: "kernel/peers/introductions.js",
     invariant: "K3",
     find: " && this.#kernel.channels.demand(peer).metTurn <= this.#kernel.durable",
     replace: "",
@@ -104,7 +104,7 @@ const protocol: readonly Mutant[] = [
   },
   {
     name: "released-one-step-early",
-    file: "kernel/unsynced-turns.js",
+    file: "kernel/records/unsynced-turns.js",
     invariant: "K2",
     find: "step.turn <= turn",
     replace: "step.turn <= turn + 1",
@@ -131,7 +131,7 @@ const protocol: readonly Mutant[] = [
 const kernel: readonly Mutant[] = [
   {
     name: "consumed-not-recorded",
-    file: "kernel/turn-commit.js",
+    file: "kernel/records/turn-commit.js",
     invariant: "K3",
     find: "consumed: consumed === undefined ? undefined : channels.indexOf(consumed),",
     replace: "consumed: undefined,",
@@ -139,7 +139,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "number-given-again",
-    file: "kernel/recovery.js",
+    file: "kernel/start/kernel-loader.js",
     invariant: "K3",
     find: "if (head.lastId !== undefined)\n                kernel.lastId = head.lastId;",
     replace: "",
@@ -172,7 +172,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "own-messages-backwards",
-    file: "kernel/turn-queue.js",
+    file: "kernel/waiting/turn-queue.js",
     invariant: "K4",
     find: "this.#addLocal([...state.local.keys()].sort((a, b) => a - b));",
     replace: "this.#addLocal([...state.local.keys()].sort((a, b) => b - a));",
@@ -180,7 +180,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "deferred-newest-first",
-    file: "kernel/deferred-requests.js",
+    file: "kernel/waiting/deferred-requests.js",
     invariant: "K4",
     find: "id < oldest",
     replace: "id > oldest",
@@ -188,7 +188,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "guard-wake-lost",
-    file: "kernel/turn-queue.js",
+    file: "kernel/waiting/turn-queue.js",
     invariant: "liveness",
     find: "if (this.#deferred.length > 0)\n            this.#lanes.wake(this.#deferredLane);",
     replace: "",
@@ -196,7 +196,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "deferred-not-restored",
-    file: "kernel/turn-queue.js",
+    file: "kernel/waiting/turn-queue.js",
     invariant: "K6",
     find: "this.#deferred.restore(state);",
     replace: "",
@@ -204,7 +204,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "deferred-not-woken-at-start",
-    file: "kernel/turn-queue.js",
+    file: "kernel/waiting/turn-queue.js",
     invariant: "liveness",
     find: "for (const lane of [this.#local, this.#timerLane, this.#deferredLane])",
     replace: "for (const lane of [this.#local, this.#timerLane])",
@@ -212,7 +212,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "timer-not-restored",
-    file: "kernel/turn-queue.js",
+    file: "kernel/waiting/turn-queue.js",
     invariant: "K9",
     find: "this.timersMoved();",
     replace: "",
@@ -220,7 +220,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "clock-goes-back",
-    file: "kernel/kernel-clock.js",
+    file: "kernel/time/kernel-clock.js",
     invariant: "K9",
     find: "this.#base = memory.now + ms - caughtUpMs;",
     replace: "this.#base = wallMs;",
@@ -228,7 +228,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "joined-request-forgotten",
-    file: "kernel/external.js",
+    file: "kernel/requests/client-requests.js",
     invariant: "K10",
     find: "return [answer.request, ...waiters];",
     replace: "return [answer.request];",
@@ -236,7 +236,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "session-forgets-too-much",
-    file: "kernel/external.js",
+    file: "kernel/requests/client-requests.js",
     invariant: "K10",
     find: "number <= acknowledged; number++",
     replace: "number <= acknowledged + 1; number++",
@@ -244,7 +244,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "live-keys-expire",
-    file: "kernel/external.js",
+    file: "kernel/requests/client-requests.js",
     invariant: "K10",
     find: "entry.at + keepMs > now",
     replace: "entry.at > now",
@@ -252,7 +252,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "snapshot-channel-twice",
-    file: "kernel/recovery.js",
+    file: "kernel/start/kernel-loader.js",
     invariant: "K3",
     find: "(this.#channelTurns.get(channel) ?? 0) < turn",
     replace: "(this.#channelTurns.get(channel) ?? 0) <= turn",
@@ -268,7 +268,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "lost-channel-without-letters",
-    file: "kernel/channel-restarts.js",
+    file: "kernel/peers/channel-restarts.js",
     invariant: "K6",
     find: "executor.loseMessages(peer, taken);",
     replace: "",
@@ -276,7 +276,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "lost-peer-not-told",
-    file: "kernel/channel-restarts.js",
+    file: "kernel/peers/channel-restarts.js",
     invariant: "K3",
     find: "executor.losePeer(peer);",
     replace: "",
@@ -375,7 +375,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "aside-overtaken",
-    file: "kernel/turn-queue.js",
+    file: "kernel/waiting/turn-queue.js",
     invariant: "K4",
     find: "return this.#aside.isEmpty ? input : this.#unlessBehind(channel, input);",
     replace: "return input;",

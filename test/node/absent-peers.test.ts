@@ -1,7 +1,7 @@
 /** Goal: of a peer that has to dial this node something is said when it cannot, or does not. Method: time moved by hand; and a real node. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { watchAbsentPeers } from "#maceken/node/absent-peers.js";
 import { Folder } from "../cli/harness.ts";
 

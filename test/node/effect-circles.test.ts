@@ -19,7 +19,7 @@ import {
   type MaceNode,
   type Messages,
 } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { until } from "../lib/until.ts";
 
 type Way = "client" | "node.client" | "fetch" | "two effects" | "another node";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { AsyncResource } from "node:async_hooks";
 import { test } from "node:test";
 import { setImmediate as round, setTimeout as delay } from "node:timers/promises";
-import type { Ending } from "#maceken/kernel/crash-note.js";
+import type { Ending } from "#maceken/kernel/contract/crash-note.js";
 import { EffectWatch } from "#maceken/node/effect-watch.js";
 
 function watched() {

@@ -9,7 +9,7 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { app, effect, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { notePrinter } from "#maceken/observe/words/notes.js";
 import type { EffectReports } from "#maceken/observe/state/effects.js";

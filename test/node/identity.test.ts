@@ -19,7 +19,7 @@ import {
   type NodeOptions,
   type Ref,
 } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { nodeKey } from "#maceken/cli/run/key.js";
 import { freePorts } from "../lib/free-ports.ts";

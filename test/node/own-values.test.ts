@@ -18,7 +18,7 @@ import {
   type Messages,
   type Outcome,
 } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { until } from "../lib/until.ts";
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { notePrinter, type NotePrinterOptions } from "#maceken/observe/words/notes.js";
 
 function printed(note: Note, options: NotePrinterOptions = {}): string {

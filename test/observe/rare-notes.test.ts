@@ -1,7 +1,7 @@
 /** Goal: floods of notes become few that say how many there were, the last one too. Method: time that is moved by hand. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { ConnectionNotes } from "#maceken/node/connection-notes.js";
 import { rareNotes } from "#maceken/observe/words/rare-notes.js";
 

@@ -14,7 +14,7 @@ import pg from "pg";
 import { app, client, Rejection, Service, startNode, type App, type MaceNode, type Messages } from "maceken";
 import { DatabaseMessages, postgresMessages, transaction } from "maceken/postgres";
 import { startSystem } from "maceken/testing";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { effectsTable } from "#maceken/postgres/transaction.js";
 import { messagesTable } from "#maceken/postgres/messages.js";

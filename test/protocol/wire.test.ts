@@ -9,7 +9,7 @@ import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { app, ref, Rejection, Service, type Messages } from "#maceken/index.js";
-import type { KernelInput } from "#maceken/kernel/kernel-input.js";
+import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { TestWorld } from "../lib/lone-node.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
 import { written } from "../lib/written.ts";

@@ -5,11 +5,11 @@
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { operation } from "../../heap/changes/keyed-changes.ts";
-import type { LogWatch } from "../../kernel/recovery.ts";
+import type { LogWatch } from "../../kernel/start/kernel-loader.ts";
 import { span } from "../../base/span.ts";
-import type { Attempt } from "../../kernel/crash-note.ts";
-import type { LifeEvent } from "../../kernel/life-ledger.ts";
-import type { RecordHead } from "../../kernel/record.ts";
+import type { Attempt } from "../../kernel/contract/crash-note.ts";
+import type { LifeEvent } from "../../kernel/records/run-ledger.ts";
+import type { RecordHead } from "../../kernel/records/record.ts";
 import { decodeAnswer } from "../../turn/kept-answers.ts";
 import {
   type DeadLetter,
@@ -352,7 +352,7 @@ function methodOf({ fingerprint }: KeyState): string {
   return fingerprint.slice(0, fingerprint.lastIndexOf(" "));
 }
 
-/** Idempotency keys of clients and request numbers of sessions share one table (kernel/external.ts). */
+/** Idempotency keys of clients and request numbers of sessions share one table (kernel/requests/client-requests.ts). */
 function keyName(key: unknown): string {
   const text = String(key);
   const [, user, given] = /^u ("(?:[^"\\]|\\.)*") (.*)$/s.exec(text) ?? [];

@@ -2,8 +2,8 @@
  * What the first turn of another version of an app changed in the state that was there before: which services, and some of the values. Code of the
  * version before would find these changes. New fields and new objects do not count.
  */
-import type { LogWatch } from "../../kernel/recovery.ts";
-import type { RecordHead } from "../../kernel/record.ts";
+import type { LogWatch } from "../../kernel/start/kernel-loader.ts";
+import type { RecordHead } from "../../kernel/records/record.ts";
 import { NodeState } from "../../turn/node-state.ts";
 import { type Change, type ChangedObjects, changeLine } from "../state/patch-words.ts";
 import type { TurnsRead } from "./read-turns.ts";

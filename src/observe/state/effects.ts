@@ -3,7 +3,7 @@
  * program has not learned. How the tries went is known to the running process only.
  */
 import { callsOf, firstLine } from "../../base/error.ts";
-import { runOf } from "../../kernel/input-names.ts";
+import { runOf } from "../../kernel/waiting/input-names.ts";
 import { triesOf } from "../../turn/failed-effects.ts";
 import { effectOf } from "../../turn/held-calls.ts";
 import type { EffectState, NodeState } from "../../turn/node-state.ts";

@@ -1,6 +1,6 @@
 /** Describes a node's peers for operators: what waits for each, and whether it can be reached. */
 import type { Kernel } from "../../kernel/kernel.ts";
-import type { Reach } from "../../kernel/peers.ts";
+import type { Reach } from "../../kernel/peers/peers.ts";
 import type { Channel } from "../../protocol/channel.ts";
 
 export interface PeerReport {

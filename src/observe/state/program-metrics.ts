@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../base/error.ts";
 import { keyOfName, nameOfKey } from "../../base/service-key.ts";
-import type { Note } from "../../kernel/kernel-effect.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/node-state.ts";

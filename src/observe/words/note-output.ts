@@ -3,7 +3,7 @@
  * have none.
  */
 import { styleText } from "node:util";
-import type { Note } from "../../kernel/kernel-effect.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { notePrinter } from "./notes.ts";
 
 const colours = { info: "cyan", warn: "yellow", error: "red" } as const;

@@ -4,7 +4,7 @@
  * their turn is durable, and nothing depends on them.
  */
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
-import type { Note } from "../../kernel/kernel-effect.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { programFrames } from "./program-frames.ts";
 
 export interface NoteOutput {

@@ -4,7 +4,7 @@
  * at the end of its pause. While the flood lasts, the pauses double, up to a limit. No invariant depends on it.
  */
 import { setTimeout } from "../../base/timers-node.ts";
-import type { Note } from "../../kernel/kernel-effect.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
 export interface RareNotesOptions {
   /** Default 10 s. */

@@ -2,7 +2,7 @@
  * Connections between simulated nodes: first in, first out, and messages are lost only when a process dies. Decides
  * what each end is notified of; the world decides when.
  */
-import type { KernelInput } from "#maceken/kernel/kernel-input.js";
+import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import type { SimulatedNode } from "./simulated-node.ts";
 import { simulatedKey } from "#maceken/sim/simulated-network.js";
 

@@ -4,12 +4,12 @@
  */
 import { Queue } from "#maceken/base/queue.js";
 import type { Outcome } from "#maceken/base/rejection.js";
-import type { CrashNote } from "#maceken/kernel/crash-note.js";
-import type { KernelEffect, Note } from "#maceken/kernel/kernel-effect.js";
-import type { KernelInput } from "#maceken/kernel/kernel-input.js";
+import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
+import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
+import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
-import type { KernelLimits } from "#maceken/kernel/kernel-options.js";
-import type { KernelSnapshot } from "#maceken/kernel/recovery.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
+import type { KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { LoggedDisk } from "./logged-disk.ts";
 import type { MemoryDisk } from "#maceken/sim/memory-disk.js";

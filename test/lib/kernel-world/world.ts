@@ -7,11 +7,11 @@
 import { assert } from "#maceken/base/assert.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { Outcome } from "#maceken/base/rejection.js";
-import type { KernelEffect } from "#maceken/kernel/kernel-effect.js";
-import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/kernel-input.js";
-import type { TimeOfStep } from "#maceken/kernel/kernel-clock.js";
+import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
+import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
+import type { TimeOfStep } from "#maceken/kernel/time/kernel-clock.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { KernelLoader, KernelSnapshot } from "#maceken/kernel/recovery.js";
+import { KernelLoader, KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import { Connections, splitFrames } from "./connections.ts";
 import { SimulatedCrash } from "#maceken/sim/memory-disk.js";
 import { copyOf, crashDisk, dropBlock, installSnapshot, isEmpty, loadFrom, putBackOn } from "./plain-disk.ts";

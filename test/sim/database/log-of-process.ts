@@ -6,7 +6,7 @@ import { findLogId, withSession } from "#maceken/database/claim.js";
 import { FollowedLog } from "#maceken/database/followed-log.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
 import { OwnedLog } from "#maceken/database/owned-log.js";
-import type { Note } from "#maceken/kernel/kernel-effect.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
 import { StartAgain } from "#maceken/node/predecessor.js";
 import { Standby } from "#maceken/node/standby.js";

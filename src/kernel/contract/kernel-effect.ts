@@ -1,0 +1,75 @@
+/**
+ * The effects that a kernel asks its driver to perform. Each may be performed at once, in list order: anything that has
+ * to wait for durability has already waited in the kernel (K2). The bytes of `append` are a view that is valid until
+ * the next step.
+ */
+import type { AsyncContext } from "../../base/async-context.ts";
+import type { Outcome } from "../../base/rejection.ts";
+
+export type KernelEffect =
+  /**
+   * Checkpoint records of the turns up to `turn`: append them to the log, and send the input `durable` when they are.
+   */
+  | { readonly kind: "append"; readonly bytes: Uint8Array; readonly turn: number }
+  /**
+   * Frames with their lengths: write them to the connection at once. The driver may keep the bytes. Send the input
+   * `congested` when the transport does not want more for now, and `drained` when it does again. With `more`, always
+   * send `drained`.
+   */
+  | { readonly kind: "transmit"; readonly connection: number; readonly bytes: Uint8Array; readonly more: boolean }
+  /** The other side has sent a valid greeting, so its frames may now be this long. */
+  | { readonly kind: "admit"; readonly connection: number; readonly maxFrameBytes: number }
+  /**
+   * Store the bytes as the block with this number, which is new, and send `blockWritten`. The block has to be durable
+   * only when a snapshot that names it is installed. The driver may keep the bytes.
+   */
+  | { readonly kind: "writeBlock"; readonly block: number; readonly bytes: Uint8Array }
+  /** Read the block and send `blockRead`. */
+  | { readonly kind: "readBlock"; readonly block: number }
+  /** The kernel does not need the block any more. A recovery may need it until no snapshot names it. */
+  | { readonly kind: "dropBlock"; readonly block: number }
+  /**
+   * Store the bytes as the file of answers with this number. Send `answersWritten` when the file is durable, or when
+   * there was no room for it.
+   */
+  | { readonly kind: "writeAnswers"; readonly file: number; readonly bytes: Uint8Array }
+  /** Read the file and send `answersRead`. */
+  | { readonly kind: "readAnswers"; readonly file: number }
+  /** Stop reading the connection until `resume`. Data that was read already is still passed on. */
+  | { readonly kind: "pause"; readonly connection: number }
+  | { readonly kind: "resume"; readonly connection: number }
+  | { readonly kind: "close"; readonly connection: number }
+  /** Open a connection to the configured address of the peer, after the delay. */
+  | { readonly kind: "dial"; readonly peer: string; readonly delayMs: number }
+  /** The outcome of an external request or an operation. */
+  | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
+  /**
+   * Run an outside effect: at least once, with the same key at each try, and in this context. `givenKey`: the program's
+   * own key.
+   */
+  | {
+      readonly kind: "outside";
+      readonly key: string;
+      readonly name: string;
+      readonly args: readonly unknown[];
+      readonly givenKey?: string;
+      readonly trace?: string;
+      readonly context?: AsyncContext;
+    }
+  /** Nobody waits for this outside effect any more, because its outcome is durable or not wanted: end it if it still runs. */
+  | { readonly kind: "abandon"; readonly key: string }
+  /** Send a `tick` no later than this many ms from now. */
+  | { readonly kind: "alarm"; readonly afterMs: number }
+  /** Turns are waiting: send a `tick` as soon as other inputs have had their chance. */
+  | { readonly kind: "again" }
+  | { readonly kind: "note"; readonly note: Note };
+
+/** A message for people and metrics. Nothing depends on it. */
+export interface Note {
+  readonly level: "info" | "warn" | "error";
+  readonly message: string;
+  readonly code?: string;
+  /** The service that wrote the note with `this.turn.log`. */
+  readonly service?: string;
+  readonly fields?: object;
+}

@@ -1,0 +1,88 @@
+/**
+ * All inputs of a kernel. Each one comes with the time (kernel-clock.ts), and the driver adds nothing else.
+ */
+import type { AsyncContext } from "../../base/async-context.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import type { AcceptsAnswer } from "../../turn/turn-input.ts";
+
+export type KernelInput =
+  /**
+   * A connection is open. `peer`: the peer that this side has dialled; undefined for an incoming connection. `key`: the
+   * fingerprint of the key that the other side has proved; empty if the transport proves nothing.
+   */
+  | { readonly kind: "opened"; readonly connection: number; readonly peer?: string; readonly key: string }
+  /** Whole frames of a connection, in order, without their lengths. The kernel reads them before the step returns. */
+  | { readonly kind: "frames"; readonly connection: number; readonly frames: readonly Uint8Array[] }
+  /** The transport does not want more data for this connection until `drained`. */
+  | { readonly kind: "congested"; readonly connection: number }
+  | { readonly kind: "drained"; readonly connection: number }
+  | { readonly kind: "closed"; readonly connection: number }
+  | { readonly kind: "dialFailed"; readonly peer: string; readonly reason: string }
+  /** The block is written. `isKept` is false if there was no room for it. */
+  | { readonly kind: "blockWritten"; readonly block: number; readonly isKept: boolean }
+  /** The bytes of a block, as they were written. The kernel may keep them. */
+  | { readonly kind: "blockRead"; readonly block: number; readonly bytes: Uint8Array }
+  /** The file of answers is durable. `isKept` is false if there was no room for it; then there is no such file. */
+  | { readonly kind: "answersWritten"; readonly file: number; readonly isKept: boolean }
+  /** The bytes of the file, as they were written, or the reason why they cannot be read. */
+  | { readonly kind: "answersRead"; readonly file: number; readonly bytes: Uint8Array | MaceKenError }
+  /**
+   * Sent before a snapshot, and repeated while the kernel's `isHeavy` is true. Each time, one block of messages that
+   * wait for peers moves out of memory.
+   */
+  | { readonly kind: "lighten" }
+  /** The log is durable up to this turn. */
+  | { readonly kind: "durable"; readonly turn: number }
+  /** A request from outside: HTTP or a client in this process. */
+  | ExternalRequest
+  /** An outside effect ended, well or badly. */
+  | { readonly kind: "effectDone"; readonly key: string; readonly outcome: Outcome<unknown> }
+  /** Why there is no memory for more requests, including those of peers; undefined when there is memory again. */
+  | { readonly kind: "memory"; readonly lack: string | undefined }
+  /** The alarm rang, or turns were left over from the last step. */
+  | { readonly kind: "tick" }
+  /** An operator's request about dead letters, peers or suspended calls. */
+  | { readonly kind: "operate"; readonly request: number; readonly operation: Operation };
+
+export interface ExternalRequest {
+  readonly kind: "request";
+  readonly request: number;
+  readonly service: string;
+  readonly method: string;
+  readonly args: readonly unknown[];
+  readonly via: "http" | "client";
+  /** With a key, the request runs exactly once. */
+  readonly key?: string | undefined;
+  /** The session of a client. `number` takes the place of a key; answers up to `acknowledged` may be forgotten. */
+  readonly session?: { readonly id: string; readonly number: number; readonly acknowledged: number } | undefined;
+  /** The caller, if the program has authenticated it. */
+  readonly caller?: Caller | undefined;
+  /** True for one that may only read: other messages are refused. */
+  readonly mustRead?: boolean | undefined;
+  /** The trace of what asks, if the program is traced (TurnTracer). */
+  readonly trace?: string | undefined;
+  /** That of the caller, if it is in this process: the request's handler runs there. */
+  readonly context?: AsyncContext | undefined;
+  /** The keys of the outside effects that wait for the answer (node/asking-effects.ts). */
+  readonly effects?: string | undefined;
+  /** Called when the request's first turn gives the answer. An error undoes the turn, and becomes the answer. */
+  readonly accepts?: AcceptsAnswer | undefined;
+}
+
+export interface Caller {
+  /** What the program knows about the caller: the handler's `this.turn.sender.user`. */
+  readonly user: unknown;
+  /** Short and unique. The request's key belongs to it. */
+  readonly id: string;
+}
+
+export type Operation =
+  | { readonly kind: "retryDeadLetter"; readonly id: number }
+  | { readonly kind: "dropDeadLetter"; readonly id: number }
+  /** `key`: the node's own, of an outside effect that is under way. */
+  | { readonly kind: "dropEffect"; readonly key: string }
+  | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
+  | { readonly kind: "forgetPeer"; readonly peer: string }
+  /** `id`: of the suspended call, as `maceken frames ls` shows it. */
+  | { readonly kind: "cancelCall"; readonly id: number };

@@ -1,0 +1,193 @@
+/**
+ * The options of a kernel: the app, the nodes that may connect, the source of randomness, and limits with their
+ * defaults. Also the kernel's counters.
+ */
+import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { CrashNote } from "./crash-note.ts";
+import type { TurnTracer, TurnWatch } from "../../turn/active-turn.ts";
+
+export interface KernelOptions {
+  readonly name: string;
+  readonly app: AppDefinition;
+  readonly peering: Peering;
+  /** 0 <= x < 1. */
+  random(): number;
+  /** Returns an incarnation that was never used before. Called at birth and when a peer is forgotten. */
+  newIncarnation(): string;
+  /** Set when the data were restored from a backup: the incarnation in which the node continues. */
+  readonly restoredAs?: string;
+  /** False runs without records and gating, as classic Mace does: a crash loses everything. For comparison only. */
+  readonly durable: boolean;
+  readonly limits?: Partial<KernelLimits>;
+  /**
+   * "full": each turn ends with a check of the whole heap, and a write that the barrier did not see ends the node.
+   * "rolling": the driver asks for slices. Default "off".
+   */
+  readonly audit?: "full" | "rolling" | "off";
+  /**
+   * Suspended calls may finish, but no call may start that would have to wait. Used before an upgrade that changes
+   * their code.
+   */
+  readonly drains?: boolean;
+  /** The app may be older than the data: whoever starts it has said so. */
+  readonly takesBack?: boolean;
+  /** Notified of each handler that runs. */
+  readonly watch?: TurnWatch;
+  readonly tracer?: TurnTracer | undefined;
+  /** Without one, an input that ends the process is tried again and again. */
+  readonly crashNote?: CrashNote | undefined;
+}
+
+/** A set of names that need not all be in memory: in a system of ten thousand nodes, each may know all the others. */
+export interface Names extends Iterable<string> {
+  has(name: string): boolean;
+}
+
+/** What the configuration says about other nodes, and the key by which they know this one. */
+export interface Peering {
+  /**
+   * The fingerprint of this node's own key. Empty if the transport proves nothing; then other nodes' names are
+   * believed.
+   */
+  readonly key: string;
+  /** Names that may connect. */
+  readonly listed: Names;
+  /** Those of them with an address, which this node dials. */
+  readonly dials: Names;
+  /** Those whose key the configuration gives. */
+  readonly keys: Pick<ReadonlyMap<string, string>, "get" | "has">;
+  /** Any node may connect. Its name is believed, and its key is pinned. */
+  readonly acceptsAny: boolean;
+  /**
+   * Peers are dialled only when something waits for them. If each node can dial the other, no message waits unnoticed.
+   * Default: all peers are dialled at once.
+   */
+  readonly restsFirst?: boolean;
+}
+
+export const noPeers: Peering = { key: "", listed: new Set(), dials: new Set(), keys: new Map(), acceptsAny: false };
+
+export interface KernelLimits {
+  /** Turns in one step. The limit lets groups form and gives other inputs their chance. */
+  readonly turnsPerStep: number;
+  /**
+   * How many more times a peer's message, a timer or a continuation is tried after its handler threw. Then it is
+   * parked.
+   */
+  readonly retryAttempts: number;
+  readonly retryDelaysMs: readonly number[];
+  readonly maxIdempotencyKeys: number;
+  readonly idempotencyKeepMs: number;
+  /**
+   * Memory for keys and sessions with their short answers; and for long answers, which move into files when they need
+   * more.
+   */
+  readonly keyMemoryBytes: number;
+  readonly answerMemoryBytes: number;
+  /** Limit for long answers, in memory and in files together. When it is reached, new keys are refused. */
+  readonly answersQuotaBytes: number;
+  /** Limit for deferred messages of the node. When it is reached, a guard's "defer" becomes a rejection. */
+  readonly maxDeferred: number;
+  /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
+  readonly maxSuspended: number;
+  /**
+   * Limits for dead letters of the node: how many, and what they take together. When one is reached, an input that would
+   * become a letter keeps its place and is tried again. Dead letters of lost peers, and of inputs that end the process,
+   * are exempt.
+   */
+  readonly maxDeadLetters: number;
+  readonly maxDeadLetterBytes: number;
+  /** Bytes of one message between nodes. */
+  readonly maxMessageBytes: number;
+  /** How many times an input may end the process before it is parked. */
+  readonly deathsBeforeParked: number;
+  /** How many inputs are written down after an unclean stop, before they run (deadly-inputs.ts). */
+  readonly guardedInputs: number;
+  /**
+   * Limit for the messages that wait for one peer. Above half of it, requests from outside cannot send to the peer;
+   * above all of it, nothing can.
+   */
+  readonly outboxQuotaBytes: number;
+  /**
+   * How much of that may be in memory for one peer, and for all peers together. When all together exceed their limit,
+   * each peer may only keep `outboxSpareBytes` there. The rest is in blocks outside of memory.
+   */
+  readonly outboxMemoryBytes: number;
+  readonly nodeOutboxMemoryBytes: number;
+  readonly outboxSpareBytes: number;
+  /**
+   * The constant interval between dials to a peer that cannot be reached: one that is back must not wait for a back-off
+   * that grew.
+   */
+  readonly redialDelayMs: number;
+  /** A connection without traffic for this long is closed, if each side can dial the other. */
+  readonly idleConnectionMs: number;
+  /**
+   * Memory for one peer's messages that wait for their turns, and for those of all peers together. When all together
+   * exceed their limit, each peer may only have `inboxSpareBytes`. A connection that is over its limit is not read.
+   */
+  readonly inboxMemoryBytes: number;
+  readonly nodeInboxMemoryBytes: number;
+  readonly inboxSpareBytes: number;
+  /** Limit for records that are not durable yet. Above it, no turn runs. */
+  readonly unsyncedBytes: number;
+  /** Limit for requests from outside that wait for their turns. When it is reached, new ones are refused. */
+  readonly maxWaitingRequests: number;
+}
+
+export const defaultLimits: KernelLimits = {
+  turnsPerStep: 250,
+  retryAttempts: 3,
+  retryDelaysMs: [10, 100, 1000],
+  maxIdempotencyKeys: 1_000_000,
+  idempotencyKeepMs: 24 * 3600 * 1000,
+  keyMemoryBytes: 512 * 1024 * 1024,
+  answerMemoryBytes: 8 * 1024 * 1024,
+  answersQuotaBytes: 4 * 1024 * 1024 * 1024,
+  maxDeferred: 100_000,
+  maxSuspended: 1_000_000,
+  maxDeadLetters: 100_000,
+  maxDeadLetterBytes: 256 * 1024 * 1024,
+  maxMessageBytes: 16 * 1024 * 1024,
+  deathsBeforeParked: 5,
+  guardedInputs: 10_000,
+  outboxQuotaBytes: 1024 * 1024 * 1024,
+  outboxMemoryBytes: 8 * 1024 * 1024,
+  nodeOutboxMemoryBytes: 64 * 1024 * 1024,
+  outboxSpareBytes: 64 * 1024,
+  redialDelayMs: 25,
+  idleConnectionMs: 60_000,
+  inboxMemoryBytes: 4 * 1024 * 1024,
+  nodeInboxMemoryBytes: 64 * 1024 * 1024,
+  inboxSpareBytes: 64 * 1024,
+  unsyncedBytes: 64 * 1024 * 1024,
+  maxWaitingRequests: 100_000,
+};
+
+/** Counts since the start of the process; for metrics and tests. */
+export interface KernelCounters {
+  turns: number;
+  records: number;
+  failures: number;
+  parked: number;
+  retransmitted: number;
+  duplicates: number;
+  received: number;
+  sent: number;
+  /** Found by the audit. */
+  untrackedWrites: number;
+}
+
+/** Without a log there are no blocks either, so all messages stay in memory. */
+export function outboxLimits(
+  { outboxQuotaBytes, outboxMemoryBytes, nodeOutboxMemoryBytes, outboxSpareBytes }: KernelLimits,
+  durable: boolean,
+): OutboxLimits {
+  return {
+    softBytes: Math.floor(outboxQuotaBytes / 2),
+    spareBytes: outboxSpareBytes,
+    memoryBytes: durable ? outboxMemoryBytes : Infinity,
+    nodeMemoryBytes: durable ? nodeOutboxMemoryBytes : Infinity,
+  };
+}

@@ -1,0 +1,201 @@
+/**
+ * Begins channels to peers, and restarts them at number 1: when a peer is met for the first time, restarts with other
+ * data or is forgotten, and when this node was restored from a backup. All of this happens inside turns, so it is
+ * durable before anything builds on it, and callers that waited for the peer are notified in the turn that resets the
+ * numbers. Messages that the peer never acknowledged become dead letters, in several turns if there are many. Until
+ * this is done, the channel is marked as ending, and a recovery continues the work (K6). protocol/handshake.ts decides
+ * when a channel restarts; introductions.ts asks it.
+ */
+import { touch } from "../../heap/changes/barrier.ts";
+import { endingIncarnation, type Channel } from "../../protocol/channel.ts";
+import type { TurnExecutor } from "../../turn/executor.ts";
+import { demandHistory, type NodeState } from "../../turn/node-state.ts";
+import type { ChannelTable } from "../records/channel-table.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import type { TurnQueue } from "../waiting/turn-queue.ts";
+
+export interface RestartPorts {
+  readonly channels: ChannelTable;
+  readonly queue: Pick<TurnQueue, "addSystem" | "beginAnew">;
+  readonly executor: Pick<TurnExecutor, "loseMessages" | "losePeer" | "replies">;
+  readonly peers: { closePeer(peer: string): void; wake(peer: string): void };
+  readonly options: { newIncarnation(): string };
+  readonly state: NodeState;
+  readonly executed: number;
+  note(note: Note): void;
+}
+
+/** How many earlier incarnations of a peer are remembered. A peer that comes back in one of them is recognised. */
+const endedKept = 16;
+/** How many messages, and how many bytes of them, become dead letters in one turn. */
+const lettersPerTurn = 1000;
+const letterBytesPerTurn = 1024 * 1024;
+
+/**
+ * The incarnation by which a peer knows this node: the node's own, or a new one since this node has forgotten the peer.
+ */
+export function incarnationTowards(state: NodeState, peer: string): string {
+  return state.histories?.get(peer)?.incarnation || state.incarnation;
+}
+
+export function endedIncarnations(state: NodeState, peer: string): readonly string[] {
+  return state.histories?.get(peer)?.ended ?? [];
+}
+
+export class ChannelRestarts {
+  readonly #kernel: RestartPorts;
+  /** The channels that are being restarted, and the incarnation of the peer with which each continues. */
+  readonly #underWay = new Map<Channel, string>();
+
+  constructor(kernel: RestartPorts) {
+    this.#kernel = kernel;
+  }
+
+  isUnderWay(channel: Channel): boolean {
+    return this.#underWay.has(channel);
+  }
+
+  // ---- the reasons, each handled inside a turn
+
+  /** A greeting contained the peer's incarnation: its first one, or another one than `before`. */
+  learnIncarnation(peer: string, before: string, incarnation: string): void {
+    const { channels, executed, state } = this.#kernel;
+    const channel = channels.demand(peer);
+    // Another greeting was first and has changed the channel. The peer's next greeting will be judged by the new state.
+    if (channel.incarnation !== before || this.isUnderWay(channel)) return;
+    if (before === "") {
+      // Messages that were sent before the two met keep their numbers.
+      channel.incarnation = incarnation;
+      channels.noteMeeting(channel, false, executed);
+      return;
+    }
+    const lost = this.#lost([channel]);
+    const written = touch(demandHistory(state, peer));
+    written.ended = [...written.ended, before].slice(-endedKept);
+    this.#begin(channel, incarnation);
+    this.#kernel.note({
+      level: "warn",
+      message: `${peer} restarted with new or restored data, or was told to forget this node. ${inWords(lost)}`,
+      fields: { peer, ...lost },
+    });
+  }
+
+  /**
+   * The operator has removed the peer. Its name may come back with another key, and the peer sees a new incarnation of
+   * this node.
+   */
+  forgetPeer(peer: string): void {
+    const { channels, executed, state, options } = this.#kernel;
+    const channel = channels.get(peer);
+    if (channel === undefined) return;
+    const lost = this.#lost([channel]);
+    if (channel.key !== "") channels.pin(channel, "", executed);
+    const written = touch(demandHistory(state, peer));
+    written.incarnation = options.newIncarnation();
+    written.ended = [];
+    this.#begin(channel, "");
+    this.#kernel.note({
+      level: "info",
+      message: `${peer} was removed from the peers. ${inWords(lost)}`,
+      fields: { peer, ...lost },
+    });
+  }
+
+  /** Called in the first turn after a restore: restarts all channels. Once that is durable, this does nothing. */
+  restoredAs(incarnation: string): void {
+    const { channels, executed, state } = this.#kernel;
+    if (state.incarnation === incarnation) return;
+    touch(state).incarnation = incarnation;
+    const lost = this.#lost(channels.all());
+    for (const channel of channels.all()) {
+      touch(demandHistory(state, channel.peer)).incarnation = "";
+      this.#begin(channel, "");
+    }
+    this.#kernel.note({
+      level: "warn",
+      message: `this node was restored from a backup and continues from turn ${executed - 1}; its peers will notice. ${inWords(lost)}`,
+      fields: { incarnation, ...lost },
+    });
+  }
+
+  #lost(channels: Iterable<Channel>): Lost {
+    let messages = 0;
+    let calls = 0;
+    for (const { peer, outbox } of channels) {
+      messages += outbox.length;
+      calls += this.#kernel.executor.replies.of(peer).length;
+    }
+    return { messages, calls };
+  }
+
+  // ---- the restart itself
+
+  /** If `incarnation` is empty, the peer's next greeting provides it. */
+  #begin(channel: Channel, incarnation: string): void {
+    // An open session would continue with numbers that are no longer valid.
+    this.#kernel.peers.closePeer(channel.peer);
+    const isNew = !this.#underWay.has(channel);
+    this.#underWay.set(channel, incarnation);
+    if (!isNew) return;
+    this.#goOn(channel);
+    if (!this.#underWay.has(channel)) return;
+    channel.incarnation = endingIncarnation;
+    this.#kernel.channels.noteMeeting(channel, false, this.#kernel.executed);
+  }
+
+  /** Called after a recovery: continues the restarts that the previous process did not finish. */
+  resume(): void {
+    for (const channel of this.#kernel.channels.all()) {
+      if (channel.incarnation !== endingIncarnation || this.#underWay.has(channel)) continue;
+      this.#underWay.set(channel, "");
+      const { outbox } = channel;
+      if (outbox.length === 0 || outbox.payloadOf(outbox.acknowledged + 1) !== undefined) this.#queue(channel);
+    }
+  }
+
+  #goOn(channel: Channel): void {
+    // Each block that is loaded queues a turn, so an earlier turn may have finished the restart.
+    const incarnation = this.#underWay.get(channel);
+    if (incarnation === undefined) return;
+    const { channels, executor, executed, state } = this.#kernel;
+    const { peer, outbox } = channel;
+    const taken = outbox.takeOldest(lettersPerTurn, letterBytesPerTurn) ?? [];
+    executor.loseMessages(peer, taken);
+    if (outbox.length > 0) {
+      if (taken.length > 0) channels.noteAcknowledged(channel);
+      if (outbox.payloadOf(outbox.acknowledged + 1) !== undefined) this.#queue(channel);
+      return;
+    }
+    channel.reset(incarnation);
+    this.#kernel.queue.beginAnew(channel);
+    this.#underWay.delete(channel);
+    channels.noteMeeting(channel, true, executed);
+    touch(demandHistory(state, peer)).begun++;
+    executor.losePeer(peer);
+    // Dial the peer even if it rests, so that it is notified of the restart.
+    this.#kernel.peers.wake(peer);
+  }
+
+  #queue(channel: Channel): void {
+    this.#kernel.queue.addSystem({
+      kind: "system",
+      what: `put aside what ${channel.peer} never acknowledged`,
+      run: () => this.#goOn(channel),
+    });
+  }
+
+  /** Messages of the channel have come into memory. */
+  loaded(channel: Channel): void {
+    if (this.#underWay.has(channel)) this.#queue(channel);
+  }
+}
+
+interface Lost {
+  readonly messages: number;
+  readonly calls: number;
+}
+
+function inWords({ messages, calls }: Lost): string {
+  const count = (number: number, one: string, many: string): string => `${number} ${number === 1 ? one : many}`;
+  return `${count(messages, "unacknowledged message becomes a dead letter", "unacknowledged messages become dead letters")}, ${count(calls, "call gets", "calls get")} MK_PEER_LOST`;
+}

@@ -1,0 +1,104 @@
+/**
+ * Decides when to dial which peer: again at a constant interval while it cannot be reached, more slowly after a
+ * refusal, and not at all while both sides rest because neither has anything to say. The rate of all dials together is
+ * limited, however many peers are away. Opens no connections: the driver does.
+ */
+import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
+import type { KernelLimits, Names, Peering } from "../contract/kernel-options.ts";
+
+export interface Failing {
+  readonly count: number;
+  /** Node time of the first failure, ms. */
+  readonly sinceMs: number;
+  readonly reason: string;
+}
+
+/**
+ * The interval is at least this value times the number of peers that cannot be reached. With many of them, that makes
+ * 500 dials a second in all.
+ */
+const delayPerPeerMs = 2;
+/** The interval after either side has refused the connection: trying sooner would only fill the log. */
+const refusedDelayMs = 1000;
+/** After this many failed dials in a row, a peer is reported as unreachable. */
+const notedFailures = 40;
+
+export class Dialling {
+  readonly #dials: Names;
+  readonly #restsFirst: boolean;
+  readonly #redialDelayMs: number;
+  readonly #emit: (effect: KernelEffect) => void;
+  readonly #note: (note: Note) => void;
+  readonly #failures = new Map<string, Failing>();
+  /** Peers that rest. With `restsFirst` it holds the peers that do not rest any more, because most never connect. */
+  readonly #changed = new Set<string>();
+
+  /** `restsFirst`: all peers rest at first, as if they had connected before and had nothing to say. */
+  constructor(
+    { dials, restsFirst = false }: Pick<Peering, "dials" | "restsFirst">,
+    { redialDelayMs }: Pick<KernelLimits, "redialDelayMs">,
+    emit: (effect: KernelEffect) => void,
+    note: (note: Note) => void,
+  ) {
+    this.#dials = dials;
+    this.#redialDelayMs = redialDelayMs;
+    this.#restsFirst = restsFirst;
+    this.#emit = emit;
+    this.#note = note;
+  }
+
+  canDial(peer: string): boolean {
+    return this.#dials.has(peer);
+  }
+
+  /** Called when a connection is gone or could not be made. `hasBusiness`: something waits for the peer. */
+  again(peer: string, isRefused: boolean, hasBusiness: boolean): void {
+    if (!this.#dials.has(peer)) return;
+    // Either side dials as soon as it has something to say.
+    if (this.#restsFirst && !hasBusiness) this.#setResting(peer, true);
+    if (this.isResting(peer)) {
+      if (!hasBusiness) return;
+      this.#setResting(peer, false);
+    }
+    const delayMs = Math.max(isRefused ? refusedDelayMs : this.#redialDelayMs, this.#failures.size * delayPerPeerMs);
+    this.#emit({ kind: "dial", peer, delayMs });
+  }
+
+  failed(peer: string, reason: string, nowMs: number): void {
+    const { count, sinceMs } = this.#failures.get(peer) ?? { count: 0, sinceMs: nowMs };
+    this.#failures.set(peer, { count: count + 1, sinceMs, reason });
+    if (count + 1 === notedFailures) this.#note({ level: "warn", message: `${peer} cannot be reached: ${reason}` });
+  }
+
+  /** The failed dials since the last session with the peer. */
+  failing(peer: string): Failing | undefined {
+    return this.#failures.get(peer);
+  }
+
+  isResting(peer: string): boolean {
+    return this.#changed.has(peer) !== (this.#restsFirst && this.#dials.has(peer));
+  }
+
+  #setResting(peer: string, rests: boolean): void {
+    if (rests === (this.#restsFirst && this.#dials.has(peer))) this.#changed.delete(peer);
+    else this.#changed.add(peer);
+  }
+
+  /** Called when a session with the peer is open. */
+  met(peer: string): void {
+    this.#failures.delete(peer);
+    this.#setResting(peer, false);
+  }
+
+  /** Neither side has anything to say, and either can dial the other. */
+  rest(peer: string): void {
+    this.#setResting(peer, true);
+  }
+
+  /** Something waits for the peer, and there is no connection to it. */
+  wake(peer: string): void {
+    if (!this.isResting(peer)) return;
+    this.#setResting(peer, false);
+    this.#emit({ kind: "dial", peer, delayMs: 0 });
+  }
+}

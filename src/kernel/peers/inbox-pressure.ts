@@ -1,0 +1,82 @@
+/**
+ * Limits how much memory one peer's waiting messages may take. When a peer's inbox holds more than its share, the node
+ * stops reading that peer's connection until the inbox is down to half of the share. No message is refused, and nothing
+ * here waits for an outbox, so two nodes cannot end up waiting for each other: turns go on, and they drain the inbox.
+ */
+import type { Session } from "../../protocol/session.ts";
+import type { InboxShare } from "../../protocol/channel.ts";
+import type { KernelEffect } from "../contract/kernel-effect.ts";
+
+export interface InboxLimits {
+  /** For the messages of one peer that wait for their turns. */
+  readonly inboxMemoryBytes: number;
+  /** For those of all peers together. When they need more, each peer may only have `inboxSpareBytes`. */
+  readonly nodeInboxMemoryBytes: number;
+  readonly inboxSpareBytes: number;
+}
+
+/** How often a peer whose connection is not read gets a pong, so that it does not take this node for dead. */
+const signEveryMs = 5_000;
+
+export class InboxPressure {
+  readonly #limits: InboxLimits;
+  readonly #share: InboxShare;
+  readonly #emit: (effect: KernelEffect) => void;
+  /** Sessions whose connections are not read, with the time of the last pong sent to them (at first, of the pause). */
+  readonly #paused = new Map<Session, number>();
+
+  constructor(limits: InboxLimits, share: InboxShare, emit: (effect: KernelEffect) => void) {
+    this.#limits = limits;
+    this.#share = share;
+    this.#emit = emit;
+  }
+
+  get size(): number {
+    return this.#paused.size;
+  }
+
+  #limitBytes(): number {
+    const { inboxMemoryBytes, nodeInboxMemoryBytes, inboxSpareBytes } = this.#limits;
+    return this.#share.heldBytes > nodeInboxMemoryBytes ? inboxSpareBytes : inboxMemoryBytes;
+  }
+
+  isPaused(session: Session): boolean {
+    return this.#paused.has(session);
+  }
+
+  /** A message has arrived: stops reading the connection if the inbox is over its limit. */
+  received(session: Session, now: number): void {
+    if (session.channel!.inboxWeightBytes <= this.#limitBytes() || this.#paused.has(session)) return;
+    this.#paused.set(session, now);
+    this.#emit({ kind: "pause", connection: session.connection });
+  }
+
+  /** Called at the end of a step: reads connections again whose inboxes have drained. */
+  flush(now: number): void {
+    for (const session of this.#paused.keys()) {
+      if (session.channel!.inboxWeightBytes > this.#limitBytes() / 2) continue;
+      this.#paused.delete(session);
+      // Nothing was read from this connection while it was paused, so the peer's silence says nothing about the peer.
+      session.lastReceivedAt = now;
+      session.answerDueAt = Infinity;
+      this.#emit({ kind: "resume", connection: session.connection });
+    }
+  }
+
+  /**
+   * Queues a pong for each paused session that is due for one, and yields the sessions that now have something to
+   * write.
+   */
+  *tick(now: number): Iterable<Session> {
+    for (const [session, signedAt] of this.#paused) {
+      if (now - signedAt < signEveryMs) continue;
+      this.#paused.set(session, now);
+      session.pong();
+      yield session;
+    }
+  }
+
+  closed(session: Session): void {
+    this.#paused.delete(session);
+  }
+}

@@ -1,0 +1,508 @@
+/**
+ * Connections to peers: one session for each peer, frames in and out, idle and dead connections. introductions.ts
+ * decides which node is at the other end, and the channels (protocol/) decide what is sent when. Nothing here can make
+ * a message leave early (K2), be consumed twice (K3) or get lost (K6). Anything malformed closes its connection and
+ * changes nothing.
+ */
+import { assert } from "../../base/assert.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { nearestName } from "../../base/near-names.ts";
+import { DecodeError, Reader } from "../../codec/reader.ts";
+import type { Channel } from "../../protocol/channel.ts";
+import {
+  fateFrame,
+  firstOptionalFrame,
+  frameType,
+  readHello,
+  saysItSkips,
+  traceFrame,
+  type Hello,
+} from "../../protocol/frame.ts";
+import { longestTrace } from "../../protocol/message-traces.ts";
+import { frameOverheadBytes, Session } from "../../protocol/session.ts";
+import { fateAt, withFate } from "../../turn/payload.ts";
+import { Dialling } from "./dialling.ts";
+import { InboxPressure } from "./inbox-pressure.ts";
+import { Introductions, type IntroductionPorts } from "./introductions.ts";
+import type { KernelEffect } from "../contract/kernel-effect.ts";
+import type { KernelCounters, KernelLimits } from "../contract/kernel-options.ts";
+import type { TurnQueue } from "../waiting/turn-queue.ts";
+
+export interface PeerPorts extends IntroductionPorts {
+  readonly clock: { readonly now: number };
+  readonly counters: KernelCounters;
+  readonly limits: KernelLimits;
+  readonly queue: Pick<TurnQueue, "addSystem" | "wakeChannel">;
+}
+
+const watchEveryMs = 1_000;
+const pingAfterMs = 5_000;
+const answerWithinMs = 10_000;
+/** For a connection that the peer wants to replace by a new one: it may be alive at this end only. */
+const doubtedAnswerWithinMs = 2_000;
+const greetingTimeoutMs = 10_000;
+
+/** Whether this node can talk to a peer, as far as it knows. */
+export type Reach =
+  | { readonly state: "connected" | "resting" | "away" }
+  | { readonly state: "refused"; readonly code: string }
+  | { readonly state: "unreachable"; readonly sinceMs: number; readonly reason: string };
+
+export class Peers {
+  readonly #kernel: PeerPorts;
+  readonly #emit: (effect: KernelEffect) => void;
+  readonly #sessions = new Map<number, Session>();
+  readonly #open = new Map<string, Session>();
+  /** Sessions that may have something to write at the end of this step. */
+  readonly #touched = new Set<Session>();
+  /**
+   * Sessions whose greeting has to wait while something is being learned about the peer. Once that is durable, the
+   * greeting is judged again.
+   */
+  readonly #held = new Set<Session>();
+  readonly #refused = new Map<string, string>();
+  readonly #warned = new Set<string>();
+  readonly #dialling: Dialling;
+  readonly #introductions: Introductions;
+  /**
+   * Sessions that have not greeted yet, or in which either side owes an acknowledgement. Only these are checked
+   * regularly, so an idle connection costs nothing.
+   */
+  readonly #watched = new Set<Session>();
+  /** Sessions that this side closes when they are idle: the peer dialled them, but this side could dial as well. */
+  readonly #mayRest = new Set<Session>();
+  #restCheckAt = 0;
+  readonly #pressure: InboxPressure;
+
+  constructor(kernel: PeerPorts, emit: (effect: KernelEffect) => void) {
+    this.#kernel = kernel;
+    this.#emit = emit;
+    this.#pressure = new InboxPressure(kernel.limits, kernel.channels.inboxes, emit);
+    this.#introductions = new Introductions(kernel, (peer) => this.closePeer(peer));
+    this.#dialling = new Dialling(kernel.options.peering, kernel.limits, emit, (note) => kernel.note(note));
+  }
+
+  get #now(): number {
+    return this.#kernel.clock.now;
+  }
+
+  opened(connection: number, dialled: string | undefined, key: string): void {
+    assert((key === "") === (this.#kernel.options.peering.key === ""), "all connections prove a key, or none does");
+    const session = new Session(connection, dialled, key, this.#now, fateAt);
+    this.#sessions.set(connection, session);
+    this.#watched.add(session);
+    if (dialled === undefined) return;
+    if (this.#open.has(dialled)) return this.#close(session);
+    const channel = this.#kernel.channels.get(dialled);
+    if (channel !== undefined && this.#kernel.restarts.isUnderWay(channel)) return this.#close(session);
+    this.#guarded(session, () => {
+      if (!this.#introductions.mayGreet(session, dialled)) return this.#close(session);
+      this.#introductions.greet(session);
+      this.#touched.add(session);
+    });
+  }
+
+  closed(connection: number): void {
+    const session = this.#sessions.get(connection);
+    if (session === undefined) return;
+    this.#forget(session);
+    const { dialled } = session;
+    if (dialled !== undefined && !this.#open.has(dialled)) this.#redial(dialled);
+    const peer = session.channel?.peer;
+    if (dialled === undefined && peer !== undefined && !this.#open.has(peer)) this.#redial(peer);
+  }
+
+  dialFailed(peer: string, reason: string): void {
+    this.#dialling.failed(peer, reason, this.#now);
+    if (!this.#open.has(peer)) this.#redial(peer);
+  }
+
+  #redial(peer: string): void {
+    this.#dialling.again(peer, this.#refused.has(peer), (this.#kernel.channels.get(peer)?.outbox.length ?? 0) > 0);
+  }
+
+  #forget(session: Session): void {
+    this.#sessions.delete(session.connection);
+    this.#touched.delete(session);
+    this.#held.delete(session);
+    this.#watched.delete(session);
+    this.#mayRest.delete(session);
+    this.#pressure.closed(session);
+    const peer = session.channel?.peer;
+    if (peer === undefined || this.#open.get(peer) !== session) return;
+    this.#open.delete(peer);
+    session.channel!.disconnected();
+  }
+
+  #close(session: Session, error?: MaceKenError): void {
+    if (error !== undefined) session.goodbye(error.code, error.message);
+    this.#flushSession(session);
+    this.#emit({ kind: "close", connection: session.connection });
+    this.#forget(session);
+    if (session.dialled !== undefined && !this.#open.has(session.dialled)) this.#redial(session.dialled);
+  }
+
+  frames(connection: number, frames: readonly Uint8Array[]): void {
+    const session = this.#sessions.get(connection);
+    if (session === undefined) return;
+    session.lastReceivedAt = this.#now;
+    session.answerDueAt = Infinity;
+    for (const frame of frames) {
+      if (!this.#sessions.has(connection)) return;
+      try {
+        this.#frame(session, new Reader(frame));
+      } catch (error) {
+        this.#failed(session, error);
+      }
+    }
+  }
+
+  #guarded(session: Session, action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      this.#failed(session, error);
+    }
+  }
+
+  /** An error that the other side has caused closes its connection. Any other error is a bug in this node. */
+  #failed(session: Session, error: unknown): void {
+    if (error instanceof DecodeError)
+      this.#refuse(
+        session,
+        new MaceKenError("MK_FRAME_MALFORMED", `a connection sent something malformed: ${error.message}`),
+      );
+    else if (error instanceof MaceKenError) this.#refuse(session, error);
+    else throw error;
+  }
+
+  #refuse(session: Session, error: MaceKenError): void {
+    const { peer, connection } = session;
+    const key = peer ?? "inbound";
+    // Report each reason once: a peer that keeps trying must not fill the log. For strangers, node/connection-notes.ts
+    // limits how often notes are written.
+    if (peer === undefined || this.#refused.get(key) !== error.code) {
+      this.#kernel.note({
+        level: "warn",
+        code: error.code,
+        message: error.message,
+        fields: { peer, connection, remedy: error.remedy },
+      });
+    }
+    this.#refused.set(key, error.code);
+    this.#close(session, error);
+  }
+
+  #frame(session: Session, reader: Reader): void {
+    const type = reader.u8();
+    if (type === frameType.hello) {
+      const hello = readHello(reader);
+      reader.expectEnd();
+      // A second greeting: what the two nodes know of each other has changed since the first.
+      if (session.isOpen) return this.#close(session);
+      session.heard = hello;
+      this.#welcome(session, hello, false);
+      return;
+    }
+    if (type === frameType.goodbye) {
+      const code = reader.string();
+      const message = reader.string();
+      reader.expectEnd();
+      const peer = session.peer ?? "a peer";
+      if (this.#refused.get(peer) !== code)
+        this.#kernel.note({
+          level: "warn",
+          code,
+          message: `${peer} closed the connection: ${message}`,
+          fields: { peer: session.peer, connection: session.connection },
+        });
+      this.#refused.set(peer, code);
+      this.#close(session);
+      return;
+    }
+    const channel = session.channel;
+    if (channel === undefined)
+      return session.heard === undefined ? reader.fail("a frame before the greeting") : this.#close(session);
+    if (session.peerSkips === "unknown") {
+      this.#touched.add(session);
+      session.peerSkips = saysItSkips(type, reader) ? "yes" : "no";
+      if (session.peerSkips === "yes") return;
+    }
+    if (this.#refused.size > 0 && type !== frameType.rest) this.#refused.delete(channel.peer);
+    switch (type) {
+      case frameType.message: {
+        const number = reader.uint();
+        const payload = reader.raw(reader.remaining);
+        const { heardFate } = session;
+        this.#message(
+          session,
+          channel,
+          number,
+          heardFate?.number === number ? withFate(payload, heardFate.fate) : payload,
+        );
+        return;
+      }
+      case frameType.acknowledgement: {
+        const number = reader.uint();
+        reader.expectEnd();
+        if (!this.#kernel.channels.acknowledge(channel, number))
+          throw new MaceKenError(
+            "MK_PEER_ROLLED_BACK",
+            `${channel.peer} acknowledged message ${number}, but only ${channel.released} were sent`,
+          );
+        return;
+      }
+      case frameType.ping:
+        reader.expectEnd();
+        session.pong();
+        this.#touched.add(session);
+        return;
+      case frameType.pong:
+        reader.expectEnd();
+        return;
+      case frameType.rest:
+        reader.expectEnd();
+        this.#dialling.rest(channel.peer);
+        this.#close(session);
+        return;
+      case traceFrame: {
+        const number = reader.uint();
+        const trace = reader.string();
+        reader.expectEnd();
+        if (number === channel.received + 1 && trace.length <= longestTrace) channel.traces.received.set(number, trace);
+        return;
+      }
+      case fateFrame:
+        session.heardFate = { number: reader.uint(), fate: reader.u8() };
+        reader.expectEnd();
+        return;
+      default:
+        if (type < firstOptionalFrame) reader.fail(`unknown frame type ${type}`);
+    }
+  }
+
+  #message(session: Session, channel: Channel, number: number, payload: Uint8Array): void {
+    switch (channel.receive(number, payload)) {
+      case "accepted":
+        this.#kernel.counters.received++;
+        session.received(payload.length);
+        this.#pressure.received(session, this.#now);
+        this.#kernel.queue.wakeChannel(channel);
+        return;
+      case "duplicate":
+        this.#kernel.counters.duplicates++;
+        session.acknowledgeAgain();
+        this.#touched.add(session);
+        return;
+      case "gap":
+        throw new MaceKenError(
+          "MK_FRAME_MALFORMED",
+          `${channel.peer} sent message ${number} instead of message ${channel.received + 1}`,
+        );
+    }
+  }
+
+  /** Called when more turns are durable: a greeting may have waited for one of them. */
+  becameDurable(): void {
+    for (const session of this.#held) {
+      if (!this.#introductions.isSettled(session.peer!)) continue;
+      this.#held.delete(session);
+      this.#guarded(session, () => this.#welcome(session, session.heard!, true));
+    }
+  }
+
+  #welcome(session: Session, hello: Hello, wasHeld: boolean): void {
+    const answer = this.#introductions.answer(session, hello, wasHeld);
+    if (answer === "close") return this.#close(session);
+    if (answer === "hold") return void this.#held.add(session);
+    this.#touched.add(session);
+    if (answer === "wait") return;
+    const channel = this.#kernel.channels.demand(session.peer!);
+    const existing = this.#open.get(channel.peer);
+    if (existing !== undefined && existing !== session) {
+      if (this.#introductions.isKept(session, hello, existing)) {
+        // Put the new session in place first. Otherwise closing the old one would dial the peer again.
+        this.#open.set(channel.peer, session);
+        this.#close(existing);
+      } else {
+        existing.ping(this.#now + doubtedAnswerWithinMs);
+        this.#watched.add(existing);
+        this.#touched.add(existing);
+        return this.#close(session);
+      }
+    }
+    this.#introductions.greet(session);
+    this.#admit(session, channel, hello);
+  }
+
+  #admit(session: Session, channel: Channel, hello: Hello): void {
+    const { peer } = channel;
+    assert(
+      this.#kernel.channels.acknowledge(channel, Math.min(hello.consumed, channel.released)),
+      "the greeting's numbers were checked",
+    );
+    this.#kernel.counters.retransmitted += Math.max(
+      0,
+      Math.min(channel.transmitted, channel.released) - Math.max(hello.received, channel.acknowledged),
+    );
+    session.open(channel, hello);
+    this.#emit({
+      kind: "admit",
+      connection: session.connection,
+      maxFrameBytes: this.#kernel.limits.maxMessageBytes + frameOverheadBytes,
+    });
+    this.#open.set(peer, session);
+    // A refusal because of a message that is too long is remembered: only sending that message again shows whether it
+    // fits now.
+    if (this.#refused.get(peer) !== "MK_TOO_LARGE") this.#refused.delete(peer);
+    this.#dialling.met(peer);
+    if (session.dialled === undefined && this.#dialling.canDial(peer)) this.#mayRest.add(session);
+    channel.transmitted = channel.released;
+  }
+
+  /** Called at a start. With `restsFirst`, only those peers are dialled for which something waits. */
+  dialAll(): void {
+    const { dials, restsFirst } = this.#kernel.options.peering;
+    if (restsFirst === true) for (const channel of this.#kernel.channels.all()) this.touch(channel);
+    else for (const peer of dials) this.#emit({ kind: "dial", peer, delayMs: 0 });
+  }
+
+  closePeer(peer: string): void {
+    const open = this.#open.get(peer);
+    if (open !== undefined) this.#close(open);
+  }
+
+  reachOf(peer: string): Reach {
+    if (this.#open.has(peer)) return { state: "connected" };
+    const code = this.#refused.get(peer);
+    if (code !== undefined) return { state: "refused", code };
+    const failing = this.#dialling.failing(peer);
+    if (failing !== undefined) return { state: "unreachable", sinceMs: failing.sinceMs, reason: failing.reason };
+    return { state: this.#dialling.isResting(peer) ? "resting" : "away" };
+  }
+
+  /** The channel's marks have moved, so its session may have something to write. */
+  touch(channel: Channel): void {
+    const session = this.#open.get(channel.peer);
+    if (session !== undefined) this.#touched.add(session);
+    else if (channel.outbox.length > 0) this.#dialling.wake(channel.peer);
+  }
+
+  /** Dials a resting peer because this node has something to tell it other than messages. */
+  wake(peer: string): void {
+    this.#dialling.wake(peer);
+  }
+
+  congested(connection: number): void {
+    const session = this.#sessions.get(connection);
+    if (session !== undefined) session.congested = true;
+  }
+
+  drained(connection: number): void {
+    const session = this.#sessions.get(connection);
+    if (session === undefined) return;
+    session.congested = false;
+    this.#touched.add(session);
+  }
+
+  /** Called at the end of a step: one write for each session that has something to send. */
+  flush(): void {
+    // Clearing an empty set is not free, and most steps have nothing to send.
+    if (this.#touched.size > 0) this.#flushTouched();
+    if (this.#pressure.size > 0) this.#pressure.flush(this.#now);
+  }
+
+  #flushTouched(): void {
+    for (const session of this.#touched) {
+      let more = false;
+      if (session.isOpen && !session.congested) {
+        const channel = session.channel!;
+        more = this.#fill(session);
+        // The session was refused and closed because of a message that it was about to send.
+        if (!this.#sessions.has(session.connection)) continue;
+        if (channel.acknowledged < channel.released || session.owesAcknowledgement) this.#watched.add(session);
+        if (channel.transmitted < channel.released) channel.transmitted = channel.released;
+      }
+      this.#flushSession(session, more);
+    }
+    this.#touched.clear();
+  }
+
+  #fill(session: Session): boolean {
+    try {
+      return session.fill();
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      this.#refuse(session, error);
+      return false;
+    }
+  }
+
+  #flushSession(session: Session, more = false): void {
+    if (session.output.length === 0) return;
+    this.#emit({ kind: "transmit", connection: session.connection, bytes: session.output.copy(), more });
+    session.output.reset();
+    // The rest follows when the transport has taken this batch, so a slow peer costs the memory of one batch only.
+    if (more) session.congested = true;
+  }
+
+  /**
+   * Sends acknowledgements that were not worth a write of their own, pings silent peers that owe something, and closes
+   * connections that never greeted or did not answer.
+   */
+  tick(): void {
+    for (const session of [...this.#watched]) {
+      const silentMs = this.#now - session.lastReceivedAt;
+      if (session.owesAcknowledgement) {
+        session.acknowledgeSoon();
+        this.#touched.add(session);
+      }
+      if (!session.isOpen) {
+        if (silentMs > greetingTimeoutMs) this.#close(session);
+      } else if (session.answerDueAt === Infinity && session.channel!.acknowledged === session.channel!.released)
+        this.#watched.delete(session);
+      else if (this.#pressure.isPaused(session)) continue;
+      else if (this.#now >= session.answerDueAt) {
+        this.#close(session);
+        // The peer dialled this connection and may not have noticed that it is dead, so this side dials now. If this
+        // side had dialled it, `#close` has already dialled again.
+        if (session.dialled === undefined) this.#redial(session.peer!);
+      } else if (silentMs > pingAfterMs && session.answerDueAt === Infinity) {
+        session.ping(this.#now + answerWithinMs);
+        this.#touched.add(session);
+      }
+    }
+    for (const session of this.#pressure.tick(this.#now)) this.#touched.add(session);
+    this.#restIdle();
+  }
+
+  #restIdle(): void {
+    const { idleConnectionMs } = this.#kernel.limits;
+    if (this.#mayRest.size === 0 || this.#now < this.#restCheckAt) return;
+    this.#restCheckAt = this.#now + idleConnectionMs / 4;
+    for (const session of this.#mayRest) {
+      if (!session.isIdle(this.#now, idleConnectionMs)) continue;
+      this.#dialling.rest(session.channel!.peer);
+      session.rest();
+      this.#close(session);
+    }
+  }
+
+  /** When the next tick is needed. */
+  nextTickAt(): number {
+    if (this.#watched.size > 0 || this.#pressure.size > 0) return this.#now + watchEveryMs;
+    return this.#mayRest.size > 0 ? Math.max(this.#restCheckAt, this.#now + watchEveryMs) : Infinity;
+  }
+
+  /** A message was sent to a name that nobody configured. It is kept, and the operator is warned once. */
+  warnUnknown(node: string): void {
+    if (this.#open.has(node) || this.#warned.has(node) || this.#introductions.isListed(node)) return;
+    this.#warned.add(node);
+    const near = nearestName(node, this.#kernel.options.peering.listed);
+    this.#kernel.note({
+      level: "warn",
+      code: "MK_PEER_UNKNOWN",
+      message: `a message for ${node} is kept until ${node} becomes a peer of this node (--peer)${near === undefined ? "" : `; did you mean ${near}?`}`,
+    });
+  }
+}

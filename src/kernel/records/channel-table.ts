@@ -1,0 +1,155 @@
+/** The channels of a node by peer, by key, and by the small index that records use for them. */
+import { assert } from "../../base/assert.ts";
+import { Channel, type InboxShare } from "../../protocol/channel.ts";
+import type { Outbox } from "../../protocol/outbox.ts";
+import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
+import type { RecordHead } from "./record.ts";
+
+const none: RecordHead["acknowledged"] = [];
+
+export class ChannelTable {
+  readonly #byPeer = new Map<string, Channel>();
+  readonly #byKey = new Map<string, Channel>();
+  readonly #byIndex: Channel[] = [];
+  readonly #watch: OutboxWatch;
+  readonly inboxes: InboxShare = { heldBytes: 0 };
+  /** Introductions that the next record must carry. */
+  #introductions: RecordHead["peers"][number][] = [];
+  /** Channels whose acknowledgements go into the next record. */
+  readonly #acknowledged = new Set<Channel>();
+
+  constructor(watch: OutboxWatch) {
+    this.#watch = watch;
+  }
+
+  get(peer: string): Channel | undefined {
+    return this.#byPeer.get(peer);
+  }
+
+  /** The channel of the peer for which this key is pinned. */
+  byKey(key: string): Channel | undefined {
+    return this.#byKey.get(key);
+  }
+
+  pin(channel: Channel, key: string, turn: number): void {
+    this.#byKey.delete(channel.key);
+    channel.key = key;
+    if (key !== "") this.#byKey.set(key, channel);
+    this.noteMeeting(channel, false, turn);
+  }
+
+  /** Called when the peer's key or incarnation was learned or has changed in this turn. The turn's record says so. */
+  noteMeeting(channel: Channel, reset: boolean, turn: number): void {
+    channel.metTurn = turn;
+    this.#noteIntroduction(channel, reset);
+  }
+
+  all(): Iterable<Channel> {
+    return this.#byPeer.values();
+  }
+
+  *outboxes(): Iterable<Outbox> {
+    for (const { outbox } of this.#byPeer.values()) yield outbox;
+  }
+
+  get size(): number {
+    return this.#byPeer.size;
+  }
+
+  demand(peer: string): Channel {
+    let channel = this.#byPeer.get(peer);
+    if (channel === undefined) {
+      channel = new Channel(peer, this.#watch, this.inboxes);
+      this.#byPeer.set(peer, channel);
+    }
+    return channel;
+  }
+
+  /** The index by which records refer to the channel. Its first use introduces the channel in the next record. */
+  indexOf(channel: Channel): number {
+    if (channel.recordIndex < 0) {
+      channel.recordIndex = this.#byIndex.length;
+      this.#byIndex.push(channel);
+      this.#introductions.push({
+        index: channel.recordIndex,
+        peer: channel.peer,
+        incarnation: channel.incarnation,
+        key: channel.key,
+        reset: false,
+      });
+    }
+    return channel.recordIndex;
+  }
+
+  #noteIntroduction(channel: Channel, reset: boolean): void {
+    const index = this.indexOf(channel);
+    // One introduction is enough for everything that a turn learns about a peer.
+    const last = this.#introductions.at(-1);
+    if (last?.index === index && !last.reset) this.#introductions.pop();
+    this.#introductions.push({ index, peer: channel.peer, incarnation: channel.incarnation, key: channel.key, reset });
+  }
+
+  takeIntroductions(): RecordHead["peers"] {
+    const taken = this.#introductions;
+    if (taken.length > 0) this.#introductions = [];
+    return taken;
+  }
+
+  /**
+   * The peer has durably consumed its messages up to `number`. Returns false if this node never released that message:
+   * no honest peer acknowledges it.
+   */
+  acknowledge(channel: Channel, number: number): boolean {
+    if (number <= channel.acknowledged) return true;
+    if (!channel.outbox.acknowledge(number)) return false;
+    channel.traces.sent.forget(number);
+    this.#acknowledged.add(channel);
+    return true;
+  }
+
+  /**
+   * Called when messages of the channel's outbox were put aside in this turn. For a recovery they count as
+   * acknowledged.
+   */
+  noteAcknowledged(channel: Channel): void {
+    this.#acknowledged.add(channel);
+  }
+
+  /**
+   * Acknowledgements to write with the next record. They never get a record of their own: if a crash loses one, the
+   * peer repeats it in its next greeting. Until then, a recovered node only believes that messages are still waiting
+   * which have in fact arrived.
+   */
+  takeAcknowledged(): RecordHead["acknowledged"] {
+    if (this.#acknowledged.size === 0) return none;
+    const taken = Array.from(this.#acknowledged, (channel) => ({
+      index: this.indexOf(channel),
+      upTo: channel.acknowledged,
+    }));
+    this.#acknowledged.clear();
+    return taken;
+  }
+
+  // ---- recovery
+
+  restore(channel: Channel): void {
+    if (channel.recordIndex >= 0) this.#byIndex[channel.recordIndex] = channel;
+    if (channel.key !== "") this.#byKey.set(channel.key, channel);
+  }
+
+  applyIntroduction({ index, peer, incarnation, key, reset }: RecordHead["peers"][number]): void {
+    const channel = this.demand(peer);
+    assert(channel.recordIndex < 0 || channel.recordIndex === index, "a channel keeps its index");
+    channel.recordIndex = index;
+    this.#byIndex[index] = channel;
+    if (reset) channel.reset(incarnation);
+    else channel.incarnation = incarnation;
+    this.#byKey.delete(channel.key);
+    channel.key = key;
+    if (key !== "") this.#byKey.set(key, channel);
+  }
+
+  at(index: number): Channel | undefined {
+    return this.#byIndex[index];
+  }
+}

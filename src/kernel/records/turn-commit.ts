@@ -1,0 +1,113 @@
+/**
+ * Commits turns: the messages that a turn sends get their numbers and go into the outboxes (K4), and everything that it
+ * consumed, sent and changed goes into one checkpoint record (K1). The records of a step are collected here and go to
+ * the log together.
+ */
+import { assert } from "../../base/assert.ts";
+import { appended, none } from "../../base/short-list.ts";
+import { Writer } from "../../codec/writer.ts";
+import type { Channel } from "../../protocol/channel.ts";
+import { inWords, type TurnInput } from "../../turn/turn-input.ts";
+import type { OutgoingMessage } from "../../turn/turn-outputs.ts";
+import type { ChannelTable } from "./channel-table.ts";
+import type { KernelClock } from "../time/kernel-clock.ts";
+import type { LifeEvent } from "./run-ledger.ts";
+import { RecordNames } from "./record-names.ts";
+import { beginRecord, endRecord, recordFormat, type RecordHead } from "./record.ts";
+
+/** A smaller change of the wall clock's lead is noise, which is not recorded. */
+const skewToleranceMs = 2;
+
+export class TurnCommit {
+  /** The records of this step; the turn's patch is appended here. */
+  readonly writer = new Writer(4 * 1024);
+  readonly #channels: ChannelTable;
+  readonly #clock: KernelClock;
+  readonly #holdChannel: (channel: Channel) => void;
+  #now = 0;
+  #skew = 0;
+  #lastId = 0;
+  #start = -1;
+  #saidFormat = false;
+  #what: string | undefined;
+  readonly #names = new RecordNames();
+
+  /** `holdChannel` is called for each channel on which a turn sends or consumes. */
+  constructor(channels: ChannelTable, clock: KernelClock, holdChannel: (channel: Channel) => void) {
+    this.#channels = channels;
+    this.#clock = clock;
+    this.#holdChannel = holdChannel;
+  }
+
+  /** Called after recovery, with the values from the last record. */
+  resume(recorded: { readonly now: number; readonly skew: number; readonly lastId: number }): void {
+    this.#now = recorded.now;
+    this.#skew = recorded.skew;
+    this.#lastId = recorded.lastId;
+  }
+
+  get recorded(): { readonly now: number; readonly skew: number; readonly lastId: number } {
+    return { now: this.#now, skew: this.#skew, lastId: this.#lastId };
+  }
+
+  /**
+   * A snapshot begins. A recovery from it reads only the records after it, so those must not depend on earlier ones.
+   */
+  snapshotBegins(): void {
+    this.#names.beginAnew();
+  }
+
+  /** `input`: the input that the turn consumes, so that the record can say in words what ran. */
+  begin(input?: TurnInput): void {
+    assert(this.#start < 0, "one record at a time");
+    this.#what = input === undefined ? undefined : inWords(input);
+    this.#start = beginRecord(this.writer);
+  }
+
+  /** Discards the record, because the turn needs none or was undone. */
+  abandon(): void {
+    this.writer.truncate(this.#start);
+    this.#start = -1;
+  }
+
+  /** `consumed`: the channel whose message this turn has consumed (K3). `life`: see run-ledger.ts. */
+  commit(
+    turn: number,
+    lastId: number,
+    messages: readonly OutgoingMessage[],
+    consumed: Channel | undefined,
+    life?: LifeEvent,
+  ): void {
+    const channels = this.#channels;
+    let sent: RecordHead["sent"] = none;
+    for (const { node, payload, trace } of messages) {
+      const channel = channels.demand(node);
+      sent = appended(sent, { index: channels.indexOf(channel), payload });
+      const number = channel.outbox.push(payload);
+      if (trace !== undefined) channel.traces.sent.set(number, trace);
+      this.#holdChannel(channel);
+    }
+    if (consumed !== undefined) this.#holdChannel(consumed);
+    const clock = this.#clock;
+    const acknowledged = channels.takeAcknowledged();
+    const head: RecordHead = {
+      format: this.#saidFormat ? undefined : recordFormat,
+      turn,
+      elapsedMs: clock.now - this.#now,
+      lastId: lastId === this.#lastId ? undefined : lastId,
+      skew: Math.abs(clock.skew - this.#skew) < skewToleranceMs ? undefined : clock.skew,
+      consumed: consumed === undefined ? undefined : channels.indexOf(consumed),
+      sent,
+      peers: channels.takeIntroductions(),
+      acknowledged,
+      life,
+      what: this.#what,
+    };
+    this.#saidFormat = true;
+    this.#now = clock.now;
+    this.#lastId = lastId;
+    if (head.skew !== undefined) this.#skew = head.skew;
+    endRecord(this.writer, this.#start, head, this.#names);
+    this.#start = -1;
+  }
+}

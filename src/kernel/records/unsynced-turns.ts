@@ -1,0 +1,81 @@
+/**
+ * The queue of executed turns that are not durable yet, and of everything that has to wait until they are: messages to
+ * peers (K2), acknowledgements (K5), answers and outside effects (K2, K10). The turns of one step go to the disk
+ * together and are one entry. The queue also counts their bytes, so that turns stop during a long sync before they fill
+ * the memory.
+ */
+import { assert } from "../../base/assert.ts";
+import { Queue } from "../../base/queue.ts";
+import { appended, none } from "../../base/short-list.ts";
+import type { Channel, ChannelMarks } from "../../protocol/channel.ts";
+
+interface Step<Output> {
+  /** The last turn of the step. */
+  readonly turn: number;
+  readonly bytes: number;
+  readonly marks: readonly ChannelMarks[];
+  outputs: readonly Output[];
+}
+
+export class UnsyncedTurns<Output> {
+  readonly #maxBytes: number;
+  readonly #steps = new Queue<Step<Output>>();
+  #newest: Step<Output> | undefined;
+  #bytes = 0;
+  /** Collected in the current step. */
+  #channels: readonly Channel[] = none;
+  #outputs: readonly Output[] = none;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /**
+   * No turn runs until some of these are durable. Ordinary syncs take less than a millisecond and never come near the
+   * limit.
+   */
+  get isFull(): boolean {
+    return this.#bytes > this.#maxBytes;
+  }
+
+  /** A turn of this step has sent a message on the channel, or consumed one. */
+  holdChannel(channel: Channel): void {
+    if (channel.isHeld) return;
+    channel.isHeld = true;
+    this.#channels = appended(this.#channels, channel);
+  }
+
+  /**
+   * Holds the output until this turn, the last one executed, is durable. The output of a turn that only read waits for
+   * the turns that wrote what it read.
+   */
+  hold(turn: number, output: Output): void {
+    const newest = this.#newest;
+    if (newest !== undefined && turn <= newest.turn) newest.outputs = appended(newest.outputs, output);
+    else this.#outputs = appended(this.#outputs, output);
+  }
+
+  /** Called at the end of a step: the records of its turns, up to this one, are on their way to the disk. */
+  appended(turn: number, bytes: number): void {
+    assert(this.#newest === undefined || turn > this.#newest.turn, "turns are appended in order (K7)");
+    const marks = this.#channels.length === 0 ? none : this.#channels.map((channel) => channel.hold());
+    this.#newest = { turn, bytes, marks, outputs: this.#outputs };
+    this.#steps.push(this.#newest);
+    this.#bytes += bytes;
+    this.#channels = this.#outputs = none;
+  }
+
+  /** Called when everything up to this turn is durable: releases, in order, everything that waited for it. */
+  becameDurable(turn: number, moved: (channel: Channel) => void, release: (output: Output) => void): void {
+    for (let step = this.#steps.peek(); step !== undefined && step.turn <= turn; step = this.#steps.peek()) {
+      this.#steps.shift();
+      this.#bytes -= step.bytes;
+      if (step === this.#newest) this.#newest = undefined;
+      for (const marks of step.marks) {
+        marks.channel.becomeDurable(marks);
+        moved(marks.channel);
+      }
+      for (const output of step.outputs) release(output);
+    }
+  }
+}

@@ -1,0 +1,279 @@
+/**
+ * Stores the long answers of requests with keys: in memory while they take little, otherwise in files beside the log. A
+ * file is durable before the turn that records which answers are in it, so a recovery finds every answer that the state
+ * refers to (K1, K8, K10). Files are never removed by name: after each snapshot, all files that nothing needs any more
+ * are removed. This file also decides when there is no room for one more key.
+ */
+import { Queue } from "../../base/queue.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
+import { DecodeError, Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import {
+  answersInFile,
+  decodeAnswer,
+  demandAnswers,
+  encodeAnswer,
+  keepLongAnswer,
+  longAnswerBytes,
+} from "../../turn/kept-answers.ts";
+import type { KeyState, NodeState } from "../../turn/node-state.ts";
+import type { KernelEffect } from "../contract/kernel-effect.ts";
+import type { SystemInput } from "../waiting/turn-queue.ts";
+
+export interface AnswerLimits {
+  readonly maxIdempotencyKeys: number;
+  /** Memory for keys and sessions, including their short answers. */
+  readonly keyMemoryBytes: number;
+  /**
+   * Memory for long answers. When they need more, they move into files; at eight times as much, no new key is accepted.
+   */
+  readonly answerMemoryBytes: number;
+  /** Bytes of long answers in memory and in files together. */
+  readonly answersQuotaBytes: number;
+}
+
+export interface AnswerPorts {
+  state(): NodeState;
+  now(): number;
+  emit(effect: KernelEffect): void;
+  /** Answers a request from outside, as soon as the contents of the answer are durable. */
+  answer(request: number, outcome: Outcome<unknown>): void;
+  addSystem(input: SystemInput): void;
+}
+
+/** A file that is being written, and the answers in it, in order. */
+interface Writing {
+  readonly file: number;
+  readonly answers: readonly { readonly key: string; readonly bytes: Uint8Array }[];
+  readonly bytes: number;
+}
+
+/** Measured memory of an entry with a key of 36 characters and a short answer, and of a session. */
+const keyBytes = 512;
+const sessionBytes = 256;
+/** If the disk is busy, long answers may take this many times `answerMemoryBytes`. */
+const waitingFactor = 8;
+/**
+ * The usual length of a file, so that reading an answer back is quick. Files are longer only while the disk is behind,
+ * because each file costs a sync.
+ */
+const fileBytes = 1024 * 1024;
+/** How long to wait after a file could not be written: there may be room again. */
+const retryMs = 1000;
+const visitedPerTurn = 10_000;
+
+export class AnswerStorage {
+  readonly #limits: AnswerLimits;
+  readonly #ports: AnswerPorts;
+  /** Keys whose long answers were in memory when they were added, the oldest first. */
+  readonly #inMemory = new Queue<string>();
+  #writing: Writing | undefined;
+  #lastFile = 0;
+  #notBefore = -Infinity;
+  readonly #reading = new Map<number, { readonly request: number; readonly at: number }[]>();
+  /** Iterates over the keys of a directory in which an earlier version has stored long answers as values. */
+  #unsorted: Iterator<[string, KeyState]> | undefined;
+  #sorting = false;
+
+  constructor(limits: AnswerLimits, ports: AnswerPorts) {
+    this.#limits = limits;
+    this.#ports = ports;
+  }
+
+  /** Called after birth or recovery. */
+  begin(): void {
+    const { answers, keys } = this.#ports.state();
+    this.#lastFile = answers?.lastFile ?? 0;
+    for (const [key, { outcome, answer }] of keys) {
+      if (typeof answer === "object") this.#inMemory.push(key);
+      else if (answer === undefined && outcome !== null && isLong(outcome)) this.#unsorted ??= keys.entries();
+    }
+  }
+
+  /**
+   * An earlier version kept answers of any length in memory, which they may nearly fill. While they are being moved
+   * out, the node accepts nothing else.
+   */
+  get isSorting(): boolean {
+    return this.#unsorted !== undefined;
+  }
+
+  /** Why no new key can be accepted; undefined when one can. */
+  refusal({ keys, sessions, answers }: NodeState): string | undefined {
+    const { maxIdempotencyKeys, keyMemoryBytes, answerMemoryBytes, answersQuotaBytes } = this.#limits;
+    if (keys.size >= maxIdempotencyKeys) return `${keys.size} idempotency keys are in use, which is the limit`;
+    if (keys.size * keyBytes + sessions.size * sessionBytes >= keyMemoryBytes)
+      return `${keys.size} idempotency keys and ${sessions.size} sessions use all the memory that is reserved for them`;
+    if (answers === undefined) return undefined;
+    if (answers.memoryBytes >= waitingFactor * answerMemoryBytes)
+      return `${answers.memoryBytes} bytes of answers to requests with keys are waiting to be written to disk`;
+    const bytes = answers.memoryBytes + answers.fileBytes;
+    return bytes < answersQuotaBytes
+      ? undefined
+      : `the stored answers to requests with keys have ${bytes} bytes, which is the limit`;
+  }
+
+  /** Called when a turn has given a long answer. */
+  kept(key: string): void {
+    const { keys } = this.#ports.state();
+    // Sessions of clients forget most of their answers soon.
+    for (let next = this.#inMemory.peek(); next !== undefined && !keys.has(next); next = this.#inMemory.peek())
+      this.#inMemory.shift();
+    this.#inMemory.push(key);
+  }
+
+  /** More long answers are in memory than should be. */
+  get #isFull(): boolean {
+    const { answers } = this.#ports.state();
+    return answers !== undefined && answers.memoryBytes > this.#limits.answerMemoryBytes;
+  }
+
+  /** When to try again to write a file that could not be written; Infinity when there is none. */
+  get nextTryAt(): number {
+    return this.#writing === undefined && this.#isFull ? this.#notBefore : Infinity;
+  }
+
+  /** Called at the end of a step. */
+  flush(): void {
+    const isFull = this.#isFull;
+    const mayWrite = this.#ports.now() >= this.#notBefore;
+    if (isFull && this.#writing === undefined && mayWrite) this.#write();
+    // If the disk has no room, sorting goes on all the same, because a full disk must not keep the node from starting.
+    // As bytes, the answers take less memory, and none of the engine's heap.
+    if (this.#unsorted !== undefined && !this.#sorting && !(isFull && mayWrite)) this.#sort(this.#unsorted);
+  }
+
+  // ---- from memory into files
+
+  #write(): void {
+    const { keys, answers } = this.#ports.state();
+    const enoughBytes = Math.max(fileBytes, answers!.memoryBytes / 4);
+    const writer = new Writer(fileBytes);
+    const moving: { key: string; bytes: Uint8Array }[] = [];
+    while (moving.length < answersInFile && writer.length < enoughBytes) {
+      const key = this.#inMemory.shift();
+      if (key === undefined) break;
+      const bytes = keys.get(key)?.answer;
+      if (typeof bytes !== "object") continue;
+      writer.blob(bytes);
+      moving.push({ key, bytes });
+    }
+    if (moving.length === 0) return void (this.#notBefore = this.#ports.now() + retryMs);
+    const file = ++this.#lastFile;
+    this.#writing = { file, answers: moving, bytes: writer.length };
+    this.#ports.emit({ kind: "writeAnswers", file, bytes: writer.view() });
+  }
+
+  /** The file is durable, or there was no room for it. */
+  wrote(file: number, isKept: boolean): void {
+    const writing = this.#writing;
+    if (writing?.file !== file) return;
+    if (isKept) {
+      this.#ports.addSystem({ kind: "system", what: "long answers move to a file", run: () => this.#move(writing) });
+      return;
+    }
+    this.#writing = undefined;
+    this.#notBefore = this.#ports.now() + retryMs;
+    for (const { key } of writing.answers) this.#inMemory.push(key);
+  }
+
+  #move({ file, answers: moving, bytes }: Writing): void {
+    const state = this.#ports.state();
+    const answers = touch(demandAnswers(state));
+    let live = 0;
+    for (const [at, answer] of moving.entries()) {
+      const entry = state.keys.get(answer.key);
+      // It may have been forgotten meanwhile, and the key used again.
+      if (entry?.answer !== answer.bytes) continue;
+      answers.memoryBytes -= answer.bytes.length;
+      touch(entry).answer = file * answersInFile + at;
+      live++;
+    }
+    answers.lastFile = file;
+    if (live > 0) {
+      answers.files.set(file, { bytes, live });
+      answers.fileBytes += bytes;
+    }
+    this.#writing = undefined;
+  }
+
+  // ---- and back
+
+  /** Reads the answer to this request from its file. */
+  read(request: number, place: number): void {
+    const file = Math.floor(place / answersInFile);
+    const waiting = this.#reading.get(file);
+    const one = { request, at: place % answersInFile };
+    if (waiting !== undefined) return void waiting.push(one);
+    this.#reading.set(file, [one]);
+    this.#ports.emit({ kind: "readAnswers", file });
+  }
+
+  /** If the file cannot be read, only these requests fail, and the node continues. */
+  haveRead(file: number, bytes: Uint8Array | MaceKenError): void {
+    const waiting = this.#reading.get(file) ?? [];
+    this.#reading.delete(file);
+    for (const { request, at } of waiting)
+      this.#ports.answer(request, bytes instanceof MaceKenError ? { ok: false, error: bytes } : answerAt(bytes, at));
+  }
+
+  // ---- directories of a version that kept every answer as a value
+
+  #sort(unsorted: Iterator<[string, KeyState]>): void {
+    this.#sorting = true;
+    this.#ports.addSystem({
+      kind: "system",
+      what: "long answers are sorted out",
+      run: () => {
+        this.#sorting = false;
+        if (this.#sortSome(unsorted)) this.#unsorted = undefined;
+      },
+    });
+  }
+
+  /** Returns whether that was all. */
+  #sortSome(unsorted: Iterator<[string, KeyState]>): boolean {
+    const state = this.#ports.state();
+    const answers = demandAnswers(state);
+    const until = answers.memoryBytes + fileBytes;
+    for (let visited = 0; visited < visitedPerTurn && answers.memoryBytes < until; visited++) {
+      const next = unsorted.next();
+      if (next.done === true) return true;
+      const [key, entry] = next.value;
+      const { outcome } = entry;
+      if (outcome === null || entry.answer !== undefined) continue;
+      if (!isLong(outcome)) continue;
+      keepLongAnswer(state, entry, encodeAnswer(outcome, scratch.view()));
+      this.#inMemory.push(key);
+    }
+    return false;
+  }
+}
+
+const scratch = new Writer(1024);
+
+/** Leaves its bytes in the scratch buffer. */
+function isLong(outcome: Outcome<unknown>): boolean {
+  const value = outcome.ok ? outcome.value : outcome.error;
+  if (typeof value === "number" || value === null || value === undefined) return false;
+  scratch.reset();
+  writeMessageValue(scratch, value, "answer", true);
+  return scratch.length > longAnswerBytes;
+}
+
+function answerAt(bytes: Uint8Array, at: number): Outcome<unknown> {
+  const reader = new Reader(bytes);
+  try {
+    for (let i = 0; i < at; i++) reader.blob();
+    return decodeAnswer(reader.blob());
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    return {
+      ok: false,
+      error: new MaceKenError("MK_LOG_DAMAGED", `the stored answer cannot be read: ${error.message}`),
+    };
+  }
+}

@@ -1,0 +1,245 @@
+/**
+ * Checks an app against recovered data before any turn runs: versions, services, classes, and the methods that timers,
+ * continuations, deferred messages and messages of the node to itself refer to. If something does not fit, it throws an
+ * error with the list, and the data stay as they were.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { isFrameClass } from "../../base/frame-class.ts";
+import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
+import { findPaths } from "../../codec/value-path.ts";
+import { classOfInstance, demandProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
+import { childrenOfObject } from "../../heap/images/heap.ts";
+import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { findLostWork, lostFrame, type LostWork } from "../../turn/lost-work.ts";
+import { outdatedHeldFrames } from "../../turn/held-calls.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { lostAgain, lostFramesAgain } from "../../turn/returned-work.ts";
+import { fateOf, type FrameFate, frameInWords, isSuspended, type ResumedFrame } from "../../turn/outdated-frames.ts";
+import { allServices } from "../../turn/service-table.ts";
+import { TimedPromise } from "../../turn/timed-promises.ts";
+
+export interface AppFit {
+  /** Pending work that the app can no longer do. The app says that this becomes dead letters. */
+  readonly lost: readonly LostWork[];
+  /** Suspended functions that other methods take over. */
+  readonly resumed: readonly ResumedFrame[];
+  /** What becomes of each suspended function whose code has changed. */
+  readonly fates: ReadonlyMap<object, FrameFate>;
+  /** Dead letters of held calls that cannot go on: they stay, and can only be dropped. */
+  readonly stuck: readonly string[];
+}
+
+/** The data, as far as they are checked. */
+export interface StoredData {
+  readonly state: NodeState;
+  /** Classes in the log that the program does not have. */
+  readonly missing: readonly StandInRecord[];
+  /** How the classes of stored objects have changed. */
+  readonly changes: readonly ClassChange[];
+}
+
+/** `takesBack`: an older version of the app may start. What only the newer one has is then lost. */
+export function checkApp({ state, missing, changes }: StoredData, app: AppDefinition, takesBack: boolean): AppFit {
+  demandVersion(state, app, takesBack);
+  const isWayBack = app.version < state.version;
+  checkServices(state, app, isWayBack);
+  if (isWayBack) checkFields(state, app, changes);
+  const staying = new Set(
+    Array.from(allServices(state)).flatMap(([name, service]) => (app.has(name) ? [service] : [])),
+  );
+  const outdated = missing.length > 0 ? checkClasses(state, staying, missing) : [];
+  const fates = new Map(outdated.map((frame) => [frame, fateOf(frame)]));
+  const stuck = missing.length > 0 ? addHeld(fates, state) : [];
+  const resumed: ResumedFrame[] = [];
+  const lostFrames: LostWork[] = [];
+  const again = lostFramesAgain(
+    state,
+    [...fates].flatMap(([frame, fate]) => ("why" in fate ? [frame] : [])),
+  );
+  for (const [frame, fate] of fates) {
+    if ("method" in fate) resumed.push({ frame, method: fate.method });
+    else if ("why" in fate && !again.lost.has(frame)) lostFrames.push(lostFrame(frame, fate.why));
+  }
+  for (const frame of again.stay) fates.delete(frame);
+  const isParked = app.missingMethods === "dead-letters";
+  if (lostFrames.length > 0 && !isParked) {
+    const list = lostFrames.map(({ what }) => what);
+    throw new MaceKenError(
+      "MK_FRAMES_OUTDATED",
+      `${list.length} suspended ${list.length === 1 ? "call waits" : "calls wait"} in code that has changed: ${shortList(countEqual(list))}`,
+      { details: list },
+    );
+  }
+  const found = findLostWork(state, staying);
+  const lost = [...found.map((work) => lostAgain(state, work) ?? work), ...again.lost.values(), ...lostFrames];
+  const list = found.flatMap((work) =>
+    (isWayBack && work.isOfRemoved) || lostAgain(state, work) !== undefined ? [] : [work.what],
+  );
+  if (list.length === 0 || isParked) return { lost, resumed, fates, stuck };
+  throw new MaceKenError(
+    "MK_METHOD_MISSING",
+    `stored work needs methods that no longer exist: ${shortList(countEqual(list))}`,
+    { details: list },
+  );
+}
+
+/**
+ * Adds the functions of held calls that can go on. Returns those that cannot: a dead letter does not prevent the start.
+ */
+function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
+  const stuck: string[] = [];
+  for (const frame of outdatedHeldFrames(state)) {
+    if (fates.has(frame)) continue;
+    const fate = fateOf(frame);
+    if ("why" in fate) stuck.push(`${frameInWords(frame)}: ${fate.why}`);
+    else fates.set(frame, fate);
+  }
+  return stuck;
+}
+
+/** Errors: MK_VERSION_LOWER. */
+export function demandVersion(state: NodeState, app: AppDefinition, takesBack: boolean): void {
+  if (app.version < state.version && !takesBack)
+    throw new MaceKenError(
+      "MK_VERSION_LOWER",
+      `the data were written by version ${state.version} of the app, but this is version ${app.version}`,
+    );
+}
+
+/**
+ * Initialisers are written for new objects and for data of earlier versions. For data of a later one they would replace what that version has
+ * stored in another way.
+ */
+function checkFields({ version }: NodeState, app: AppDefinition, changes: readonly ClassChange[]): void {
+  const list = changes.flatMap(({ name, added, objects }) =>
+    added.map(
+      (field) =>
+        `${name.slice(name.lastIndexOf("#") + 1)}.${field} (${objects} ${objects === 1 ? "object" : "objects"})`,
+    ),
+  );
+  if (list.length > 0)
+    throw new MaceKenError(
+      "MK_VERSION_LOWER",
+      `version ${app.version} of the app cannot go on with the data of version ${version}, which does not store fields that it needs: ${shortList(list)}`,
+      {
+        details: list,
+        remedy: `Give the older code a version above ${version}, and set these fields in \`upgraded\`.`,
+      },
+    );
+}
+
+function checkServices(state: NodeState, app: AppDefinition, isWayBack: boolean): void {
+  if ((app.perKey === undefined) !== (state.keyed === undefined))
+    throw new MaceKenError(
+      "MK_APP_INVALID",
+      state.keyed === undefined
+        ? "the data are of an app that names its services, and this app has one for each key"
+        : "the data are of an app with a service for each key, and this app names its services",
+      { remedy: "Give the new app a node of its own, with another name and data directory." },
+    );
+  const gone = [...state.services.keys()].filter((name) => !app.factories.has(name));
+  const unlisted = isWayBack ? [] : gone.filter((name) => !app.removed.includes(name));
+  if (unlisted.length > 0)
+    throw new MaceKenError(
+      "MK_SERVICE_REMOVED",
+      `the data contain services that the app does not have: ${unlisted.join(", ")}`,
+      { details: unlisted },
+    );
+  const added = [...app.factories.keys()].filter((name) => !state.services.has(name));
+  if (app.version !== state.version) return;
+  const remedy = "Raise the app's version: services are added and removed by an upgrade.";
+  if (gone.length > 0)
+    throw new MaceKenError(
+      "MK_APP_INVALID",
+      `the app removes services, but still has the version of the data: ${gone.join(", ")}`,
+      { remedy },
+    );
+  if (added.length > 0)
+    throw new MaceKenError("MK_APP_INVALID", `the app has services that the data do not have: ${added.join(", ")}`, {
+      remedy,
+    });
+}
+
+/**
+ * Objects of a missing class may stay in the log, and in services that are removed, but nothing that stays may refer to
+ * them. Returns the suspended functions that no longer exist: their frames are such objects too, but there are ways to
+ * continue without the class.
+ */
+function checkClasses(
+  state: NodeState,
+  staying: ReadonlySet<object>,
+  missing: readonly StandInRecord[],
+): readonly object[] {
+  const found = new Map<StandInRecord, { path: string; objects: number }>();
+  const frames: object[] = [];
+  const isGone = (value: unknown): boolean =>
+    typeof value === "object" && value !== null && !staying.has(value) && services.has(value);
+  const services = new Set(Array.from(allServices(state), ([, service]) => service));
+  const childrenThatStay = (object: object): Iterable<[string, unknown]> =>
+    isGone((object as { $this?: unknown }).$this) ? [] : childrenOfObject(object);
+  const isStandIn = (value: unknown): boolean =>
+    typeof value === "object" && value !== null && classOfInstance(value) instanceof StandInRecord;
+  for (const { path, value } of findPaths(whatStays(state, staying), isStandIn, childrenThatStay)) {
+    const record = classOfInstance(value as object) as StandInRecord;
+    if (isFrameClass(record.compiledName)) {
+      if (isSuspended(value as object) && !isGone((value as { $this?: unknown }).$this)) frames.push(value as object);
+      continue;
+    }
+    const known = found.get(record);
+    if (known === undefined) found.set(record, { path, objects: 1 });
+    else known.objects++;
+  }
+  if (found.size === 0) return frames;
+  demandProgramClasses();
+  const details = missing
+    .filter((record) => found.has(record))
+    .map((record) => ({ name: record.compiledName, ...found.get(record)!, candidates: record.candidates }));
+  const list = details.map(({ name, path, objects, candidates }) => {
+    const maybe = candidates.length > 0 ? `; it may be one of ${candidates.join(", ")}` : "";
+    return `${name} (${objects} ${objects === 1 ? "object" : "objects"}, such as ${path}${maybe})`;
+  });
+  const areConstants = [...found.keys()].every(({ isConstant }) => isConstant);
+  const [one, several] = areConstants ? ["a static field", "static fields"] : ["a class", "classes"];
+  throw new MaceKenError(
+    "MK_CLASS_MISSING",
+    `${list.length === 1 ? one : `${list.length} ${several}`} of stored objects ${list.length === 1 ? "does" : "do"} not exist any more: ${shortList(list)}`,
+    {
+      details,
+      ...(areConstants
+        ? { remedy: "Put the static field back. If you renamed it, keep the old name as an alias of the new one." }
+        : remedyFor(details)),
+    },
+  );
+}
+
+/** For values whose classes need a call of `persistent`, which is what the program lacks. */
+function remedyFor(missing: readonly { readonly name: string }[]): { remedy?: string } {
+  const calls = missing
+    .filter(({ name }) => isContentName(name))
+    .map(({ name }) => `persistent(${shortTypeName(name)}, …)`);
+  if (calls.length === 0) return {};
+  return { remedy: `Call ${calls.join(" and ")} in a module that the app imports, as when the values were stored.` };
+}
+
+function* whatStays(state: NodeState, staying: ReadonlySet<object>): Iterable<[string, unknown]> {
+  for (const [name, service] of allServices(state)) if (staying.has(service)) yield [name, service];
+  for (const [id, timer] of state.timers)
+    if (staying.has(timer.service) || timer.service instanceof TimedPromise)
+      yield [`timer ${timer.method} (${id})`, timer];
+  for (const [, reply] of state.calls)
+    if (reply.service === null || staying.has(reply.service))
+      yield [`continuation ${reply.method || "?"} of ${reply.what}`, reply];
+}
+
+export function countEqual(list: readonly string[]): string[] {
+  const counts = new Map<string, number>();
+  for (const each of list) counts.set(each, (counts.get(each) ?? 0) + 1);
+  return [...counts].map(([each, count]) => (count === 1 ? each : `${each} (${count} times)`));
+}
+
+const most = 20;
+
+function shortList(list: readonly string[]): string {
+  return list.length <= most ? list.join("; ") : `${list.slice(0, most).join("; ")}; and ${list.length - most} more`;
+}

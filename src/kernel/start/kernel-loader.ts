@@ -1,0 +1,387 @@
+/**
+ * Restores a kernel's state from a snapshot and the records after it (K1, K8). Only data is replayed, so handlers need
+ * not be deterministic. This file also takes the snapshot, in slices between turns: first the channels, each in the
+ * state that it has when it is written, then the heap (heap/images/heap-snapshot.ts). The caller reads and writes the bytes.
+ */
+import { assert } from "../../base/assert.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import type { Channel } from "../../protocol/channel.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { HeapLoader } from "../../heap/loading/heap-loader.ts";
+import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
+import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
+import { type NodeState, ReplyState } from "../../turn/node-state.ts";
+import { applyFates, frameInWords } from "../../turn/outdated-frames.ts";
+import { callOf } from "../../turn/payload.ts";
+import { checkApp, countEqual } from "./check-app.ts";
+import type { Kernel } from "../kernel.ts";
+import type { KernelEffect } from "../contract/kernel-effect.ts";
+import type { TimeOfStep } from "../time/kernel-clock.ts";
+import { changedConstantNotes, upgradeNotes, type UpgradeFacts } from "./upgrade-facts.ts";
+import { RecordNames } from "../records/record-names.ts";
+import {
+  demandRecordFormat,
+  readChannel,
+  readRecord,
+  recordFormat,
+  writeChannel,
+  type RecordHead,
+} from "../records/record.ts";
+
+/** Observes the turns of the log while they are loaded, for tools that describe them to people. */
+export interface LogWatch extends LoaderWatch {
+  /**
+   * Called after each turn's patch was applied to the graph below `root`. `now` is node time, `patchBytes` the length
+   * of the patch.
+   */
+  turn(head: RecordHead, root: object, now: number, patchBytes: number): void;
+}
+
+/** What the first chunk of a snapshot begins with: its turn, and node time then. */
+export function readSnapshotBeginning(reader: Reader): Record<"turn" | "lastId" | "now" | "skew", number> {
+  demandRecordFormat(reader.uint());
+  return { turn: reader.uint(), lastId: reader.uint(), now: reader.uint(), skew: reader.f64() };
+}
+
+export class KernelLoader {
+  /** Known from `finish` on, also when it throws. */
+  upgrade: UpgradeFacts | undefined;
+  readonly #kernel: Kernel;
+  readonly #heap: HeapLoader;
+  #watch: LogWatch | undefined;
+  #look: ((state: NodeState) => void) | undefined;
+  #now = 0;
+  #skew = 0;
+  readonly #names = new RecordNames();
+  /** What the state says about new fields: if a record changes it, many objects get fields with this record. */
+  #grown: NodeState["grown"];
+  /** The part of the snapshot that comes next. */
+  #next: "beginning" | "channels" | "heap" = "beginning";
+  /** Records up to this turn are in the snapshot. */
+  #snapshotTurn = 0;
+  /** For each channel in the snapshot: records up to this turn are in it. */
+  readonly #channelTurns = new Map<Channel, number>();
+
+  constructor(kernel: Kernel) {
+    this.#kernel = kernel;
+    this.#heap = new HeapLoader(kernel.heap);
+  }
+
+  /** Observes all turns from now on. Returns the root of what is already loaded; undefined before the birth. */
+  watch(watch: LogWatch): object | undefined {
+    this.#watch = this.#heap.watch = watch;
+    return this.#heap.root;
+  }
+
+  /** `look` sees the loaded state before the app is checked against it, for tools that say what will become of it. */
+  beforeCheck(look: (state: NodeState) => void): void {
+    this.#look = look;
+  }
+
+  /** What is loaded so far, before `finish`. Only to be looked at. */
+  get state(): NodeState {
+    return this.#heap.root as NodeState;
+  }
+
+  get objectCount(): number {
+    return this.#heap.objectCount;
+  }
+
+  /** Node time of the last turn that was loaded, ms. */
+  get nowMs(): number {
+    return this.#now;
+  }
+
+  /** Node time at this time of the machine, about. */
+  nowAt(wallMs: number): number {
+    return Math.max(this.#now, Math.floor(wallMs - this.#skew));
+  }
+
+  /** The chunks of a snapshot, in order. */
+  snapshotChunk(bytes: Uint8Array): void {
+    const reader = new Reader(bytes);
+    if (this.#next === "beginning") this.#readBeginning(reader);
+    else if (this.#next === "channels") this.#readChannels(reader);
+    else this.#heap.snapshotChunk(reader);
+    reader.expectEnd();
+  }
+
+  #readBeginning(reader: Reader): void {
+    const kernel = this.#kernel;
+    const { turn, lastId, now, skew } = readSnapshotBeginning(reader);
+    this.#snapshotTurn = kernel.executed = turn;
+    kernel.lastId = lastId;
+    this.#now = now;
+    this.#skew = skew;
+    kernel.ledger.read(reader);
+    this.#next = "channels";
+  }
+
+  #readChannels(reader: Reader): void {
+    const isLast = reader.u8() === 1;
+    const turn = reader.uint();
+    const { channels, storage } = this.#kernel;
+    const count = reader.count();
+    for (let i = 0; i < count; i++) {
+      const channel = readChannel(reader, (peer) => channels.demand(peer));
+      channels.restore(channel);
+      this.#channelTurns.set(channel, turn);
+      for (const { block } of channel.outbox.blocks) storage.lastBlock = Math.max(storage.lastBlock, block);
+    }
+    if (isLast) this.#next = "heap";
+  }
+
+  /** The numbers of the blocks that the loaded state needs. */
+  *blocks(): Iterable<number> {
+    for (const outbox of this.#kernel.channels.outboxes()) for (const { block } of outbox.blocks) yield block;
+  }
+
+  #applyChannels({ turn, peers, consumed, sent, acknowledged }: RecordHead): void {
+    const { channels } = this.#kernel;
+    /** Undefined when the snapshot shows the channel as it was after this turn, or later. */
+    const behind = (channel: Channel): Channel | undefined =>
+      (this.#channelTurns.get(channel) ?? 0) < turn ? channel : undefined;
+    for (const introduction of peers)
+      if (behind(channels.demand(introduction.peer)) !== undefined) channels.applyIntroduction(introduction);
+    if (consumed !== undefined) behind(channels.at(consumed)!)?.restoreConsumed();
+    for (const { index, upTo } of acknowledged) behind(channels.at(index)!)?.outbox.restoreAcknowledged(upTo);
+    for (const { index, payload } of sent) behind(channels.at(index)!)?.outbox.restoreSent(payload.slice());
+  }
+
+  /** Applies several records, in the order in which they were written; those after turn `upTo` are left out. */
+  records(bytes: Uint8Array, upTo = Infinity): void {
+    const kernel = this.#kernel;
+    this.#grown = (this.#heap.root as NodeState | undefined)?.grown;
+    const reader = new Reader(bytes);
+    while (!reader.done) {
+      const { head, patch } = readRecord(reader, this.#names);
+      if (head.turn <= this.#snapshotTurn) continue;
+      if (head.turn > upTo) return;
+      assert(head.turn === kernel.executed + 1, "recovered turns have no gap (K1)");
+      kernel.executed = head.turn;
+      kernel.ledger.note(head.life, this.#now + head.elapsedMs, this.#now);
+      this.#now += head.elapsedMs;
+      if (head.lastId !== undefined) kernel.lastId = head.lastId;
+      if (head.skew !== undefined) this.#skew = head.skew;
+      this.#applyChannels(head);
+      const patchBytes = patch.remaining;
+      // A record that contains only an event of the process has no patch.
+      if (!patch.done) this.#heap.patch(patch, head.turn);
+      patch.expectEnd();
+      const grown = (this.#heap.root as NodeState | undefined)?.grown;
+      if (grown !== this.#grown) {
+        this.#grown = grown;
+        if (grown !== undefined) this.#heap.grow(grown);
+      }
+      this.#watch?.turn(head, this.#heap.root!, this.#now, patchBytes);
+    }
+  }
+
+  /** Does ahead what it can of the work of `finish`, so that this is quick. More records may follow. */
+  prepare(): void {
+    this.#heap.prepare();
+  }
+
+  /** See HeapLoader.show. */
+  show(): boolean {
+    return this.#heap.show();
+  }
+
+  /** See HeapLoader.renewVolatiles. */
+  renewVolatiles(): void {
+    this.#heap.renewVolatiles();
+  }
+
+  /** See HeapLoader.sweep. */
+  sweep(pause: () => Promise<void>, collect: () => void): Promise<void> {
+    return this.#heap.sweep(pause, collect);
+  }
+
+  /**
+   * Called when everything is loaded: turns it into live objects, and checks the app against the data. Throws
+   * MaceKenError when the app does not fit the data.
+   */
+  finish(time: TimeOfStep): KernelEffect[] {
+    const kernel = this.#kernel;
+    const waiting: ReplyState[] = [];
+    const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
+      type: ReplyState,
+      grows: true,
+      // On the way back, the older program's constructors say nothing about what the newer one has stored.
+      constructed: (root) => {
+        const { version, constructed } = root as NodeState;
+        return version > kernel.options.app.version ? undefined : constructed;
+      },
+    });
+    for (const note of changedConstantNotes(this.#heap.changedConstants)) kernel.note(note);
+    const changes = outdated.changes();
+    this.upgrade = {
+      fromVersion: kernel.state.version,
+      services: [...kernel.state.services.keys()],
+      changes,
+      lost: [],
+      resumed: [],
+      moved: [],
+      stuck: [],
+    };
+    this.#look?.(kernel.state);
+    const { lost, resumed, fates, stuck } = checkApp(
+      { state: kernel.state, missing: this.#heap.classes.missing, changes },
+      kernel.options.app,
+      kernel.options.takesBack === true,
+    );
+    this.upgrade = {
+      ...this.upgrade,
+      lost: lost.map(({ what }) => what),
+      resumed: resumed.map(({ frame, method }) => `${frameInWords(frame)}, goes on in ${method}`),
+      stuck: countEqual(stuck),
+      moved: countEqual(
+        [...fates].flatMap(([frame, fate]) =>
+          "move" in fate ? [`${frameInWords(frame)}, goes on in ${fate.move.file}:${fate.move.line}`] : [],
+        ),
+      ),
+    };
+    for (const note of upgradeNotes(this.upgrade, kernel.options.app)) kernel.note(note);
+    const { size: letters } = kernel.state.dead;
+    if (letters > 0)
+      kernel.note({
+        level: "warn",
+        message: `${letters === 1 ? "1 dead letter waits" : `${letters} dead letters wait`} for an operator: \`maceken dead ls DIR\``,
+      });
+    for (const reply of waiting) kernel.executor.replies.loaded(reply);
+    if (kernel.options.tracer !== undefined) restoreTraces(kernel);
+    return kernel.resume(
+      time,
+      { now: this.#now, skew: this.#skew },
+      {
+        lost,
+        resumed,
+        unset: new Map(changes.flatMap(({ name, unset }) => (unset.length === 0 ? [] : [[name, unset]]))),
+        bringUpToDate() {
+          applyFates(fates);
+          outdated.bringUpToDate();
+          const { state } = kernel;
+          if (outdated.grown.length > 0) touch(state).grown = outdated.grown.map(({ stored }) => stored);
+          else if (state.grown !== undefined) delete touch(state).grown;
+        },
+        beginNewLife: () =>
+          void (kernel.options.restoredAs !== undefined && kernel.restarts.restoredAs(kernel.options.restoredAs)),
+      },
+    );
+  }
+
+  /**
+   * For a node that does not run: only the heap, without an app, a turn or any code of the program. Returns the names of
+   * the classes that are not loaded.
+   */
+  finishForInspection(): readonly string[] {
+    const { missing } = this.#heap.classes;
+    for (const record of missing) record.isUnloaded = true;
+    const waiting: ReplyState[] = [];
+    this.#heap.finish((reply) => waiting.push(reply as ReplyState), { type: ReplyState, volatiles: false });
+    for (const reply of waiting) this.#kernel.executor.replies.loaded(reply);
+    return missing.map(({ compiledName }) => compiledName);
+  }
+
+  /** Node time in the last record, and how far the wall clock was ahead of it. */
+  get recorded(): { readonly now: number; readonly skew: number } {
+    return { now: this.#now, skew: this.#skew };
+  }
+}
+
+/** Writing a slice of this size takes a quarter of a millisecond, with the audit on. */
+const sliceBytes = 16 * 1024;
+
+/**
+ * A snapshot that is being taken. It may be installed only when every turn that it shows is durable: those up to the one that was executed last when the
+ * last slice was made.
+ */
+export class KernelSnapshot {
+  readonly #kernel: Kernel;
+  readonly #heap: HeapSnapshot;
+  readonly atTurn: number;
+  /** The blocks of messages to which the snapshot refers. They are part of it. */
+  readonly blocks = new Set<number>();
+  /** The files of answers that were needed at the snapshot's last turn, out of all files up to number `last`. */
+  answers: { readonly last: number; readonly needed: ReadonlySet<number> } = { last: 0, needed: new Set() };
+  #next: "beginning" | "channels" | "heap" = "beginning";
+  readonly #channels: Iterator<Channel>;
+  #channel: IteratorResult<Channel> | undefined;
+
+  constructor(kernel: Kernel) {
+    this.#kernel = kernel;
+    this.#heap = new HeapSnapshot(kernel.heap);
+    this.atTurn = kernel.executed;
+    kernel.recorder.snapshotBegins();
+    this.#channels = kernel.channels.all()[Symbol.iterator]();
+  }
+
+  get done(): boolean {
+    return this.#next === "heap" && this.#heap.done;
+  }
+
+  /** The next chunk; valid until the next call. */
+  slice(maxBytes = sliceBytes): Uint8Array {
+    if (this.#next === "beginning") return this.#writeBeginning();
+    if (this.#next === "channels") return this.#writeChannels(maxBytes);
+    const chunk = this.#heap.slice(this.#kernel.executed, maxBytes);
+    const { answers } = this.#kernel.state;
+    if (this.#heap.done && answers !== undefined)
+      this.answers = { last: answers.lastFile, needed: new Set(answers.files.keys()) };
+    return chunk;
+  }
+
+  #writeBeginning(): Uint8Array {
+    const kernel = this.#kernel;
+    assert(kernel.executed === this.atTurn, "the beginning shows the turn at which the snapshot began");
+    this.#next = "channels";
+    const writer = new Writer(256);
+    const { now, skew, lastId } = kernel.recorded;
+    writer.uint(recordFormat);
+    writer.uint(this.atTurn);
+    writer.uint(lastId);
+    writer.uint(now);
+    writer.f64(skew);
+    kernel.ledger.write(writer);
+    return writer.view();
+  }
+
+  /** Channels that are created in the meantime are included, because they come last. */
+  #writeChannels(maxBytes: number): Uint8Array {
+    const some = new Writer();
+    let count = 0;
+    this.#channel ??= this.#channels.next();
+    while (this.#channel.done !== true && some.length < maxBytes) {
+      const channel = this.#channel.value;
+      writeChannel(some, channel);
+      for (const { block } of channel.outbox.blocks) this.blocks.add(block);
+      count++;
+      this.#channel = this.#channels.next();
+    }
+    const isLast = this.#channel.done === true;
+    if (isLast) this.#next = "heap";
+    const writer = new Writer(some.length + 16);
+    writer.u8(isLast ? 1 : 0);
+    writer.uint(this.#kernel.executed);
+    writer.uint(count);
+    writer.raw(some.view());
+    return writer.view();
+  }
+
+  end(): void {
+    this.#heap.end();
+  }
+}
+
+/** Messages that wait for peers belong to the traces of the calls that sent them, as far as these wait for an answer. */
+function restoreTraces({ channels, executor }: Kernel): void {
+  for (const { outbox, traces } of channels.all()) {
+    let number = outbox.sent - outbox.memoryLength;
+    for (const payload of outbox.inMemory()) {
+      number++;
+      const trace = executor.replies.to(callOf(payload))?.trace;
+      if (trace !== undefined) traces.sent.set(number, trace);
+    }
+  }
+}

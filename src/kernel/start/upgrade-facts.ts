@@ -1,0 +1,79 @@
+/**
+ * The changes that new code makes to stored data when a node starts, and the notes that report them to an operator.
+ * These are only facts: nothing is decided here.
+ */
+import type { Constant } from "../../heap/objects/constant-definition.ts";
+import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+
+export interface UpgradeFacts {
+  readonly fromVersion: number;
+  /** The services in the data. */
+  readonly services: readonly string[];
+  readonly changes: readonly ClassChange[];
+  /** Pending work that becomes dead letters. */
+  readonly lost: readonly string[];
+  /** Suspended functions that other methods take over. */
+  readonly resumed: readonly string[];
+  /** Suspended functions that go on in the new text of their code. */
+  readonly moved: readonly string[];
+  /** Functions of held calls that cannot go on. */
+  readonly stuck: readonly string[];
+}
+
+export function* upgradeNotes(
+  { fromVersion, services, changes, lost, resumed, moved, stuck }: UpgradeFacts,
+  app: AppDefinition,
+): Iterable<Note> {
+  const { version } = app;
+  if (fromVersion < version) yield { level: "info", message: `upgraded from version ${fromVersion} to ${version}` };
+  if (fromVersion > version) {
+    yield { level: "warn", message: `taken back from version ${fromVersion} to ${version}` };
+    for (const name of services.filter((each) => !app.has(each)))
+      yield { level: "warn", message: `the service ${name} of version ${fromVersion} is deleted` };
+  }
+  for (const change of changes) {
+    if (hasChanged(change))
+      yield { level: change.dropped.length > 0 ? "warn" : "info", message: describeClassChange(change) };
+    if (change.unset.length > 0) yield { level: "warn", message: describeUnset(change) };
+  }
+  for (const what of [...resumed, ...moved]) yield { level: "info", message: what };
+  for (const what of stuck)
+    yield { level: "warn", code: "MK_FRAMES_OUTDATED", message: `a held call cannot go on: ${what}` };
+  for (const what of lost)
+    yield { level: "warn", code: "MK_METHOD_MISSING", message: `moved to the dead letters: ${what}` };
+}
+
+export function* changedConstantNotes(constants: readonly Constant[]): Iterable<Note> {
+  let last = "";
+  for (const { name, isStatic } of constants.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
+    // The parts of a constant change with it.
+    if (name === last || name.startsWith(`${last}.`)) continue;
+    last = name;
+    yield isStatic
+      ? { level: "warn", message: `${name} has changed since it was stored: what refers to it has the new content` }
+      : { level: "info", message: `${name} is gone or has changed since it was stored: what is stored stays as it is` };
+  }
+}
+
+/** False if the objects only lack fields. */
+function hasChanged({ name, storedName, added, dropped, left, unset }: ClassChange): boolean {
+  return unset.length === 0 || added.length + dropped.length + left.length > 0 || name !== storedName;
+}
+
+function describeUnset({ name, unset, objects }: ClassChange): string {
+  const fields = unset.map((field) => `${name}.${field}`).join(", ");
+  return `${fields} ${unset.length === 1 ? "is" : "are"} undefined in ${objects === 1 ? "1 stored object" : `${objects} stored objects`}: only a constructor sets ${unset.length === 1 ? "it" : "them"}, and constructors do not run again. Give the class an initialiser, \`${unset[0]} = …\`, or set ${unset.length === 1 ? "it" : "them"} in \`upgraded\``;
+}
+
+/** `Bank: new notes, #seq; dropped #old (1 object)`. */
+export function describeClassChange({ name, storedName, objects, added, dropped, left }: ClassChange): string {
+  const parts = [
+    ...(added.length > 0 ? [`new ${added.join(", ")}`] : []),
+    ...(dropped.length > 0 ? [`dropped ${dropped.join(", ")}`] : []),
+    ...(left.length > 0 ? [`no longer declared, still stored: ${left.join(", ")}`] : []),
+    ...(name === storedName ? [] : [`was ${storedName}`]),
+  ];
+  return `${name}: ${parts.length === 0 ? "fields in another order" : parts.join("; ")} (${objects} ${objects === 1 ? "object" : "objects"})`;
+}

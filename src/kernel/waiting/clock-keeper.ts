@@ -1,0 +1,96 @@
+/**
+ * Brings node time in line with the machine's clocks (kernel-clock.ts). This happens inside turns, so that the facts
+ * that the next start needs are stored durably and timers keep the time they have left. Changes are also reported to
+ * the operator.
+ */
+import { span as exactSpan } from "../../base/span.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import type { KernelClock, TimeOfStep, TimerShift } from "../time/kernel-clock.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import type { RecordedTime } from "../time/time-away.ts";
+import type { TurnQueue } from "./turn-queue.ts";
+
+export interface KeeperPorts {
+  readonly clock: KernelClock;
+  readonly state: NodeState;
+  readonly queue: TurnQueue;
+  readonly lastId: number;
+  note(note: Note): void;
+}
+
+export class ClockKeeper {
+  readonly #ports: KeeperPorts;
+  /** Timers up to this number existed when the process started. */
+  #olderId = 0;
+  #isAsked = false;
+
+  constructor(ports: KeeperPorts) {
+    this.#ports = ports;
+  }
+
+  /** Called after recovery. The function that it returns must run inside the first turn. */
+  resume(time: TimeOfStep, recorded: RecordedTime): () => void {
+    const { clock, state, lastId } = this.#ports;
+    const shift = clock.begin(time, { ...recorded, stored: state.clock });
+    this.#olderId = lastId;
+    if (clock.offMs !== 0 && time.machine !== undefined) this.#say(offText(clock.offMs));
+    return () => this.#keep(shift);
+  }
+
+  /**
+   * Called in each step. When the wall clock was set and then left alone for a while, node time follows it, in a turn.
+   */
+  step(): void {
+    const { clock, queue } = this.#ports;
+    if (this.#isAsked || !clock.isToBeSet) return;
+    this.#isAsked = true;
+    queue.addSystem({
+      kind: "system",
+      what: "node time follows the machine's clock",
+      run: () => {
+        this.#isAsked = false;
+        if (!clock.isToBeSet) return;
+        const { offMs } = clock;
+        const shift = clock.set();
+        this.#keep(shift);
+        if (offMs !== 0) this.#say(shift.ms > 0 ? forwardText(shift.ms) : backText(clock, offMs));
+      },
+    });
+  }
+
+  #keep({ ms, olderMs }: TimerShift): void {
+    const { clock, state, queue } = this.#ports;
+    if (clock.stored !== undefined) touch(state).clock = clock.stored;
+    if (ms === 0 && olderMs === 0) return;
+    for (const timer of state.timers.values()) {
+      // Six o'clock stays six o'clock.
+      if (timer.timetable?.cron !== undefined) continue;
+      const byMs = timer.id <= this.#olderId ? olderMs : ms;
+      if (byMs !== 0) touch(timer).dueAt += byMs;
+    }
+    queue.timersMoved();
+  }
+
+  #say(message: string): void {
+    this.#ports.note({ level: "warn", message });
+  }
+}
+
+const span = (ms: number): string => exactSpan(Math.round(ms / 1000) * 1000);
+
+function offText(offMs: number): string {
+  const far = span(Math.abs(offMs));
+  return offMs > 0
+    ? `the machine's clock is ${far} ahead of this node's time, which follows it once the clock has been steady for some seconds`
+    : `the machine's clock is ${far} behind this node's time, which never goes back`;
+}
+
+function forwardText(ms: number): string {
+  return `the machine's clock was set: this.turn.now() went forward by ${span(ms)}, and timers keep the time they had left`;
+}
+
+function backText({ aheadMs }: KernelClock, offMs: number): string {
+  const what = `the machine's clock was set back: this.turn.now() is ${span(-offMs)} ahead of it and never goes back`;
+  return aheadMs > 0 ? `${what}, but runs 5 % slower until they agree` : `${what}, so it continues as before`;
+}

@@ -1,0 +1,94 @@
+/**
+ * Requests that have to wait because their guard, or `exclusive`, said "later". The requests themselves are durable, in
+ * a table of the node's state; this file only keeps the order in which to try them. Guards see nothing but state, so
+ * they are asked only after a turn that wrote, once per method. The oldest request for a method runs first.
+ */
+import { runIn } from "../../base/async-context.ts";
+import { Queue } from "../../base/queue.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { entryOf } from "../../turn/dispatch.ts";
+import { isHeld } from "../../turn/exclusive.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { findService } from "../../turn/service-table.ts";
+import type { TurnInput } from "../../turn/turn-input.ts";
+import type { TurnWatch } from "../../turn/active-turn.ts";
+
+export class DeferredRequests {
+  /** Behind its first entry, a queue may still contain requests that are gone. */
+  readonly #byMethod = new Map<string, Queue<number>>();
+  readonly #watch: TurnWatch | undefined;
+  readonly #isPutOff: (method: string) => boolean;
+
+  constructor({ watch, isPutOff }: { readonly watch: TurnWatch | undefined; isPutOff(method: string): boolean }) {
+    this.#watch = watch;
+    this.#isPutOff = isPutOff;
+  }
+
+  get length(): number {
+    return this.#byMethod.size;
+  }
+
+  restore(state: NodeState): void {
+    for (const id of [...state.deferred.keys()].sort((a, b) => a - b)) this.add(id, state);
+  }
+
+  add(id: number, state: NodeState): void {
+    const request = state.deferred.get(id)!;
+    const method = `${request.service}.${request.method}`;
+    let ids = this.#byMethod.get(method);
+    if (ids === undefined) this.#byMethod.set(method, (ids = new Queue()));
+    ids.push(id);
+  }
+
+  /** The oldest deferred request whose guard holds now. */
+  ready(state: NodeState): TurnInput | undefined {
+    let oldest: number | undefined;
+    for (const [method, ids] of this.#byMethod) {
+      // An upgrade may have turned some of them into dead letters.
+      while (ids.length > 0 && !state.deferred.has(ids.peek()!)) ids.shift();
+      const id = ids.peek();
+      if (id === undefined) this.#byMethod.delete(method);
+      else if ((oldest === undefined || id < oldest) && this.#mayRun(state, method)) oldest = id;
+    }
+    return oldest === undefined ? undefined : { kind: "deferred", id: oldest, request: state.deferred.get(oldest)! };
+  }
+
+  /** Whether a deferred request for this method may run now. */
+  mayRun(state: NodeState, { service, method }: { readonly service: string; readonly method: string }): boolean {
+    return this.#mayRun(state, `${service}.${method}`);
+  }
+
+  #mayRun(state: NodeState, method: string): boolean {
+    return !this.#isPutOff(method) && this.#guardHolds(state, method);
+  }
+
+  #guardHolds(state: NodeState, method: string): boolean {
+    // Names of services may hold dots, names of methods do not.
+    const dot = method.lastIndexOf(".");
+    const [serviceName, methodName] = [method.slice(0, dot), method.slice(dot + 1)];
+    const service = findService(state, serviceName);
+    if (service === undefined) return true;
+    const type = classOfService(service);
+    if (isHeld(state, type, serviceName, methodName)) return false;
+    const entry = entryOf(type, methodName);
+    if (entry?.guard === undefined) return true;
+    this.#watch?.begins(serviceName, methodName);
+    try {
+      return runIn(undefined, () => entry.guard!(service)) === true;
+    } catch {
+      // A guard that throws is reported when the request runs.
+      return true;
+    } finally {
+      this.#watch?.ends();
+    }
+  }
+
+  taken(id: number): void {
+    for (const [method, ids] of this.#byMethod) {
+      if (ids.peek() !== id) continue;
+      ids.shift();
+      if (ids.length === 0) this.#byMethod.delete(method);
+      return;
+    }
+  }
+}

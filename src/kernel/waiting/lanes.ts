@@ -1,0 +1,97 @@
+/**
+ * Inputs that wait to become turns, in lanes: one for each peer's channel, and one each for timers, messages of the
+ * node to itself, deferred messages, outcomes of effects, outside requests and system turns. Lanes that have inputs are
+ * served one after the other, so a flood in one does not starve the others. Only deferred messages go first, so that no
+ * later message for the same method overtakes them. An input that fails steps aside, into a lane of its own
+ * (retry-lanes.ts), which pauses until the next try.
+ */
+import { Queue } from "../../base/queue.ts";
+import type { TurnInput } from "../../turn/turn-input.ts";
+
+export interface Lane {
+  readonly name: string;
+  /** Cheap. May return false although `peek` then finds no input that can run. */
+  isEmpty(): boolean;
+  /** The input at the head, which stays there until `take`; undefined when none can run now. */
+  peek(): TurnInput | undefined;
+  /** Removes this input, the head of the lane, because its turn has consumed it. */
+  take(input: TurnInput): void;
+  /** Whether a failed input of this lane is tried again before it is parked. */
+  readonly retries: boolean;
+  /** Whether this lane comes before all others. At most one lane does. */
+  readonly goesFirst: boolean;
+  /** How often the head has failed. */
+  attempts: number;
+  /** Node time until which the lane is paused; 0 when it is not. */
+  pausedUntil: number;
+  /** The lane is in the ready queue. */
+  queued: boolean;
+}
+
+export function makeLane(
+  name: string,
+  retries: boolean,
+  head: Pick<Lane, "isEmpty" | "peek" | "take">,
+  goesFirst = false,
+): Lane {
+  return { name, ...head, retries, goesFirst, attempts: 0, pausedUntil: 0, queued: false };
+}
+
+export class Lanes {
+  readonly #ready = new Queue<Lane>();
+  #first: Lane | undefined;
+  readonly #paused = new Set<Lane>();
+
+  /** Puts the lane into the ready queue, because it may have an input now. */
+  wake(lane: Lane): void {
+    if (lane.queued || lane.pausedUntil !== 0) return;
+    lane.queued = true;
+    if (lane.goesFirst) this.#first = lane;
+    else this.#ready.push(lane);
+  }
+
+  /** Takes the next lane that has an input out of the ready queue. `TurnQueue.done` puts it back, at the end. */
+  next(): { readonly lane: Lane; readonly input: TurnInput } | undefined {
+    for (let lane = this.#nextLane(); lane !== undefined; lane = this.#nextLane()) {
+      lane.queued = false;
+      const input = lane.peek();
+      if (input !== undefined) return { lane, input };
+    }
+    return undefined;
+  }
+
+  #nextLane(): Lane | undefined {
+    const first = this.#first;
+    if (first === undefined) return this.#ready.shift();
+    this.#first = undefined;
+    return first;
+  }
+
+  /** Called when the input at the head has failed again. `counts`: this was one of its tries. */
+  pause(lane: Lane, until: number, counts: boolean): void {
+    if (counts) lane.attempts++;
+    lane.pausedUntil = until;
+    this.#paused.add(lane);
+  }
+
+  /** Wakes the lanes whose pause is over. */
+  resume(now: number): void {
+    for (const lane of this.#paused) {
+      if (lane.pausedUntil > now) continue;
+      lane.pausedUntil = 0;
+      this.#paused.delete(lane);
+      this.wake(lane);
+    }
+  }
+
+  /** When the next pause is over; Infinity when no lane is paused. */
+  get nextResumeAt(): number {
+    let next = Infinity;
+    for (const lane of this.#paused) next = Math.min(next, lane.pausedUntil);
+    return next;
+  }
+
+  get hasReady(): boolean {
+    return this.#first !== undefined || this.#ready.length > 0;
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * Describes what happens to inputs that failed or ended the process: when they are tried again, and, if they are given
+ * up, the outcome for the caller, the contents of the dead letter, and the notes for people. The kernel acts on it.
+ */
+import { callsIn, firstLine, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { hasRoomForLetter } from "../../turn/dead-letters.ts";
+import { failureOutcome, type ParkOptions } from "../../turn/executor.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { handlerOf } from "../../turn/turn-input.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import type { KernelLimits } from "../contract/kernel-options.ts";
+import type { Attempt, Ending } from "../contract/crash-note.ts";
+import type { Lane } from "./lanes.ts";
+import type { NextTurn } from "./turn-queue.ts";
+
+/** How to consume an input that does not run any more. */
+export interface Parking {
+  readonly outcome: Outcome<unknown>;
+  readonly options: ParkOptions;
+}
+
+/** How long an input waits that can neither run nor become a dead letter. */
+const whileFullMs = 10_000;
+/** How long an input waits whose messages do not fit into a peer's outbox. */
+const whileOutboxFullMs = 1_000;
+
+interface Retry {
+  readonly delayMs: number;
+  /** False if the cause lies outside of the handler: such a try is not one of those that the input has. */
+  readonly counts: boolean;
+  readonly note?: Note;
+}
+
+/**
+ * When to try an input again whose handler threw; undefined: not at all. If there is a `note`, it is reported instead
+ * of the failure, which people know by then.
+ */
+export function retryOf(
+  lane: Pick<Lane, "name" | "retries" | "attempts">,
+  limits: KernelLimits,
+  state: NodeState,
+  error: unknown,
+): Retry | undefined {
+  if (!lane.retries) return undefined;
+  if (isFullOutbox(error)) return { delayMs: whileOutboxFullMs, counts: false };
+  const { retryAttempts, retryDelaysMs } = limits;
+  const lacksOnlyRoom = error instanceof MaceKenError && error.code === "MK_DEAD_LETTERS_FULL";
+  if (lane.attempts < retryAttempts && !lacksOnlyRoom)
+    return { delayMs: retryDelaysMs[Math.min(lane.attempts, retryDelaysMs.length - 1)]!, counts: true };
+  if (hasRoomForLetter(state, limits)) return undefined;
+  return {
+    delayMs: whileFullMs,
+    counts: true,
+    note: {
+      level: "error",
+      code: "MK_DEAD_LETTERS_FULL",
+      message: `there are ${state.dead.size} dead letters of ${Math.ceil((state.letterBytes ?? 0) / 1e6)} MB, which is the limit: messages that fail now are retried and hold up those behind them`,
+      fields: { lane: lane.name },
+    },
+  };
+}
+
+/**
+ * Reports that a handler threw. Call this after the turn was undone, so that the tables contain again what it consumed.
+ */
+export function failureNote({ lane, input }: NextTurn, state: NodeState, error: unknown): Note {
+  return {
+    level: "error",
+    ...(error instanceof MaceKenError ? { code: error.code } : {}),
+    message: `${handlerOf(input, state)} failed (try ${lane.attempts + 1}): ${messageOf(error)}`,
+    fields: {
+      lane: lane.name,
+      stack: stackOf(error),
+      ...(error instanceof MaceKenError ? { remedy: error.remedy } : {}),
+    },
+  };
+}
+
+/** Reports that a message becomes a dead letter. Call this before. */
+export function letterNote({ input }: NextTurn, state: NodeState, holds: boolean): Note {
+  return {
+    level: "error",
+    message: `${handlerOf(input, state)} is a dead letter now${holds ? ", and its caller waits for the answer" : ""}`,
+    fields: { remedy: "Repair what the error names, then `maceken dead ls DIR` and `maceken dead retry DIR ID`." },
+  };
+}
+
+/** The handler would send to a peer whose outbox is full. The full outbox was already reported. */
+export function isFullOutbox(error: unknown): boolean {
+  return error instanceof MaceKenError && error.code === "MK_OUTBOX_FULL";
+}
+
+/**
+ * For an input whose handler threw at every try. A request from outside is not tried again, because the caller still
+ * has it. `holds`: the caller waits for an operator (turn/held-calls.ts), if there is room for the letter.
+ */
+export function parkingOf(
+  { retries, attempts: before }: Pick<Lane, "retries" | "attempts">,
+  error: unknown,
+  holds: boolean,
+  hasRoom: boolean,
+): Parking {
+  if (!retries && !holds) return { outcome: failureOutcome(error), options: { mustRecord: false } };
+  const message = messageOf(error);
+  if (!retries && !hasRoom) {
+    const told = `the handler failed, and there are too many dead letters for one more: ${message}`;
+    return { outcome: { ok: false, error: new MaceKenError("MK_HELD_BACK", told) }, options: { mustRecord: false } };
+  }
+  const attempts = before + 1;
+  const told = holds
+    ? new MaceKenError("MK_HELD_BACK", `the handler failed, and the call waits for an operator: ${message}`, {
+        remedy: "Send the same request with the same key later: it gets the answer when the handler is repaired.",
+        certainlyDidNotRun: false,
+      })
+    : new MaceKenError("MK_PARKED", `the handler failed ${attempts} times: ${message}`);
+  return {
+    outcome: { ok: false, error: told },
+    options: { mustRecord: true, letter: { error: stackOf(error) ?? message, attempts, holds } },
+  };
+}
+
+/**
+ * For an input that ended the process each time it ran. If it is a timer with a period, the timer ends too; otherwise
+ * each period would end a process.
+ */
+export function parkingOfDeadly({ input, handler }: Attempt, deaths: number): Parking {
+  const message = `the process ended ${deaths} times while ${handler} ran`;
+  return {
+    outcome: { ok: false, error: new MaceKenError("MK_PARKED", message) },
+    options: { mustRecord: true, letter: { error: `${message} (${input})`, attempts: deaths, endsTimer: true } },
+  };
+}
+
+/** The outcome of an effect that ended the process each time it ran. `last`: how it did so the last time. */
+export function deadlyEffect({ input, handler }: Attempt, tries: number, last: Ending | undefined): Outcome<unknown> {
+  const why = (last?.input === input ? last.error : undefined) ?? "";
+  const message = `the process ended ${tries} times while ${handler} ran${why === "" ? "" : `: ${firstLine(why)}`}`;
+  const error = new MaceKenError("MK_OUTSIDE_FAILED", message, { details: { message, tries } });
+  // The lines of the program that ended it, and none of ours.
+  error.stack = `${nameAndMessageOf(error)}${callsIn(why)}`;
+  return { ok: false, error };
+}
+
+export function deadlyNote(attempt: Attempt, deaths: number): Note {
+  return {
+    level: "error",
+    code: "MK_PARKED",
+    message: `${attempt.handler} was moved to the dead letters: the process ended ${deaths} times while it ran`,
+    fields: { ...attempt },
+  };
+}
+
+/** For a start after which this counts as the cause of the last stop. `deaths`: how often it had ended the process before. */
+export function deathNote(attempt: Attempt, deaths: number, most: number): Note {
+  const times = deaths + 1;
+  const message = `the process ended while ${attempt.handler} ran (${attempt.input}): ${times} of ${most} times`;
+  return { level: "warn", message, fields: { ...attempt, times } };
+}

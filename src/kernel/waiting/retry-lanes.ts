@@ -1,0 +1,181 @@
+/**
+ * Inputs that step aside because their handler failed. Each gets a lane of its own for its further tries, so that it holds
+ * up nothing else. Only later messages of the same sender to the same service stay behind it: they follow into its lane,
+ * which keeps their order (K4). A peer's message cannot wait outside of its channel, so it first becomes a message of this
+ * node to itself, in a turn that runs no handler. Nothing else here is durable: after a restart, an input is where it was
+ * before it failed.
+ */
+import { assert } from "../../base/assert.ts";
+import { Queue } from "../../base/queue.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { activeTurn } from "../../turn/active-turn.ts";
+import type { LocalMessage, NodeState } from "../../turn/node-state.ts";
+import { lengthOfArguments } from "../../turn/payload.ts";
+import { callOfInput, serviceName, type TurnInput } from "../../turn/turn-input.ts";
+import { makeLane, type Lane } from "./lanes.ts";
+
+type AsideInput = Extract<TurnInput, { kind: "local" | "timer" | "deferred" | "effect" }>;
+
+/** So many inputs of a node may be aside. When there are more, peers' messages stay in their channels. */
+const mostAside = 10_000;
+
+export interface SetAsidePorts {
+  state(): NodeState;
+  now(): number;
+  /** Whether a deferred request may run now. */
+  guardHolds(request: { readonly service: string; readonly method: string }): boolean;
+  /** A group has no inputs left: what waits behind it may run. */
+  emptied(): void;
+  /** How much of peers' messages may be aside. */
+  readonly maxBytes: number;
+}
+
+interface Group {
+  readonly lane: Lane;
+  readonly inputs: Queue<AsideInput>;
+  /** What each of these inputs takes in memory. */
+  readonly weights: Queue<number>;
+}
+
+export class SetAside {
+  readonly #groups = new Map<string, Group>();
+  readonly #ports: SetAsidePorts;
+  #length = 0;
+  #bytes = 0;
+
+  constructor(ports: SetAsidePorts) {
+    this.#ports = ports;
+  }
+
+  get isEmpty(): boolean {
+    return this.#groups.size === 0;
+  }
+
+  get isFull(): boolean {
+    return this.#length >= mostAside || this.#bytes >= this.#ports.maxBytes;
+  }
+
+  lanes(): Lane[] {
+    return Array.from(this.#groups.values(), ({ lane }) => lane);
+  }
+
+  has(lane: Lane): boolean {
+    return this.lanes().includes(lane);
+  }
+
+  /** The lane of the input's group; undefined if none of the group has failed. `peer`: the sender, for a peer's message. */
+  laneFor(input: TurnInput, peer?: string): Lane | undefined {
+    return this.isEmpty ? undefined : this.#groups.get(groupOf(input, this.#ports.state(), peer))?.lane;
+  }
+
+  /** Makes a lane for a peer's message that will follow. `name`: for people, where the message comes from. */
+  expect(input: TurnInput, name: string, peer: string): Lane {
+    return this.#groupOf(input, name, peer).lane;
+  }
+
+  /** Returns the lane that the input has now. */
+  add(input: TurnInput, name: string): Lane {
+    const { lane, inputs, weights } = this.#groupOf(input, name);
+    const message = input.kind === "local" ? this.#ports.state().local.get(input.id) : undefined;
+    const bytes = message === undefined ? 0 : weightOf(message);
+    inputs.push(input as AsideInput);
+    weights.push(bytes);
+    this.#length++;
+    this.#bytes += bytes;
+    return lane;
+  }
+
+  #groupOf(input: TurnInput, name: string, peer?: string): Group {
+    const key = groupOf(input, this.#ports.state(), peer);
+    const known = this.#groups.get(key);
+    if (known !== undefined) return known;
+    const inputs = new Queue<AsideInput>();
+    const group: Group = {
+      inputs,
+      weights: new Queue<number>(),
+      lane: makeLane(name, true, {
+        isEmpty: () => inputs.length === 0,
+        peek: () => this.#peek(key, group),
+        take: () => this.#take(key, group),
+      }),
+    };
+    this.#groups.set(key, group);
+    return group;
+  }
+
+  #peek(key: string, group: Group): TurnInput | undefined {
+    const { inputs } = group;
+    while (inputs.length > 0 && !this.#isPending(inputs.peek()!)) this.#take(key, group);
+    const input = inputs.peek();
+    return input?.kind === "deferred" && !this.#ports.guardHolds(input.request) ? undefined : input;
+  }
+
+  #take(key: string, { inputs, weights }: Group): void {
+    inputs.shift();
+    this.#length--;
+    this.#bytes -= weights.shift()!;
+    if (inputs.length > 0) return;
+    this.#groups.delete(key);
+    this.#ports.emptied();
+  }
+
+  /** Closes the groups whose first message is still in its channel, because it may be gone with the channel. */
+  dropExpected(): void {
+    for (const [key, { inputs }] of this.#groups) if (inputs.length === 0) this.#groups.delete(key);
+  }
+
+  /** False for what was cancelled in the meantime, or got another time. */
+  #isPending(input: AsideInput): boolean {
+    const { timers, deferred, effects, local } = this.#ports.state();
+    if (input.kind === "timer") return (timers.get(input.id)?.dueAt ?? Infinity) <= this.#ports.now();
+    if (input.kind === "effect") return effects.has(input.key);
+    return (input.kind === "local" ? local : deferred).has(input.id);
+  }
+}
+
+/** Inputs of the same group run in order. */
+function groupOf(input: TurnInput, state: NodeState, peer: string | undefined): string {
+  if (input.kind === "timer" || input.kind === "deferred") return `${input.kind} ${input.id}`;
+  if (input.kind === "effect") return `effect ${input.key}`;
+  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
+  const sender = peer ?? (message === undefined ? undefined : keptFor(message)) ?? "";
+  if (input.kind === "request") return `${sender} to ${input.request.service}`;
+  if (message !== undefined && "request" in message) return `${sender} to ${message.request.service}`;
+  const call = callOfInput(input, state);
+  const service = state.calls.get(call)?.service ?? null;
+  return service === null ? `call ${call}` : `${sender} to ${serviceName(service, state)}`;
+}
+
+/** The peer that sent this message, if it has stepped aside; undefined for the node's own messages. */
+export function keptFor(message: LocalMessage): string | undefined {
+  if (!("request" in message)) return message.from;
+  const { origin } = message.request;
+  return origin.kind === "node" ? origin.node : undefined;
+}
+
+/** What a peer's message takes in memory; 0 for the node's own. */
+function weightOf(message: LocalMessage): number {
+  if (keptFor(message) === undefined) return 0;
+  const { args } = "request" in message ? message.request : { args: [valueOf(message.outcome)] };
+  return lengthOfArguments(args);
+}
+
+const valueOf = (outcome: Outcome<unknown>): unknown => (outcome.ok ? outcome.value : outcome.error);
+
+/** The input of a turn in which a peer's message leaves its channel, to wait among the messages of the node to itself. */
+export type StepAside = Extract<TurnInput, { kind: "system" }> & { readonly message: LocalMessage };
+
+export function stepAside(input: TurnInput): StepAside {
+  assert(input.kind === "request" || input.kind === "outcome", "other messages of peers run no handler");
+  const message: LocalMessage =
+    input.kind === "request"
+      ? { request: input.request }
+      : { call: input.call, outcome: input.outcome, from: input.node };
+  const what = input.kind === "request" ? `${input.request.service}.${input.request.method}` : "an answer";
+  return {
+    kind: "system",
+    what: `set aside ${what}`,
+    message,
+    run: () => activeTurn("a message steps aside").addLocal(message),
+  };
+}

@@ -1,0 +1,341 @@
+/**
+ * Holds everything that waits to become a turn, and decides which input is next: messages in peers' inboxes, timers
+ * that are due, messages of the node to itself, deferred messages whose guard holds, outcomes of effects, requests from
+ * outside, system turns. Each kind has a lane, and so has each peer (lanes.ts). An input stays where it is until its
+ * turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
+ */
+import { Queue } from "../../base/queue.ts";
+import { messageOf } from "../../base/error.ts";
+import { DecodeError } from "../../codec/reader.ts";
+import type { Channel } from "../../protocol/channel.ts";
+import type { NodeState } from "../../turn/node-state.ts";
+import { messageInput, type TurnInput } from "../../turn/turn-input.ts";
+import { readPayload } from "../../turn/payload.ts";
+import type { TurnOutputs } from "../../turn/turn-outputs.ts";
+import type { TurnWatch } from "../../turn/active-turn.ts";
+import { DeferredRequests } from "./deferred-requests.ts";
+import type { ExternalRequests } from "../requests/client-requests.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import type { ExternalRequest } from "../contract/kernel-input.ts";
+import { Lanes, makeLane, type Lane } from "./lanes.ts";
+import { keptFor, SetAside, stepAside } from "./retry-lanes.ts";
+import { TimerQueue } from "./timer-queue.ts";
+import type { Outcome } from "../../base/rejection.ts";
+
+export type SystemInput = Extract<TurnInput, { kind: "system" }>;
+type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
+
+/** The input whose turn is next, and the facts about its origin that the kernel needs. */
+export interface NextTurn {
+  readonly lane: Lane;
+  readonly input: TurnInput;
+  /** Set when the input is the next message of this channel. */
+  readonly channel: Channel | undefined;
+  /** The number of the operator's request that this system turn answers. */
+  readonly operation: number | undefined;
+}
+
+export interface TurnQueuePorts {
+  readonly external: ExternalRequests;
+  readonly watch: TurnWatch | undefined;
+  /**
+   * False while there is no memory for requests of peers. These then stay in the node's inboxes and, when those are
+   * full, in the peers' outboxes.
+   */
+  takesRequests(): boolean;
+  /** Whether messages for this method have to wait until the node runs without `--drain-frames`. */
+  isPutOff(method: string): boolean;
+  state(): NodeState;
+  now(): number;
+  /** How many bytes of messages behind failed ones may leave their channels. */
+  readonly maxAsideBytes: number;
+  note(note: Note): void;
+  /** Answers a request that needs no turn. The answer may repeat one that is not durable yet. */
+  answer(request: number, outcome: Outcome<unknown>): void;
+}
+
+export class TurnQueue {
+  readonly #ports: TurnQueuePorts;
+  readonly #lanes = new Lanes();
+  readonly #timers = new TimerQueue();
+  readonly #localIds = new Queue<number>();
+  readonly #deferred: DeferredRequests;
+  readonly #aside: SetAside;
+  readonly #effectOutcomes = new Queue<Extract<TurnInput, { kind: "effect" }>>();
+  readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
+  readonly #channelLanes = new Map<Channel, Lane>();
+  readonly #channelOfLane = new Map<Lane, Channel>();
+  readonly #system = makeLane("system", false, {
+    isEmpty: () => this.#systemTurns.length === 0,
+    peek: () => this.#systemTurns.peek()?.input,
+    take: () => void this.#systemTurns.shift(),
+  });
+  readonly #deferredLane = makeLane(
+    "deferred",
+    true,
+    {
+      isEmpty: () => this.#deferred.length === 0,
+      peek: () => this.#deferred.ready(this.#ports.state()),
+      take: (input) => this.#deferred.taken((input as DeferredInput).id),
+    },
+    true,
+  );
+  readonly #local = makeLane("local", true, {
+    isEmpty: () => this.#localIds.length === 0,
+    peek: () => this.#peekLocal(),
+    take: () => void this.#localIds.shift(),
+  });
+  readonly #timerLane = makeLane("timers", true, {
+    isEmpty: () => (this.#timers.next?.dueAt ?? Infinity) > this.#ports.now(),
+    peek: () => this.#peekTimer(),
+    take: () => void this.#timers.shift(),
+  });
+  readonly #effects = makeLane("effects", true, {
+    isEmpty: () => this.#effectOutcomes.length === 0,
+    peek: () => this.#effectOutcomes.peek(),
+    take: () => void this.#effectOutcomes.shift(),
+  });
+  readonly #external = makeLane("external", false, {
+    isEmpty: () => this.#ports.external.queue.length === 0,
+    peek: () => this.#peekExternal(),
+    take: () => void this.#ports.external.queue.shift(),
+  });
+
+  constructor(ports: TurnQueuePorts) {
+    this.#ports = ports;
+    this.#deferred = new DeferredRequests(ports);
+    this.#aside = new SetAside({
+      ...ports,
+      guardHolds: (request) => this.#deferred.mayRun(ports.state(), request),
+      emptied: () => this.wakeChannels(),
+      maxBytes: ports.maxAsideBytes,
+    });
+  }
+
+  // ---- what comes in
+
+  /** Called when the due times of all timers may have changed. */
+  timersMoved(): void {
+    this.#timers.clear();
+    for (const timer of this.#ports.state().timers.values()) this.#timers.add(timer.dueAt, timer.id);
+  }
+
+  restore(): void {
+    const state = this.#ports.state();
+    this.timersMoved();
+    this.#addLocal([...state.local.keys()].sort((a, b) => a - b));
+    this.#deferred.restore(state);
+    for (const lane of [this.#local, this.#timerLane, this.#deferredLane]) this.#lanes.wake(lane);
+  }
+
+  /** Adds the timers and messages that a committed turn has left to be done. */
+  addOutputs(outputs: TurnOutputs): void {
+    for (const timer of outputs.timers) this.#timers.add(timer.dueAt, timer.id);
+    if (outputs.localIds.length > 0) this.#addLocal(outputs.localIds);
+    for (const id of outputs.deferredIds) this.#deferred.add(id, this.#ports.state());
+  }
+
+  #addLocal(ids: readonly number[]): void {
+    const state = this.#ports.state();
+    for (const id of ids) {
+      const peer = keptFor(state.local.get(id)!);
+      if (peer === undefined) this.#localIds.push(id);
+      else this.#lanes.wake(this.#aside.add({ kind: "local", id }, peer));
+    }
+    if (this.#localIds.length > 0) this.#lanes.wake(this.#local);
+  }
+
+  addRequest(request: ExternalRequest): void {
+    this.#ports.external.queue.push(request);
+    this.#lanes.wake(this.#external);
+  }
+
+  addEffectOutcome(key: string, outcome: Outcome<unknown>, isDeadly = false): void {
+    this.#effectOutcomes.push({ kind: "effect", key, outcome, isDeadly });
+    this.#lanes.wake(this.#effects);
+  }
+
+  addSystem(input: SystemInput, operation?: number): void {
+    this.#systemTurns.push({ input, operation });
+    this.#lanes.wake(this.#system);
+  }
+
+  /** A message arrived in the channel's inbox. */
+  wakeChannel(channel: Channel): void {
+    let lane = this.#channelLanes.get(channel);
+    if (lane === undefined) {
+      lane = makeLane(channel.peer, true, {
+        isEmpty: () => channel.inbox.length === 0,
+        peek: () => this.#readInbox(channel),
+        take: () => channel.consume(),
+      });
+      this.#channelLanes.set(channel, lane);
+      this.#channelOfLane.set(lane, channel);
+    }
+    this.#lanes.wake(lane);
+  }
+
+  /** Called when requests of peers are accepted again. */
+  wakeChannels(): void {
+    for (const lane of this.#channelLanes.values()) if (!lane.isEmpty()) this.#lanes.wake(lane);
+  }
+
+  /**
+   * A message that failed at the head of this channel is gone with the inbox, so the next message gets all of its
+   * tries.
+   */
+  beginAnew(channel: Channel): void {
+    const lane = this.#channelLanes.get(channel);
+    if (lane !== undefined) lane.attempts = 0;
+    this.#aside.dropExpected();
+  }
+
+  // ---- what goes out
+
+  next(): NextTurn | undefined {
+    const next = this.#lanes.next();
+    if (next === undefined) return undefined;
+    const { lane, input } = next;
+    const operation = lane === this.#system ? this.#systemTurns.peek()?.operation : undefined;
+    // The properties are listed one by one, because on Node 20 a spread that adds properties costs 2 us, a tenth of a
+    // turn.
+    return { lane, input, channel: this.#channelOfLane.get(lane), operation };
+  }
+
+  /** Called when the turn has consumed its input. `wrote`: the turn changed state, so guards may hold now. */
+  consumed({ lane, input }: NextTurn, wrote: boolean): void {
+    lane.attempts = 0;
+    lane.take(input);
+    if (!wrote) return;
+    if (this.#deferred.length > 0) this.#lanes.wake(this.#deferredLane);
+    if (!this.#aside.isEmpty) for (const aside of this.#aside.lanes()) this.#lanes.wake(aside);
+  }
+
+  /**
+   * Called when the turn is over, whether or not it consumed its input: its lane goes back into the queue if it has
+   * more.
+   */
+  done({ lane }: NextTurn): void {
+    if (lane.pausedUntil === 0 && !lane.isEmpty()) this.#lanes.wake(lane);
+  }
+
+  /**
+   * Called when the turn has failed and its input is to be tried again: it steps aside until then, if it has not done so
+   * already. `counts`: the try is one of those that the input has.
+   */
+  retry({ lane, input, channel }: NextTurn, until: number, counts: boolean): void {
+    let waiting = lane;
+    if (channel !== undefined && input.kind === "system") {
+      // The message cannot step aside, because the state cannot hold it: it keeps its place in the channel.
+      this.#aside.dropExpected();
+    } else if (!this.#aside.has(lane) && lane.attempts === 0) {
+      // A peer's message follows as soon as its channel has its next turn.
+      if (channel === undefined) {
+        lane.take(input);
+        waiting = this.#aside.add(input, lane.name);
+      } else if (!this.#aside.isFull) waiting = this.#aside.expect(input, lane.name, channel.peer);
+    }
+    this.#lanes.pause(waiting, until, counts);
+    if (waiting === lane) this.wakeChannels();
+  }
+
+  /** Wakes the lanes whose timers or pauses are due. */
+  advance(): void {
+    const next = this.#timers.next;
+    if (next !== undefined && next.dueAt <= this.#ports.now()) this.#lanes.wake(this.#timerLane);
+    this.#lanes.resume(this.#ports.now());
+  }
+
+  get hasReady(): boolean {
+    return this.#lanes.hasReady;
+  }
+
+  /** When the next timer or the end of a pause is due, in node time; Infinity when nothing is. */
+  get nextDueAt(): number {
+    return Math.min(this.#timers.next?.dueAt ?? Infinity, this.#lanes.nextResumeAt);
+  }
+
+  get timerCount(): number {
+    return this.#timers.length;
+  }
+
+  // ---- the lanes' heads
+
+  #readInbox(channel: Channel): TurnInput | undefined {
+    const bytes = channel.inbox.peek();
+    if (bytes === undefined) return undefined;
+    try {
+      const payload = readPayload(bytes);
+      if (payload.kind === "request" && !this.#ports.takesRequests()) return undefined;
+      if (payload.kind === "failure")
+        this.#ports.note({
+          level: "warn",
+          message: `${channel.peer}: ${payload.what} failed, and no caller waits for the answer: ${messageOf(payload.error)}`,
+        });
+      const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
+      const input = messageInput(channel.peer, payload, begun, channel.traces.received.of(channel.executed + 1));
+      return this.#aside.isEmpty ? input : this.#unlessBehind(channel, input);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      this.#ports.note({
+        level: "error",
+        code: "MK_FRAME_MALFORMED",
+        message: `a message from ${channel.peer} could not be read and was dropped: ${error.message}`,
+      });
+      return { kind: "nothing", what: "bytes that cannot be read" };
+    }
+  }
+
+  /**
+   * A message behind one that has failed steps aside as well, so that the messages for other services go on. While those
+   * aside run, it waits for them in its channel.
+   */
+  #unlessBehind(channel: Channel, input: TurnInput): TurnInput | undefined {
+    const lane = this.#aside.laneFor(input, channel.peer);
+    if (lane === undefined) return input;
+    const runs = lane.pausedUntil === 0 && !lane.isEmpty();
+    const staysHere = this.#aside.isFull || this.#channelLanes.get(channel)!.attempts > 0;
+    return runs || staysHere ? undefined : stepAside(input);
+  }
+
+  #peekLocal(): TurnInput | undefined {
+    const { local } = this.#ports.state();
+    for (let id = this.#localIds.peek(); id !== undefined; id = this.#localIds.peek()) {
+      const input = { kind: "local", id } as const;
+      // An upgrade may have turned some of them into dead letters.
+      if (local.has(id)) {
+        const aside = this.#aside.isEmpty ? undefined : this.#aside.laneFor(input);
+        if (aside === undefined) return input;
+        this.#lanes.wake(this.#aside.add(input, aside.name));
+      }
+      this.#localIds.shift();
+    }
+    return undefined;
+  }
+
+  #peekTimer(): TurnInput | undefined {
+    const { timers } = this.#ports.state();
+    for (
+      let next = this.#timers.next;
+      next !== undefined && next.dueAt <= this.#ports.now();
+      next = this.#timers.next
+    ) {
+      const input = { kind: "timer", id: next.id } as const;
+      if (timers.get(next.id)?.dueAt === next.dueAt && this.#aside.laneFor(input) === undefined) return input;
+      this.#timers.shift();
+    }
+    return undefined;
+  }
+
+  /** The next outside request that needs a turn. Requests before it that need none are answered here. */
+  #peekExternal(): TurnInput | undefined {
+    const { external } = this.#ports;
+    for (let request = external.queue.peek(); request !== undefined; request = external.queue.peek()) {
+      const admission = external.admit(request, this.#ports.state());
+      if (admission.kind === "run") return admission.input;
+      external.queue.shift();
+      if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
+    }
+    return undefined;
+  }
+}
