@@ -5,9 +5,9 @@
 import { nodeOfAddress, serviceOfAddress, type Address } from "../base/address.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { WorldNames, type MessageView, type WorldView } from "../sim/world-definition.ts";
-import { readPayload } from "../turn/payload.ts";
+import { readPayload } from "../turn/state/payload.ts";
 import type { AppModel } from "./app-model.ts";
-import { findService } from "../turn/service-table.ts";
+import { findService } from "../turn/state/service-table.ts";
 
 /** What a predicate has read: only services, also the answers that clients got, or anything. */
 export const looked = { services: 0, answers: 1, all: 2 } as const;

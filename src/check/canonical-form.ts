@@ -9,8 +9,8 @@ import { refAddress } from "../codec/ref-value.ts";
 import { shownAs } from "../codec/value-codec.ts";
 import { classOfInstance } from "../heap/classes/class-registry.ts";
 import { trackingMethods } from "../heap/objects/own-properties.ts";
-import { DeadLetter, EffectState, NodeState, ReplyState, TimerState } from "../turn/node-state.ts";
-import { SuspendedCall } from "../turn/suspended-call.ts";
+import { DeadLetter, EffectState, NodeState, ReplyState, TimerState } from "../turn/state/node-state.ts";
+import { SuspendedCall } from "../turn/state/suspended-call.ts";
 
 export interface CanonicalForm {
   /** One line an object, so that two forms can be compared line by line. */

@@ -5,7 +5,7 @@
  */
 import { assert } from "../base/assert.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { outcomePayload, readPayload } from "../turn/payload.ts";
+import { outcomePayload, readPayload } from "../turn/state/payload.ts";
 import { bytesKey } from "./messages.ts";
 import type { Name, Naming } from "./naming.ts";
 import { PairTable } from "./pair-table.ts";

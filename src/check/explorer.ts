@@ -1,7 +1,7 @@
 /** Walks through a world by hand: says what can happen next after a step, and takes one of these turns. Prints nothing. */
 import { installGuards } from "../sim/turn-guards.ts";
 import type { WorldDefinition } from "../sim/world-definition.ts";
-import type { NodeState } from "../turn/node-state.ts";
+import type { NodeState } from "../turn/state/node-state.ts";
 import type { AppModel } from "./app-model.ts";
 import { traceOf, type StepTaken, type TraceStep } from "./trace.ts";
 import { modelOf, walkActions, type WalkOptions } from "./trace-walk.ts";

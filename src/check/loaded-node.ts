@@ -21,12 +21,12 @@ import {
   NodeState,
   ReplyState,
   type TimerState,
-} from "../turn/node-state.ts";
+} from "../turn/state/node-state.ts";
 import { guardTurn, type GuardedTurn } from "../sim/turn-guards.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { TurnExecutor, type TurnResult } from "../turn/executor.ts";
-import { callOfInput, type TurnInput } from "../turn/turn-input.ts";
-import type { TurnOutputs } from "../turn/turn-outputs.ts";
+import { callOfInput, type TurnInput } from "../turn/running/turn-input.ts";
+import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
 import type { Chance } from "./chance.ts";
 import type { SearchNotes } from "./search-notes.ts";
 import { canonicalForm, type CanonicalForm } from "./canonical-form.ts";

@@ -9,8 +9,8 @@ import { Reader } from "../codec/reader.ts";
 import { outcomeInWords, valuesInWords } from "../sim/value-words.ts";
 import type { ClientCall } from "../sim/world-definition.ts";
 import { DeferredRequests } from "../kernel/waiting/deferred-requests.ts";
-import { handlerOf, messageInput, type TurnInput } from "../turn/turn-input.ts";
-import { encodeArguments, readPayload } from "../turn/payload.ts";
+import { handlerOf, messageInput, type TurnInput } from "../turn/running/turn-input.ts";
+import { encodeArguments, readPayload } from "../turn/state/payload.ts";
 import type { LoadedNode } from "./loaded-node.ts";
 
 export type NodeEvent =

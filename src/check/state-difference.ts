@@ -10,9 +10,9 @@ import { trackingMethods } from "../heap/objects/own-properties.ts";
 import { printView } from "../observe/words/print-view.ts";
 import { rhythmOf } from "../observe/state/timers.ts";
 import { defaultBounds, viewOf } from "../observe/words/view.ts";
-import { serviceName } from "../turn/turn-input.ts";
-import { DeferredState, ReplyState, TimerState, type NodeState } from "../turn/node-state.ts";
-import { whoWaitsFor } from "../turn/who-waits.ts";
+import { serviceName } from "../turn/running/turn-input.ts";
+import { DeferredState, ReplyState, TimerState, type NodeState } from "../turn/state/node-state.ts";
+import { whoWaitsFor } from "../turn/running/who-waits.ts";
 import { canonicalForm } from "./canonical-form.ts";
 
 /** The most lines for one turn. Further changes are only counted. */

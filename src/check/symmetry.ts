@@ -4,7 +4,7 @@
  * forms. The states themselves are kept and explored as they are.
  */
 import { invalidWorld } from "../sim/world-mistakes.ts";
-import { readPayload } from "../turn/payload.ts";
+import { readPayload } from "../turn/state/payload.ts";
 import type { AppModel } from "./app-model.ts";
 import { canonicalForm, type Rename } from "./canonical-form.ts";
 import { hashHigh, hashLow } from "./model.ts";

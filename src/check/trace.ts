@@ -5,8 +5,8 @@
 import { createHash } from "node:crypto";
 import type { AppModel } from "./app-model.ts";
 import { outcomeInWords, valuesInWords } from "../sim/value-words.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { outcomePayload, readPayload } from "../turn/payload.ts";
+import type { NodeState } from "../turn/state/node-state.ts";
+import { outcomePayload, readPayload } from "../turn/state/payload.ts";
 import { canonicalForm } from "./canonical-form.ts";
 import { stateDifference } from "./state-difference.ts";
 

@@ -8,7 +8,7 @@ import { assert } from "../base/assert.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { Writer } from "../codec/writer.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../base/error.ts";
-import { callOfInput, handlerOf } from "../turn/turn-input.ts";
+import { callOfInput, handlerOf } from "../turn/running/turn-input.ts";
 import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
 import type { LoadedNode } from "./loaded-node.ts";

@@ -6,7 +6,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { Writer } from "../codec/writer.ts";
 import { failureOutcome, type TurnResult } from "../turn/executor.ts";
-import type { TurnInput } from "../turn/turn-input.ts";
+import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
 import type { KernelLoader } from "./start/kernel-loader.ts";

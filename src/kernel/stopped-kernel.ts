@@ -4,8 +4,8 @@
  * Until then the node's time stands still, so the next start knows as before how long the node was down.
  */
 import { assert } from "../base/assert.ts";
-import { activeTurn } from "../turn/active-turn.ts";
-import { declareTables } from "../turn/node-state.ts";
+import { activeTurn } from "../turn/running/active-turn.ts";
+import { declareTables } from "../turn/state/node-state.ts";
 import { noteRetried } from "../turn/returned-work.ts";
 import type { Operation } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";

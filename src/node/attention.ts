@@ -12,7 +12,7 @@ import type { ArchiveProgress } from "../log/disk/archive-hold.ts";
 import type { DriverFigures } from "../observe/state/metrics.ts";
 import { readableBytes } from "../observe/words/readable-bytes.ts";
 import { suspendedCallReport, waitsForOthers } from "../observe/state/suspended.ts";
-import type { SuspendedCall } from "../turn/suspended-call.ts";
+import type { SuspendedCall } from "../turn/state/suspended-call.ts";
 import type { Attention } from "./dashboard-data.ts";
 import type { FailingHandlers } from "./failing-handlers.ts";
 import type { OutsideEffects } from "./outside-effects.ts";

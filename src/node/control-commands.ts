@@ -14,7 +14,7 @@ import { inspectState } from "../observe/state/inspect.ts";
 import { peerReports } from "../observe/state/peers.ts";
 import { suspendedCallReports } from "../observe/state/suspended.ts";
 import { timerReports } from "../observe/state/timers.ts";
-import { waitingCalls } from "../turn/suspended-call.ts";
+import { waitingCalls } from "../turn/state/suspended-call.ts";
 import { deadLetterReports, operateOnLetters, type DeadQuestion, type DeadRequest } from "./dead-letters.ts";
 import { operateOnEffects, pauseEffects, type EffectRequest, type PauseRequest } from "./effect-commands.ts";
 import type { OutsideEffects } from "./outside-effects.ts";

@@ -10,9 +10,9 @@ import { canRetry } from "../kernel/operations.ts";
 import { sayAll } from "../observe/state/patch-words.ts";
 import { payloadInWords } from "../observe/state/payload-words.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../observe/words/view.ts";
-import { isHeldLetter } from "../turn/held-calls.ts";
-import type { DeadLetter } from "../turn/node-state.ts";
-import { readPayload, type Payload } from "../turn/payload.ts";
+import { isHeldLetter } from "../turn/failures/held-calls.ts";
+import type { DeadLetter } from "../turn/state/node-state.ts";
+import { readPayload, type Payload } from "../turn/state/payload.ts";
 
 export interface DeadLetterReport {
   readonly id: number;

@@ -14,7 +14,7 @@ import {
   setTimeout,
   wallMs,
 } from "../base/timers-node.ts";
-import { decodeAnswer } from "../turn/kept-answers.ts";
+import { decodeAnswer } from "../turn/state/kept-answers.ts";
 import type { RunningNode } from "./running-node.ts";
 import type { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses, NodeHttp } from "./node-http.ts";

@@ -3,7 +3,7 @@ import type { ErrorCode } from "../base/error-codes.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
 import { errorBody, statusOf } from "./http-errors.ts";
-import { withDoubt } from "../turn/outcome-bytes.ts";
+import { withDoubt } from "../turn/state/outcome-bytes.ts";
 import type { HttpAnswer, MessageHeaders } from "./http-exchange.ts";
 import type { HeadFault } from "./http-head.ts";
 import { didNotRunHeader, encodeOutcome, valueMediaType } from "./http-protocol.ts";

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { MaceKenError } from "../base/error.ts";
-import { copyArguments } from "../turn/payload.ts";
+import { copyArguments } from "../turn/state/payload.ts";
 import { fieldText } from "../observe/words/field-text.ts";
 import { findChangedNumber, type ChangedNumber } from "./json-numbers.ts";
 

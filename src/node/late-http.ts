@@ -10,7 +10,7 @@ import type { ProgramMetric } from "../observe/state/program-metrics.ts";
 import { rareNotes } from "../observe/words/rare-notes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { classOfService } from "../service/service-class.ts";
-import { demandEntry, entryOf } from "../turn/dispatch.ts";
+import { demandEntry, entryOf } from "../turn/running/dispatch.ts";
 import type { Dashboard, DashboardOptions } from "./dashboard.ts";
 import type { MessageKind } from "./http-edge.ts";
 import type { Target } from "./http-request.ts";

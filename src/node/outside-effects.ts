@@ -15,7 +15,7 @@ import type { EffectProgress } from "../observe/state/effects.ts";
 import { programStack } from "../observe/words/program-frames.ts";
 import { type EffectPolicy, hasPolicy, policyOf } from "../service/effect.ts";
 import type { Outside } from "../service/turn-context.ts";
-import { copyValue } from "../turn/payload.ts";
+import { copyValue } from "../turn/state/payload.ts";
 import { whileAsking } from "./asking-effects.ts";
 import { EffectPlaces } from "./effect-places.ts";
 import type { EffectWatch } from "./effect-watch.ts";

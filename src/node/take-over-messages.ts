@@ -1,7 +1,7 @@
 /** What the old and the new process of a node say to each other when one takes over from the other (decisions 0040 and 0049). */
 import type { Outcome } from "../base/rejection.ts";
-import { encodeAnswer } from "../turn/kept-answers.ts";
-import { copiedBytes, copyValue } from "../turn/payload.ts";
+import { encodeAnswer } from "../turn/state/kept-answers.ts";
+import { copiedBytes, copyValue } from "../turn/state/payload.ts";
 import type { HttpAddresses, HttpPort } from "./node-http.ts";
 
 export type FromNew =

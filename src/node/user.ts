@@ -1,7 +1,7 @@
 /** Users as programs name them: what `authenticate` returned, or what `node.client` was given. */
 import { MaceKenError } from "../base/error.ts";
 import type { Caller } from "../kernel/contract/kernel-input.ts";
-import { copyValue } from "../turn/payload.ts";
+import { copyValue } from "../turn/state/payload.ts";
 
 /** A node keeps the id with each key. Longer ones, such as tokens, are kept as a digest. */
 const longestId = 64;

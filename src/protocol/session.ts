@@ -54,7 +54,7 @@ export class Session {
   heardFate: { readonly number: number; readonly fate: number } | undefined;
   readonly #fateAt: (payload: Uint8Array) => number;
 
-  /** `fateAt`: where a payload holds a byte that only peers know which skip unknown frames; 0 if nowhere (turn/payload.ts). */
+  /** `fateAt`: where a payload holds a byte that only peers know which skip unknown frames; 0 if nowhere (turn/state/payload.ts). */
   constructor(
     connection: number,
     dialled: string | undefined,

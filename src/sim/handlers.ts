@@ -3,7 +3,7 @@
  */
 import { classOfService } from "../service/service-class.ts";
 import { Service } from "../service/service.ts";
-import { findMethod } from "../turn/continuation.ts";
+import { findMethod } from "../turn/running/continuation.ts";
 
 /** Calls that take a method to run in a later turn, up to the end of the statement, and the methods among their arguments. */
 const later = /\bturn\.(?:when|schedule|every|send)\([^;]*/g;

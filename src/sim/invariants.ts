@@ -6,8 +6,8 @@
  */
 import { MaceKenError, messageOf, stackOf } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { TurnClock } from "../turn/active-turn.ts";
-import { handlerOf, type TurnInput } from "../turn/turn-input.ts";
+import type { TurnClock } from "../turn/running/active-turn.ts";
+import { handlerOf, type TurnInput } from "../turn/running/turn-input.ts";
 import type { TapListener } from "./kernel-tap.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import type { Timeline } from "./timeline.ts";

@@ -4,11 +4,11 @@
  */
 import { nodeOfAddress, serviceOfAddress, type Address } from "../base/address.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { readPayload } from "../turn/payload.ts";
+import { readPayload } from "../turn/state/payload.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { WorldNames, type MessageView, type WorldDefinition, type WorldView } from "./world-definition.ts";
-import { findService } from "../turn/service-table.ts";
+import { findService } from "../turn/state/service-table.ts";
 
 export class LiveView implements WorldView {
   readonly nodes: readonly string[];

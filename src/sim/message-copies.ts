@@ -2,8 +2,8 @@
 import type { Outcome } from "../base/rejection.ts";
 import { readMessageValue } from "../codec/message-reader.ts";
 import { Reader } from "../codec/reader.ts";
-import { byteOf, outcomeFrom } from "../turn/outcome-bytes.ts";
-import { encodeArguments } from "../turn/payload.ts";
+import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
+import { encodeArguments } from "../turn/state/payload.ts";
 
 /** Throws MK_VALUE_NOT_SENDABLE. */
 export function bytesOf(values: readonly unknown[], what: string): Uint8Array {

@@ -4,9 +4,9 @@
  * undone is removed.
  */
 import type { Outcome } from "../base/rejection.ts";
-import type { TurnClock } from "../turn/active-turn.ts";
+import type { TurnClock } from "../turn/running/active-turn.ts";
 import type { ParkOptions } from "../turn/executor.ts";
-import type { TurnOutputs } from "../turn/turn-outputs.ts";
+import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
 
 /** The input that a turn has consumed. */
 export type Consumed =

@@ -1,9 +1,9 @@
 /**
  * Describes a turn in one line for people: the input that it consumes, as long as that is available, and its results.
  */
-import { handlerOf, type TurnInput } from "../turn/turn-input.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { readPayload } from "../turn/payload.ts";
+import { handlerOf, type TurnInput } from "../turn/running/turn-input.ts";
+import type { NodeState } from "../turn/state/node-state.ts";
+import { readPayload } from "../turn/state/payload.ts";
 import type { Consumed, RecordedTurn } from "./turn-history.ts";
 import { outcomeInWords, valuesInWords } from "./value-words.ts";
 

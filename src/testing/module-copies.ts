@@ -10,8 +10,8 @@ import { keyOfName } from "../base/service-key.ts";
 import { classOfInstance, namesakesOf } from "../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../service/app.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { allServices } from "../turn/service-table.ts";
+import type { NodeState } from "../turn/state/node-state.ts";
+import { allServices } from "../turn/state/service-table.ts";
 
 /** Errors: MK_UPGRADE_FAILED when a service would stay with the class of another copy of its module. */
 export function demandNewClasses(state: NodeState, app: AppDefinition, node: string): void {

@@ -6,11 +6,11 @@ import type { Address } from "../base/address.ts";
 import { classOfService } from "../service/service-class.ts";
 import { bytesOf, valuesOf } from "../sim/message-copies.ts";
 import type { RecordedTurn } from "../sim/turn-history.ts";
-import { entryOf } from "../turn/dispatch.ts";
-import type { NodeState } from "../turn/node-state.ts";
-import { readPayload } from "../turn/payload.ts";
-import { findService } from "../turn/service-table.ts";
-import type { TurnInput } from "../turn/turn-input.ts";
+import { entryOf } from "../turn/running/dispatch.ts";
+import type { NodeState } from "../turn/state/node-state.ts";
+import { readPayload } from "../turn/state/payload.ts";
+import { findService } from "../turn/state/service-table.ts";
+import type { TurnInput } from "../turn/running/turn-input.ts";
 
 interface SentMessage {
   /** The node whose turn sent it, or received it from outside; and the number of that turn. */

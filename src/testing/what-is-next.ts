@@ -1,6 +1,6 @@
 /** Says what a system at rest waits for, for the messages of tests that wait in vain. */
 import { span } from "../base/span.ts";
-import { handlerOf } from "../turn/turn-input.ts";
+import { handlerOf } from "../turn/running/turn-input.ts";
 import type { NodeUnderTest } from "./node-under-test.ts";
 
 export interface Next {

@@ -6,7 +6,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { Heap } from "../heap/images/heap.ts";
 import type { Watch } from "../service/aspect.ts";
 import { classOfService } from "../service/service-class.ts";
-import { withoutWrites } from "./dispatch.ts";
+import { withoutWrites } from "./running/dispatch.ts";
 
 const roundsMax = 100;
 

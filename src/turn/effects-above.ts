@@ -1,9 +1,9 @@
 /** Finds the outside effects that wait for an effect: they have called this node, and the answer needs it. */
 import type { DurablePromise } from "../async/durable-promise.ts";
-import type { NodeState } from "./node-state.ts";
-import type { Origin } from "./turn-input.ts";
-import type { SuspendedCall } from "./suspended-call.ts";
-import { waitersAbove } from "./who-waits.ts";
+import type { NodeState } from "./state/node-state.ts";
+import type { Origin } from "./running/turn-input.ts";
+import type { SuspendedCall } from "./state/suspended-call.ts";
+import { waitersAbove } from "./running/who-waits.ts";
 
 /** So many calls of the node to itself may be between them. */
 const mostSteps = 100;

@@ -18,10 +18,10 @@ import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";
 import { AspectWatcher } from "./aspects.ts";
-import { causeOf, PutOff, type LostCalls } from "./async-turn.ts";
-import { consume } from "./consume.ts";
-import { entryOf } from "./dispatch.ts";
-import { isFull, type RefusedShare, removeLetter } from "./dead-letters.ts";
+import { causeOf, PutOff, type LostCalls } from "./running/async-turn.ts";
+import { consume } from "./running/consume.ts";
+import { entryOf } from "./running/dispatch.ts";
+import { isFull, type RefusedShare, removeLetter } from "./state/dead-letters.ts";
 import {
   contextOfInput,
   type DeadInput,
@@ -30,21 +30,21 @@ import {
   senderOf,
   traceOfInput,
   type TurnInput,
-} from "./turn-input.ts";
-import { callsAbove, describeWaiting, holdsFailure, isToBeHeld, postpone } from "./held-calls.ts";
+} from "./running/turn-input.ts";
+import { callsAbove, describeWaiting, holdsFailure, isToBeHeld, postpone } from "./failures/held-calls.ts";
 import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "./keyed-services.ts";
-import { giveBirth, wakeUp, type WakeUpWork } from "./life-cycle.ts";
-import type { TimerState, NodeState, RequestMessage } from "./node-state.ts";
-import { mayHaveRun } from "./outcome-bytes.ts";
-import { publicError } from "./payload.ts";
+import { giveBirth, wakeUp, type WakeUpWork } from "./birth-and-restart.ts";
+import type { TimerState, NodeState, RequestMessage } from "./state/node-state.ts";
+import { mayHaveRun } from "./state/outcome-bytes.ts";
+import { publicError } from "./state/payload.ts";
 import { postponeFunctions } from "./postponed-functions.ts";
-import { endObsoleteEffects } from "./obsolete-effects.ts";
-import { refusedLetter } from "./refused-letters.ts";
-import { ActiveTurn, activeTurn, type TurnClock, type TurnHost, type TurnPorts } from "./active-turn.ts";
-import { findService } from "./service-table.ts";
-import type { TurnOutputs } from "./turn-outputs.ts";
-import { WaitingReplies } from "./waiting-replies.ts";
+import { endObsoleteEffects } from "./failures/obsolete-effects.ts";
+import { refusedLetter } from "./failures/refused-letters.ts";
+import { ActiveTurn, activeTurn, type TurnClock, type TurnHost, type TurnPorts } from "./running/active-turn.ts";
+import { findService } from "./state/service-table.ts";
+import type { TurnOutputs } from "./running/turn-outputs.ts";
+import { WaitingReplies } from "./running/waiting-replies.ts";
 
 export type TurnResult =
   /**

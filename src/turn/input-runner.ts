@@ -13,21 +13,28 @@ import type { Heap } from "../heap/images/heap.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
 import { ownCopy } from "../heap/own-copy.ts";
 import { classOfService } from "../service/service-class.ts";
-import type { ActiveTurn, TurnPorts } from "./active-turn.ts";
-import { PutOff } from "./async-turn.ts";
-import { callHandler, refuseThenable } from "./call-handler.ts";
-import { consume } from "./consume.ts";
-import { findMethod } from "./continuation.ts";
-import { dispatch, isUnknown, type Dispatch, type Handler } from "./dispatch.ts";
-import { holdGroup } from "./exclusive.ts";
-import { hasFailed, keepFailedEffect } from "./failed-effects.ts";
+import type { ActiveTurn, TurnPorts } from "./running/active-turn.ts";
+import { PutOff } from "./running/async-turn.ts";
+import { callHandler, refuseThenable } from "./running/call-handler.ts";
+import { consume } from "./running/consume.ts";
+import { findMethod } from "./running/continuation.ts";
+import { dispatch, isUnknown, type Dispatch, type Handler } from "./running/dispatch.ts";
+import { holdGroup } from "./running/exclusive.ts";
+import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keyed-services.ts";
-import { claim, DeferredState, type EffectState, ReplyState, TimerState, type RequestMessage } from "./node-state.ts";
-import { mayHaveRun } from "./outcome-bytes.ts";
-import { demandSuspended, SuspendedCall } from "./suspended-call.ts";
-import { TimedPromise } from "./timed-promises.ts";
-import { outcomeOf, serviceName, type Origin, type TurnInput } from "./turn-input.ts";
-import type { WaitingReplies } from "./waiting-replies.ts";
+import {
+  claim,
+  DeferredState,
+  type EffectState,
+  ReplyState,
+  TimerState,
+  type RequestMessage,
+} from "./state/node-state.ts";
+import { mayHaveRun } from "./state/outcome-bytes.ts";
+import { demandSuspended, SuspendedCall } from "./state/suspended-call.ts";
+import { TimedPromise } from "./state/timed-promises.ts";
+import { outcomeOf, serviceName, type Origin, type TurnInput } from "./running/turn-input.ts";
+import type { WaitingReplies } from "./running/waiting-replies.ts";
 
 /** What becomes of a failure (held-calls.ts). */
 interface FailureRules {

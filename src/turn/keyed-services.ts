@@ -9,12 +9,12 @@ import { childrenOfObject, type Heap } from "../heap/images/heap.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";
-import type { ActiveTurn } from "./active-turn.ts";
+import type { ActiveTurn } from "./running/active-turn.ts";
 import type { AspectWatcher } from "./aspects.ts";
-import { callHook } from "./call-handler.ts";
-import { demandService } from "./life-cycle.ts";
-import { nameOfService, noteKeyed } from "./service-table.ts";
-import { keyedThatWaits } from "./who-waits.ts";
+import { callHook } from "./running/call-handler.ts";
+import { demandService } from "./birth-and-restart.ts";
+import { nameOfService, noteKeyed } from "./state/service-table.ts";
+import { keyedThatWaits } from "./running/who-waits.ts";
 
 /** A service that this turn has made. */
 interface Newborn {

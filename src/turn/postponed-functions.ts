@@ -7,8 +7,8 @@ import type { CallFrame } from "../async/call-frame.ts";
 import { takeJob, type Job } from "../async/ready-jobs.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { claim, ReplyState } from "./node-state.ts";
+import type { ActiveTurn } from "./running/active-turn.ts";
+import { claim, ReplyState } from "./state/node-state.ts";
 import { noteReturned } from "./returned-work.ts";
 
 export function postponeFunctions(turn: ActiveTurn): void {

@@ -8,11 +8,11 @@ import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { appended } from "../base/short-list.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { putLetter } from "./dead-letters.ts";
-import type { LostWork } from "./lost-work.ts";
-import { DeadLetter, type NodeState } from "./node-state.ts";
-import { failFrame, frameInWords } from "./outdated-frames.ts";
+import type { ActiveTurn } from "./running/active-turn.ts";
+import { putLetter } from "./state/dead-letters.ts";
+import type { LostWork } from "./failures/lost-work.ts";
+import { DeadLetter, type NodeState } from "./state/node-state.ts";
+import { failFrame, frameInWords } from "./failures/outdated-frames.ts";
 
 /** In the turn that has put it back. `id`: of the timer, call or message to itself. `letter`: null for a cancelled call. */
 export function noteReturned({ state }: ActiveTurn, id: number, letter: DeadLetter | null): void {

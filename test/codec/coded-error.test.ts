@@ -9,7 +9,13 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { Rejection } from "#maceken/base/rejection.js";
 import { releasedCodes } from "#maceken/codec/coded-error.js";
 import { leastMaxMessageBytes } from "#maceken/protocol/frame.js";
-import { copyArguments, encodeArguments, failurePayload, outcomePayload, shortError } from "#maceken/turn/payload.js";
+import {
+  copyArguments,
+  encodeArguments,
+  failurePayload,
+  outcomePayload,
+  shortError,
+} from "#maceken/turn/state/payload.js";
 import { releases } from "../fixtures/releases.ts";
 
 const table = errorCodes as Record<string, { remedy: string; retriable: boolean; didNotRun: boolean }>;

@@ -1,6 +1,6 @@
 /** What a node of the campaign says of its own state: plain data, so that it can leave the process and be compared. */
 import type { MaceNode } from "maceken";
-import type { EffectState } from "#maceken/turn/node-state.js";
+import type { EffectState } from "#maceken/turn/state/node-state.js";
 import { nodeInternals } from "../lib/bundled-internals.ts";
 import { Stage, stateOfStage, type StageState } from "./fleet-services.ts";
 import { Sink, Source, type Third, type Counts } from "./services.ts";

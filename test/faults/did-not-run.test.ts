@@ -17,7 +17,7 @@ import {
 } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { waitingCalls } from "#maceken/turn/suspended-call.js";
+import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
 import { type TestNode, TestWorld } from "../lib/lone-node.ts";
 
 let isBroken = true;

@@ -17,7 +17,7 @@ import {
 } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
-import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/payload.js";
+import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/state/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
 import { written } from "../lib/written.ts";
 

@@ -5,7 +5,7 @@
 import { incarnationTowards } from "#maceken/kernel/peers/channel-restarts.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
-import { encodeArguments, outcomePayload, readPayload, requestPayload } from "#maceken/turn/payload.js";
+import { encodeArguments, outcomePayload, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
 import type { Random } from "../lib/generator.ts";
 import { written } from "../lib/written.ts";
 import { corpusArguments, corpusOutcomes, corpusValues } from "./corpus.ts";

@@ -5,7 +5,7 @@ import { freeHoles } from "#maceken/codec/message-extent.js";
 import { writeArguments } from "#maceken/codec/message-writer.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { ref, type Service } from "#maceken/index.js";
-import { encodeArguments, failurePayload, outcomePayload } from "#maceken/turn/payload.js";
+import { encodeArguments, failurePayload, outcomePayload } from "#maceken/turn/state/payload.js";
 
 function values(): unknown[] {
   const shared = { x: 1 };

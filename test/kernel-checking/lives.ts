@@ -9,7 +9,7 @@ import { workerOf } from "./expected.ts";
 import type { Past } from "./past.ts";
 import { mesh, oneByOne, type Doing, type Scenario } from "./scenario.ts";
 import { hold } from "./witness.ts";
-import type { DeadLetter } from "#maceken/turn/node-state.js";
+import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 
 const limits = oneByOne;
 const wait: Doing = { kind: "wait" };

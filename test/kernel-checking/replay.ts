@@ -6,14 +6,14 @@ import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { Heap } from "#maceken/heap/images/heap.js";
-import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/node-state.js";
+import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/state/node-state.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import type { Outcome } from "#maceken/base/rejection.js";
-import type { TurnClock } from "#maceken/turn/active-turn.js";
+import type { TurnClock } from "#maceken/turn/running/active-turn.js";
 import { TurnExecutor, type ParkOptions, type TurnResult } from "#maceken/turn/executor.js";
 import { stepAside, type StepAside } from "#maceken/kernel/waiting/retry-lanes.js";
-import { encodeArguments } from "#maceken/turn/payload.js";
-import type { TurnInput } from "#maceken/turn/turn-input.js";
+import { encodeArguments } from "#maceken/turn/state/payload.js";
+import type { TurnInput } from "#maceken/turn/running/turn-input.js";
 import { stateText } from "./state-text.ts";
 
 /** The input as it was before its turn ran, for another state. */

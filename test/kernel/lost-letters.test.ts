@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
-import type { DeadLetter } from "#maceken/turn/node-state.js";
+import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import { TestWorld } from "../lib/lone-node.ts";
 
 class Talker extends Service {

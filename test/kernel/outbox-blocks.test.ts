@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Messages, type Outcome } from "#maceken/index.js";
-import type { DeadLetter } from "#maceken/turn/node-state.js";
+import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";

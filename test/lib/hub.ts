@@ -7,7 +7,7 @@ import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { encodeArguments, requestPayload } from "#maceken/turn/payload.js";
+import { encodeArguments, requestPayload } from "#maceken/turn/state/payload.js";
 import { written } from "./written.ts";
 
 setFlagsFromString("--expose-gc");

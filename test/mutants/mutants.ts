@@ -164,7 +164,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "effect-key-of-last-durable",
-    file: "turn/active-turn.js",
+    file: "turn/running/active-turn.js",
     invariant: "K10",
     find: "`${this.state.incarnation}.${this.turnNumber}.${++this.#effectIndex}`",
     replace: "`${this.state.incarnation}.${this.turnNumber >>> 2}.${++this.#effectIndex}`",
@@ -287,7 +287,7 @@ const kernel: readonly Mutant[] = [
 const turns: readonly Mutant[] = [
   {
     name: "period-not-recorded",
-    file: "turn/consume.js",
+    file: "turn/running/consume.js",
     invariant: "K9",
     find: "touch(timer).dueAt = timer.dueAt",
     replace: "timer.dueAt = timer.dueAt",
@@ -295,7 +295,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "timer-stays",
-    file: "turn/consume.js",
+    file: "turn/running/consume.js",
     invariant: "K9",
     find: "if (timer.periodMs === 0) {\n        turn.state.timers.delete(id);\n        return;\n    }",
     replace: "if (timer.periodMs === 0)\n        return;",
@@ -303,7 +303,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "cancelled-timer-fires",
-    file: "turn/active-turn.js",
+    file: "turn/running/active-turn.js",
     invariant: "K9",
     find: "turn.state.timers.delete(timer.id);",
     replace: "",
@@ -311,7 +311,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "key-not-bound",
-    file: "turn/active-turn.js",
+    file: "turn/running/active-turn.js",
     invariant: "K10",
     find: "touch(entry).outcome = outcome;",
     replace: "entry.outcome = outcome;",
@@ -319,7 +319,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "key-not-taken",
-    file: "turn/consume.js",
+    file: "turn/running/consume.js",
     invariant: "K10",
     find: 'turn.takeKey(origin.key, input.fingerprint ?? "");',
     replace: "",
@@ -351,7 +351,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-call-not-resumed",
-    file: "turn/held-calls.js",
+    file: "turn/failures/held-calls.js",
     invariant: "liveness",
     find: "claim(reply, { promise: promise });",
     replace: "",
@@ -359,7 +359,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-caller-forgotten",
-    file: "turn/held-calls.js",
+    file: "turn/failures/held-calls.js",
     invariant: "liveness",
     find: "sender, origin: origin } });",
     replace: 'sender, origin: { kind: "local", call: 0 } } });',
@@ -367,7 +367,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-call-not-dropped",
-    file: "turn/held-calls.js",
+    file: "turn/failures/held-calls.js",
     invariant: "liveness",
     find: "cancelCall(call, reason);",
     replace: ";",

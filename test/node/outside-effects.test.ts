@@ -6,7 +6,7 @@ import { app, effect, Service, startNode, type EffectContext, type Messages, typ
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { OutsideEffects } from "#maceken/node/outside-effects.js";
-import { waitingCalls } from "#maceken/turn/suspended-call.js";
+import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
 import { type EffectOptions, policyOf } from "#maceken/service/effect.js";
 import type { Outside } from "#maceken/service/turn-context.js";
 import { mkdtempSync, rmSync } from "node:fs";

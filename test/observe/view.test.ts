@@ -8,7 +8,7 @@ import { ref } from "#maceken/index.js";
 import { inspectState } from "#maceken/observe/state/inspect.js";
 import { printView } from "#maceken/observe/words/print-view.js";
 import { viewOf } from "#maceken/observe/words/view.js";
-import { NodeState } from "#maceken/turn/node-state.js";
+import { NodeState } from "#maceken/turn/state/node-state.js";
 
 class Account {
   owner = "a";

@@ -8,7 +8,7 @@ import { stopTracking } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/words/print-view.ts";
 import { csvLine, itemsOf, plainOf, rowsOf } from "../../observe/state/query-rows.ts";
 import { viewOf } from "../../observe/words/view.ts";
-import { allServices } from "../../turn/service-table.ts";
+import { allServices } from "../../turn/state/service-table.ts";
 import type { CommandInput, CommandSpec } from "../common/command.ts";
 import { exitCode } from "../common/exit-codes.ts";
 import { loadApp } from "../common/load-app.ts";

@@ -3,7 +3,7 @@ import type { Declarations } from "../../compile/loader/declarations.ts";
 import { ExampleArguments } from "../../compile/loader/example-arguments.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { entryOf } from "../../turn/dispatch.ts";
+import { entryOf } from "../../turn/running/dispatch.ts";
 
 /** `origin`: where the node accepts requests, such as `localhost:8080`. */
 export function exampleCalls(

@@ -4,7 +4,7 @@
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import type { AcceptsAnswer } from "../../turn/turn-input.ts";
+import type { AcceptsAnswer } from "../../turn/running/turn-input.ts";
 
 export type KernelInput =
   /**

@@ -5,7 +5,7 @@
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
-import type { TurnTracer, TurnWatch } from "../../turn/active-turn.ts";
+import type { TurnTracer, TurnWatch } from "../../turn/running/active-turn.ts";
 
 export interface KernelOptions {
   readonly name: string;

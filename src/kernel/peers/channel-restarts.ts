@@ -9,7 +9,7 @@
 import { touch } from "../../heap/changes/barrier.ts";
 import { endingIncarnation, type Channel } from "../../protocol/channel.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
-import { demandHistory, type NodeState } from "../../turn/node-state.ts";
+import { demandHistory, type NodeState } from "../../turn/state/node-state.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";

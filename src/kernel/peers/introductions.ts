@@ -11,7 +11,7 @@ import { protocolVersion, type Hello } from "../../protocol/frame.ts";
 import { checkGreeting, judgeGreeting, newerWins, type Judgement } from "../../protocol/handshake.ts";
 import { checkKey, type KeyVerdict } from "../../protocol/pinning.ts";
 import type { Session } from "../../protocol/session.ts";
-import type { NodeState } from "../../turn/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { endedIncarnations, incarnationTowards, type ChannelRestarts } from "./channel-restarts.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";

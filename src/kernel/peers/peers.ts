@@ -20,7 +20,7 @@ import {
 } from "../../protocol/frame.ts";
 import { longestTrace } from "../../protocol/message-traces.ts";
 import { frameOverheadBytes, Session } from "../../protocol/session.ts";
-import { fateAt, withFate } from "../../turn/payload.ts";
+import { fateAt, withFate } from "../../turn/state/payload.ts";
 import { Dialling } from "./dialling.ts";
 import { InboxPressure } from "./inbox-pressure.ts";
 import { Introductions, type IntroductionPorts } from "./introductions.ts";

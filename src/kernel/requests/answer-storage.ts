@@ -18,8 +18,8 @@ import {
   encodeAnswer,
   keepLongAnswer,
   longAnswerBytes,
-} from "../../turn/kept-answers.ts";
-import type { KeyState, NodeState } from "../../turn/node-state.ts";
+} from "../../turn/state/kept-answers.ts";
+import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 import type { SystemInput } from "../waiting/turn-queue.ts";
 

@@ -11,10 +11,10 @@ import { writeArguments } from "../../codec/message-writer.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { decodeAnswer, forgetKey } from "../../turn/kept-answers.ts";
-import { SessionState, type NodeState, withTrace } from "../../turn/node-state.ts";
-import type { TurnInput } from "../../turn/turn-input.ts";
-import type { RequestAnswer } from "../../turn/turn-outputs.ts";
+import { decodeAnswer, forgetKey } from "../../turn/state/kept-answers.ts";
+import { SessionState, type NodeState, withTrace } from "../../turn/state/node-state.ts";
+import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { Caller, ExternalRequest } from "../contract/kernel-input.ts";
 

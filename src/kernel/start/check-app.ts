@@ -11,13 +11,19 @@ import { classOfInstance, demandProgramClasses, StandInRecord } from "../../heap
 import { childrenOfObject } from "../../heap/images/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { findLostWork, lostFrame, type LostWork } from "../../turn/lost-work.ts";
-import { outdatedHeldFrames } from "../../turn/held-calls.ts";
-import type { NodeState } from "../../turn/node-state.ts";
+import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost-work.ts";
+import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { lostAgain, lostFramesAgain } from "../../turn/returned-work.ts";
-import { fateOf, type FrameFate, frameInWords, isSuspended, type ResumedFrame } from "../../turn/outdated-frames.ts";
-import { allServices } from "../../turn/service-table.ts";
-import { TimedPromise } from "../../turn/timed-promises.ts";
+import {
+  fateOf,
+  type FrameFate,
+  frameInWords,
+  isSuspended,
+  type ResumedFrame,
+} from "../../turn/failures/outdated-frames.ts";
+import { allServices } from "../../turn/state/service-table.ts";
+import { TimedPromise } from "../../turn/state/timed-promises.ts";
 
 export interface AppFit {
   /** Pending work that the app can no longer do. The app says that this becomes dead letters. */

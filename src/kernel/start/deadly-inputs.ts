@@ -7,8 +7,8 @@
  * How many inputs are written down grows with each unclean stop in a row: somebody who kills the process at random slows
  * the node down for a moment, and what comes late after each start is still found.
  */
-import { handlerOf } from "../../turn/turn-input.ts";
-import type { NodeState } from "../../turn/node-state.ts";
+import { handlerOf } from "../../turn/running/turn-input.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { isWorthwhile, type Attempt, type CrashNote } from "../contract/crash-note.ts";
 import { nameOf } from "../waiting/input-names.ts";
 import { longLifeMs, type LifeEvent, type LifeLedger } from "../records/run-ledger.ts";

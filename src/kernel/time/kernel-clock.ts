@@ -5,7 +5,7 @@
  * node time follows: forward at once, in a turn that gives timers the time they had left (clock-keeper.ts); back by
  * running slower, since it never goes back. Reads no clock itself.
  */
-import type { Jump, StoredClock } from "../../turn/node-state.ts";
+import type { Jump, StoredClock } from "../../turn/state/node-state.ts";
 import { awayFor, certainlyBefore, lostAfter, withJump, type MachineRun, type RecordedTime } from "./time-away.ts";
 
 export interface TimeOfStep {

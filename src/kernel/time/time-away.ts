@@ -4,7 +4,7 @@
  * machine's uptime is right, but says nothing across a restart of the machine. Reads no clock and writes nothing.
  */
 
-import type { Jump, StoredClock } from "../../turn/node-state.ts";
+import type { Jump, StoredClock } from "../../turn/state/node-state.ts";
 
 /** Facts about the current run of the machine, for a node that starts. */
 export interface MachineRun {

@@ -6,12 +6,12 @@
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { entryOf } from "../../turn/dispatch.ts";
-import { isHeld } from "../../turn/exclusive.ts";
-import type { NodeState } from "../../turn/node-state.ts";
-import { findService } from "../../turn/service-table.ts";
-import type { TurnInput } from "../../turn/turn-input.ts";
-import type { TurnWatch } from "../../turn/active-turn.ts";
+import { entryOf } from "../../turn/running/dispatch.ts";
+import { isHeld } from "../../turn/running/exclusive.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { findService } from "../../turn/state/service-table.ts";
+import type { TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnWatch } from "../../turn/running/active-turn.ts";
 
 export class DeferredRequests {
   /** Behind its first entry, a queue may still contain requests that are gone. */

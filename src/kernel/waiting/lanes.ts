@@ -6,7 +6,7 @@
  * (retry-lanes.ts), which pauses until the next try.
  */
 import { Queue } from "../../base/queue.ts";
-import type { TurnInput } from "../../turn/turn-input.ts";
+import type { TurnInput } from "../../turn/running/turn-input.ts";
 
 export interface Lane {
   readonly name: string;

@@ -4,10 +4,10 @@
  */
 import { callsIn, firstLine, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { hasRoomForLetter } from "../../turn/dead-letters.ts";
+import { hasRoomForLetter } from "../../turn/state/dead-letters.ts";
 import { failureOutcome, type ParkOptions } from "../../turn/executor.ts";
-import type { NodeState } from "../../turn/node-state.ts";
-import { handlerOf } from "../../turn/turn-input.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { Attempt, Ending } from "../contract/crash-note.ts";
@@ -93,7 +93,7 @@ export function isFullOutbox(error: unknown): boolean {
 
 /**
  * For an input whose handler threw at every try. A request from outside is not tried again, because the caller still
- * has it. `holds`: the caller waits for an operator (turn/held-calls.ts), if there is room for the letter.
+ * has it. `holds`: the caller waits for an operator (turn/failures/held-calls.ts), if there is room for the letter.
  */
 export function parkingOf(
   { retries, attempts: before }: Pick<Lane, "retries" | "attempts">,

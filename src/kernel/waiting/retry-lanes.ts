@@ -8,10 +8,10 @@
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { activeTurn } from "../../turn/active-turn.ts";
-import type { LocalMessage, NodeState } from "../../turn/node-state.ts";
-import { lengthOfArguments } from "../../turn/payload.ts";
-import { callOfInput, serviceName, type TurnInput } from "../../turn/turn-input.ts";
+import { activeTurn } from "../../turn/running/active-turn.ts";
+import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
+import { lengthOfArguments } from "../../turn/state/payload.ts";
+import { callOfInput, serviceName, type TurnInput } from "../../turn/running/turn-input.ts";
 import { makeLane, type Lane } from "./lanes.ts";
 
 type AsideInput = Extract<TurnInput, { kind: "local" | "timer" | "deferred" | "effect" }>;

@@ -5,9 +5,9 @@
 import type { LogWatch } from "../../kernel/start/kernel-loader.ts";
 import type { RecordHead } from "../../kernel/records/record.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { entryOf } from "../../turn/dispatch.ts";
-import type { NodeState } from "../../turn/node-state.ts";
-import { findService } from "../../turn/service-table.ts";
+import { entryOf } from "../../turn/running/dispatch.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { findService } from "../../turn/state/service-table.ts";
 
 export interface RefusedMessages {
   /** `bank.transfer`. */

@@ -7,10 +7,10 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { outdatedHeldFrames } from "../../turn/held-calls.ts";
-import type { NodeState } from "../../turn/node-state.ts";
-import { fateOf, isSuspended } from "../../turn/outdated-frames.ts";
-import { waitingCalls } from "../../turn/suspended-call.ts";
+import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { fateOf, isSuspended } from "../../turn/failures/outdated-frames.ts";
+import { waitingCalls } from "../../turn/state/suspended-call.ts";
 
 export interface SuspendedFate {
   /** `Bank.transfer` */

@@ -10,7 +10,7 @@ import { span } from "../../base/span.ts";
 import type { Attempt } from "../../kernel/contract/crash-note.ts";
 import type { LifeEvent } from "../../kernel/records/run-ledger.ts";
 import type { RecordHead } from "../../kernel/records/record.ts";
-import { decodeAnswer } from "../../turn/kept-answers.ts";
+import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import {
   type DeadLetter,
   DeferredState,
@@ -22,11 +22,11 @@ import {
   TimerState,
   type LocalMessage,
   type RequestMessage,
-} from "../../turn/node-state.ts";
-import { SuspendedCall } from "../../turn/suspended-call.ts";
-import { TimedPromise } from "../../turn/timed-promises.ts";
-import { allServices } from "../../turn/service-table.ts";
-import { whoWaitsFor } from "../../turn/who-waits.ts";
+} from "../../turn/state/node-state.ts";
+import { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import { allServices } from "../../turn/state/service-table.ts";
+import { whoWaitsFor } from "../../turn/running/who-waits.ts";
 import { PatchWords, say, sayAll, type Change, type ChangedObjects } from "../state/patch-words.ts";
 import { outcomeText, payloadInWords, requestText, type PayloadInWords } from "../state/payload-words.ts";
 import { rhythmOf } from "../state/timers.ts";

@@ -4,7 +4,7 @@
  */
 import type { LogWatch } from "../../kernel/start/kernel-loader.ts";
 import type { RecordHead } from "../../kernel/records/record.ts";
-import { NodeState } from "../../turn/node-state.ts";
+import { NodeState } from "../../turn/state/node-state.ts";
 import { type Change, type ChangedObjects, changeLine } from "../state/patch-words.ts";
 import type { TurnsRead } from "./read-turns.ts";
 import type { TurnInWords } from "./turn-words.ts";

@@ -4,10 +4,10 @@
  */
 import { callsOf, firstLine } from "../../base/error.ts";
 import { runOf } from "../../kernel/waiting/input-names.ts";
-import { triesOf } from "../../turn/failed-effects.ts";
-import { effectOf } from "../../turn/held-calls.ts";
-import type { EffectState, NodeState } from "../../turn/node-state.ts";
-import type { LostCall } from "../../turn/turn-input.ts";
+import { triesOf } from "../../turn/failures/failed-effects.ts";
+import { effectOf } from "../../turn/failures/held-calls.ts";
+import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
+import type { LostCall } from "../../turn/running/turn-input.ts";
 import { sayAll } from "./patch-words.ts";
 
 export interface EffectReport {

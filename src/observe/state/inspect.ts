@@ -6,13 +6,13 @@
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import type { Heap } from "../../heap/images/heap.ts";
-import type { NodeState } from "../../turn/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
 import { pendingOf, type PendingReport } from "./pending.ts";
 import { say } from "./patch-words.ts";
 import { measureParts } from "./sizes.ts";
 import { classNameOf, defaultBounds, fieldsOf, viewOf, type Sized, type View, type ViewBounds } from "../words/view.ts";
-import { allServices, findService } from "../../turn/service-table.ts";
+import { allServices, findService } from "../../turn/state/service-table.ts";
 
 export interface Inspection {
   /** The path as requested; empty for the list of services. */

@@ -3,7 +3,7 @@
  * arrived. Changes nothing. Bytes that are not a message are reported as unreadable.
  */
 import { messageOf } from "../../base/error.ts";
-import { readPayload, type Payload } from "../../turn/payload.ts";
+import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import { say, sayAll } from "./patch-words.ts";
 import { viewOf, type View } from "../words/view.ts";
 

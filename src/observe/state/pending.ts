@@ -2,11 +2,11 @@
  * Lists the work that a node still has to do: timers, calls whose outcome is awaited, messages to itself, deferred
  * messages, running effects, dead letters. The lists are bounded, and come as data and as text for people.
  */
-import type { NodeState } from "../../turn/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { say, sayAll } from "./patch-words.ts";
 import { suspendedCallReports, suspendedCallText } from "./suspended.ts";
 import { rhythmOf, soonestTimers, type TimerReport } from "./timers.ts";
-import { serviceName } from "../../turn/turn-input.ts";
+import { serviceName } from "../../turn/running/turn-input.ts";
 
 /** Each list has the first few; `count` says how many there are. */
 export interface PendingReport {

@@ -7,7 +7,7 @@ import { keyOfName, nameOfKey } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { MetricValue } from "../../service/metric-options.ts";
-import type { NodeState } from "../../turn/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { programStack } from "../words/program-frames.ts";
 
 export type ProgramMetric = readonly [name: string, value: MetricValue];

@@ -3,8 +3,8 @@
  * takes a second or two for a million objects, so it is for a copy of the state and not for a running node.
  */
 import { refAddress } from "../../codec/ref-value.ts";
-import { allServices } from "../../turn/service-table.ts";
-import type { NodeState } from "../../turn/node-state.ts";
+import { allServices } from "../../turn/state/service-table.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
 import { say } from "./patch-words.ts";
 import { keyText, containerParts, type Parts } from "../words/view.ts";

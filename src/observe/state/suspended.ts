@@ -6,8 +6,8 @@ import type { CallFrame } from "../../async/call-frame.ts";
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
-import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/node-state.ts";
-import { waitingCalls, type WaitingCall } from "../../turn/suspended-call.ts";
+import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
+import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
 import { say } from "./patch-words.ts";
 
 export interface SuspendedFunctionReport {

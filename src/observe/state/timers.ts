@@ -1,9 +1,9 @@
 /** Describes the durable timers of a node for operators. Those that async functions wait for are shown with their calls. */
 import { exactSpan } from "../../base/span.ts";
-import type { NodeState, TimerState } from "../../turn/node-state.ts";
-import { TimedPromise } from "../../turn/timed-promises.ts";
+import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
+import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { sayAll } from "./patch-words.ts";
-import { serviceName } from "../../turn/turn-input.ts";
+import { serviceName } from "../../turn/running/turn-input.ts";
 
 export interface TimerReport {
   readonly id: number;

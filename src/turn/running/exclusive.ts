@@ -3,16 +3,16 @@
  * deferred, durably and in order. The node's state says which call holds a service's group; this file reads what a
  * class declares. Messages are deferred and tried again by the same code as for guards.
  */
-import { cancelCall } from "../async/suspended-calls.ts";
-import { durationRemedy, millisecondsOf } from "../base/duration.ts";
-import { MaceKenError } from "../base/error.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import { registerClass } from "../heap/classes/class-registry.ts";
-import type { FailureRule, ServiceClass } from "../service/messages.ts";
-import { releaseGroups, type NodeState, type TimerState } from "./node-state.ts";
+import { cancelCall } from "../../async/suspended-calls.ts";
+import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { registerClass } from "../../heap/classes/class-registry.ts";
+import type { FailureRule, ServiceClass } from "../../service/messages.ts";
+import { releaseGroups, type NodeState, type TimerState } from "../state/node-state.ts";
 import { activeTurn, type ActiveTurn } from "./active-turn.ts";
-import type { SuspendedCall } from "./suspended-call.ts";
-import { TimedPromise } from "./timed-promises.ts";
+import type { SuspendedCall } from "../state/suspended-call.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
 
 function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
   if (exclusive === undefined || exclusive === true) return exclusive === true;

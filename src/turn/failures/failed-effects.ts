@@ -2,13 +2,13 @@
  * Outside effects that failed at every try, and of which the program has not learned: nobody waits for them, or the call
  * that does is held (held-calls.ts). They are dead letters. An operator runs them again, with the same key, or drops them.
  */
-import { callsIn, MaceKenError } from "../base/error.ts";
-import { Rejection, type Outcome } from "../base/rejection.ts";
-import { appended } from "../base/short-list.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { demandRoomForLetter } from "./dead-letters.ts";
-import type { EffectState, NodeState } from "./node-state.ts";
+import { callsIn, MaceKenError } from "../../base/error.ts";
+import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { appended } from "../../base/short-list.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { demandRoomForLetter } from "../state/dead-letters.ts";
+import type { EffectState, NodeState } from "../state/node-state.ts";
 
 /** A rejection is an answer, and no failure. */
 export function hasFailed(outcome: Outcome<unknown>): boolean {

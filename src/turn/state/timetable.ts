@@ -3,9 +3,9 @@
  * which follows the changes of local clocks; a time is computed once, in the turn that sets the timer, and stored.
  */
 import { Cron } from "croner";
-import { millisecondsOf } from "../base/duration.ts";
-import { MaceKenError, messageOf } from "../base/error.ts";
-import type { Schedule } from "../service/turn-context.ts";
+import { millisecondsOf } from "../../base/duration.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import type { Schedule } from "../../service/turn-context.ts";
 
 /** What a timer keeps of its schedule, beside its period. */
 export interface Timetable {

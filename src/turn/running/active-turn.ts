@@ -3,31 +3,31 @@
  * Messages are only collected here; their arguments are encoded at once, so later changes do not reach them. Commit and
  * undo are in executor.ts.
  */
-import { DurablePromise, settle } from "../async/durable-promise.ts";
-import { nodeOfAddress, serviceOfAddress, type Address } from "../base/address.ts";
-import { assert } from "../base/assert.ts";
-import { type AsyncContext, contextToKeep, keepContext } from "../base/async-context.ts";
-import { appended, none } from "../base/short-list.ts";
-import { MaceKenError } from "../base/error.ts";
-import type { Outcome, Rejection } from "../base/rejection.ts";
-import { readArguments } from "../codec/message-reader.ts";
-import { writeArguments } from "../codec/message-writer.ts";
-import { Reader } from "../codec/reader.ts";
-import { Writer } from "../codec/writer.ts";
-import { demandWriting, touch } from "../heap/changes/barrier.ts";
-import { isPersistent } from "../heap/objects/mark.ts";
+import { DurablePromise, settle } from "../../async/durable-promise.ts";
+import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
+import { assert } from "../../base/assert.ts";
+import { type AsyncContext, contextToKeep, keepContext } from "../../base/async-context.ts";
+import { appended, none } from "../../base/short-list.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome, Rejection } from "../../base/rejection.ts";
+import { readArguments } from "../../codec/message-reader.ts";
+import { writeArguments } from "../../codec/message-writer.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { demandWriting, touch } from "../../heap/changes/barrier.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
 import {
   runningTurn,
   type RunningTurn as RunningTurnPort,
   type Outside,
   type Sender,
   type Turn,
-} from "../service/turn-context.ts";
-import type { Reply } from "../service/messages.ts";
-import { classOfService } from "../service/service-class.ts";
+} from "../../service/turn-context.ts";
+import type { Reply } from "../../service/messages.ts";
+import { classOfService } from "../../service/service-class.ts";
 import { TurnWork, type LostCalls } from "./async-turn.ts";
-import { putLetter, type LetterLimits } from "./dead-letters.ts";
-import { bindsKey, encodeAnswer, keepLongAnswer, longAnswerBytes } from "./kept-answers.ts";
+import { putLetter, type LetterLimits } from "../state/dead-letters.ts";
+import { bindsKey, encodeAnswer, keepLongAnswer, longAnswerBytes } from "../state/kept-answers.ts";
 import {
   DeadLetter,
   claim,
@@ -42,7 +42,7 @@ import {
   type NodeState,
   type RequestMessage,
   withTrace,
-} from "./node-state.ts";
+} from "../state/node-state.ts";
 import type { AcceptsAnswer, Origin } from "./turn-input.ts";
 import {
   copiedBytes,
@@ -54,9 +54,9 @@ import {
   outcomePayload,
   requestPayload,
   shortError,
-} from "./payload.ts";
-import { mayHaveRun } from "./outcome-bytes.ts";
-import { nameOfService } from "./service-table.ts";
+} from "../state/payload.ts";
+import { mayHaveRun } from "../state/outcome-bytes.ts";
+import { nameOfService } from "../state/service-table.ts";
 import { TurnFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
 

@@ -1,8 +1,8 @@
 /**
  * Functions of an older copy of maceken do not know the turns of this one, and say that no turn runs. This file says why.
  */
-import { MaceKenError } from "../base/error.ts";
-import { noteCopyOf, oneCopyRemedy } from "../base/other-copy.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { noteCopyOf, oneCopyRemedy } from "../../base/other-copy.ts";
 
 const isPrototypeOf = Object.prototype.isPrototypeOf;
 

@@ -4,19 +4,19 @@
  * in the same heap as the user's objects and persist like them. This file is not compiled, so every write to them
  * outside the helpers of `turn/` goes through `touch`.
  */
-import { awaited, type DurablePromise, pending } from "../async/durable-promise.ts";
-import { MaceKenError } from "../base/error.ts";
-import { Rejection, type Outcome } from "../base/rejection.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import { describeAs } from "../codec/value-path.ts";
-import { registerClass } from "../heap/classes/class-registry.ts";
-import type { ConstructedFields } from "../heap/classes/constructed-fields.ts";
-import type { StoredGrowth } from "../heap/loading/growth.ts";
-import type { Heap } from "../heap/images/heap.ts";
+import { awaited, type DurablePromise, pending } from "../../async/durable-promise.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { describeAs } from "../../codec/value-path.ts";
+import { registerClass } from "../../heap/classes/class-registry.ts";
+import type { ConstructedFields } from "../../heap/classes/constructed-fields.ts";
+import type { StoredGrowth } from "../../heap/loading/growth.ts";
+import type { Heap } from "../../heap/images/heap.ts";
 import type { RefusedTotal } from "./dead-letters.ts";
-import type { Origin } from "./turn-input.ts";
-import type { Sender } from "../service/turn-context.ts";
-import type { Hold } from "./exclusive.ts";
+import type { Origin } from "../running/turn-input.ts";
+import type { Sender } from "../../service/turn-context.ts";
+import type { Hold } from "../running/exclusive.ts";
 import type { KeptAnswers } from "./kept-answers.ts";
 import type { Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";

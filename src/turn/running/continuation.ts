@@ -2,11 +2,11 @@
  * Stores a method by its name. Continuations and timers take methods of the service itself, also its #private ones,
  * which the class registry can reach.
  */
-import { MaceKenError } from "../base/error.ts";
-import { classOfInstance } from "../heap/classes/class-registry.ts";
-import { storedArrow } from "../heap/classes/stored-arrows.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { storedArrow } from "../../heap/classes/stored-arrows.ts";
 import type { Handler } from "./dispatch.ts";
-import { classOfService, methodOf } from "../service/service-class.ts";
+import { classOfService, methodOf } from "../../service/service-class.ts";
 
 /**
  * What is stored of a continuation: a method's name, and the arguments `given` with it, behind which an arrow around the

@@ -2,14 +2,14 @@
  * The payload of a message between nodes: a request, the outcome of one, or the note that a one-way message failed.
  * To the protocol it is opaque bytes.
  */
-import { errorCodes, type ErrorCode } from "../base/error-codes.ts";
-import { MaceKenError, nameAndMessageOf } from "../base/error.ts";
-import { Rejection, type Outcome } from "../base/rejection.ts";
-import { KeptBytes } from "../codec/kept-bytes.ts";
-import { readArguments, readMessageValue } from "../codec/message-reader.ts";
-import { writeArguments, writeMessageValue } from "../codec/message-writer.ts";
-import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
-import { Writer } from "../codec/writer.ts";
+import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
+import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { KeptBytes } from "../../codec/kept-bytes.ts";
+import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
+import { writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
+import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
 import { byteOf, outcomeByte, outcomeFrom } from "./outcome-bytes.ts";
 
 const kinds = { request: 1, outcome: 2, failure: 3 } as const;

@@ -3,18 +3,18 @@
  * deferred messages and messages of the node to itself without their service or method, and suspended calls of removed
  * services. It is found before the upgrade, and becomes dead letters in the upgrade's turn if the app says so.
  */
-import { settle } from "../async/durable-promise.ts";
-import { abandonCall, describeFrame } from "../async/suspended-calls.ts";
-import { MaceKenError } from "../base/error.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import { findMethod } from "./continuation.ts";
-import type { NodeState, ReplyState, RequestMessage, TimerState } from "./node-state.ts";
+import { settle } from "../../async/durable-promise.ts";
+import { abandonCall, describeFrame } from "../../async/suspended-calls.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { findMethod } from "../running/continuation.ts";
+import type { NodeState, ReplyState, RequestMessage, TimerState } from "../state/node-state.ts";
 import { failFrame, frameInWords } from "./outdated-frames.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { findService } from "./service-table.ts";
-import type { SuspendedCall } from "./suspended-call.ts";
-import { TimedPromise } from "./timed-promises.ts";
-import { serviceName } from "./turn-input.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { findService } from "../state/service-table.ts";
+import type { SuspendedCall } from "../state/suspended-call.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
+import { serviceName } from "../running/turn-input.ts";
 
 export interface LostWork {
   /** For people: `timer bank.tick`. */

@@ -1,7 +1,7 @@
 /** Finds the handler that waits for a promise, and names it for people. */
-import { waitersOf, type DurablePromise } from "../async/durable-promise.ts";
-import type { Waiter } from "../async/ready-jobs.ts";
-import { describeFrame, type SuspendedFunction } from "../async/suspended-calls.ts";
+import { waitersOf, type DurablePromise } from "../../async/durable-promise.ts";
+import type { Waiter } from "../../async/ready-jobs.ts";
+import { describeFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";
 
 type Frame = Waiter & { readonly $result: DurablePromise; readonly $this?: unknown };
 /** A waiter that may be a frame, or the end of a handler's call. */

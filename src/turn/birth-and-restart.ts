@@ -12,13 +12,13 @@ import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";
 import { notAService, Service } from "../service/service.ts";
-import { callHook } from "./call-handler.ts";
-import { checkExclusive } from "./exclusive.ts";
-import type { LostWork } from "./lost-work.ts";
-import { resumeElsewhere, type ResumedFrame } from "./outdated-frames.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import type { NodeState } from "./node-state.ts";
-import { allServices } from "./service-table.ts";
+import { callHook } from "./running/call-handler.ts";
+import { checkExclusive } from "./running/exclusive.ts";
+import type { LostWork } from "./failures/lost-work.ts";
+import { resumeElsewhere, type ResumedFrame } from "./failures/outdated-frames.ts";
+import type { ActiveTurn } from "./running/active-turn.ts";
+import type { NodeState } from "./state/node-state.ts";
+import { allServices } from "./state/service-table.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function giveBirth(turn: ActiveTurn, app: AppDefinition): void {

@@ -3,9 +3,9 @@
  * calls ended in an error that nobody caught. When such an error has undone the turn, it says which calls must end so
  * that the input can be consumed all the same. The functions themselves are in async/, the turn is in executor.ts.
  */
-import { type DurablePromise, fulfilled, pending, settle, waitersOf } from "../async/durable-promise.ts";
-import { stackWithWaits } from "../async/passages.ts";
-import { hasReadyJobs, noteHandled, runJobs, unhandledRejections, wasThrownHere } from "../async/ready-jobs.ts";
+import { type DurablePromise, fulfilled, pending, settle, waitersOf } from "../../async/durable-promise.ts";
+import { stackWithWaits } from "../../async/passages.ts";
+import { hasReadyJobs, noteHandled, runJobs, unhandledRejections, wasThrownHere } from "../../async/ready-jobs.ts";
 import {
   abandonCall,
   describeFrame,
@@ -13,20 +13,20 @@ import {
   outermost,
   type SuspendedFunction,
   unwindCall,
-} from "../async/suspended-calls.ts";
-import { caughtErrors, type CaughtErrors } from "../async/unwinding.ts";
-import { MaceKenError, nameAndMessageOf, stackOf } from "../base/error.ts";
-import { Rejection, type Outcome } from "../base/rejection.ts";
-import { isPersistent } from "../heap/objects/mark.ts";
-import type { Sender } from "../service/turn-context.ts";
-import { DeferredState, releaseGroups } from "./node-state.ts";
+} from "../../async/suspended-calls.ts";
+import { caughtErrors, type CaughtErrors } from "../../async/unwinding.ts";
+import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
+import type { Sender } from "../../service/turn-context.ts";
+import { DeferredState, releaseGroups } from "../state/node-state.ts";
 import { withTrueCause } from "./other-copies.ts";
-import { publicError } from "./payload.ts";
+import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import { demandRoomForLetter, isFull } from "./dead-letters.ts";
-import type { SuspendedCall } from "./suspended-call.ts";
+import { demandRoomForLetter, isFull } from "../state/dead-letters.ts";
+import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { LostCall } from "./turn-input.ts";
-import { TimedPromise } from "./timed-promises.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 
 /** Calls that end in this turn with an error. */

@@ -4,14 +4,14 @@
  * the class names in `static resume` continues the function, or else the new text does (async/moved-frames.ts), or else
  * the call is lost.
  */
-import { type DurablePromise, pending, resolveWith, settle, unsubscribe } from "../async/durable-promise.ts";
-import { findMove, type FrameMove, moveFrame } from "../async/moved-frames.ts";
-import { describeFrame } from "../async/suspended-calls.ts";
-import { noteHandled, type Waiter } from "../async/ready-jobs.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/classes/class-registry.ts";
-import { classOfService } from "../service/service-class.ts";
-import { findMethod } from "./continuation.ts";
+import { type DurablePromise, pending, resolveWith, settle, unsubscribe } from "../../async/durable-promise.ts";
+import { findMove, type FrameMove, moveFrame } from "../../async/moved-frames.ts";
+import { describeFrame } from "../../async/suspended-calls.ts";
+import { noteHandled, type Waiter } from "../../async/ready-jobs.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../../heap/classes/class-registry.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { findMethod } from "../running/continuation.ts";
 
 /** A frame as it was loaded: fields as in async/call-frame.ts, and no methods. */
 interface StoredFrame extends Waiter {

@@ -3,14 +3,14 @@
  * any other error is passed on. An async handler that waits returns its durable promise; a native promise is refused,
  * because it could not be stored.
  */
-import { DurablePromise } from "../async/durable-promise.ts";
-import { abandon } from "../base/abandon.ts";
-import { MaceKenError } from "../base/error.ts";
-import { Rejection } from "../base/rejection.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
+import { abandon } from "../../base/abandon.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { Rejection } from "../../base/rejection.ts";
 import type { Handler } from "./dispatch.ts";
-import { ReplyState } from "./node-state.ts";
+import { ReplyState } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import { classOfService, methodOf } from "../service/service-class.ts";
+import { classOfService, methodOf } from "../../service/service-class.ts";
 import { withTrueCause } from "./other-copies.ts";
 
 export type HandlerResult = { readonly value: unknown } | { readonly rejection: Rejection };

@@ -1,22 +1,29 @@
 /**
  * `this.turn`: checks what a handler asks for, and passes it on to the running turn (active-turn.ts).
  */
-import { runningFrame } from "../async/call-frame.ts";
-import { DurablePromise, promiseOf } from "../async/durable-promise.ts";
-import type { Waiter } from "../async/ready-jobs.ts";
-import { cancelCall, waiterAbove } from "../async/suspended-calls.ts";
-import { contextToKeep, keepContext } from "../base/async-context.ts";
-import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";
-import { MaceKenError } from "../base/error.ts";
-import { ownCopy } from "../heap/own-copy.ts";
-import type { Deferred, Reply } from "../service/messages.ts";
-import { isRunning, type Outside, type Schedule, type Sender, type Timer, type Turn } from "../service/turn-context.ts";
+import { runningFrame } from "../../async/call-frame.ts";
+import { DurablePromise, promiseOf } from "../../async/durable-promise.ts";
+import type { Waiter } from "../../async/ready-jobs.ts";
+import { cancelCall, waiterAbove } from "../../async/suspended-calls.ts";
+import { contextToKeep, keepContext } from "../../base/async-context.ts";
+import { type Duration, durationRemedy, millisecondsOf } from "../../base/duration.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import type { Deferred, Reply } from "../../service/messages.ts";
+import {
+  isRunning,
+  type Outside,
+  type Schedule,
+  type Sender,
+  type Timer,
+  type Turn,
+} from "../../service/turn-context.ts";
 import { storedContinuation } from "./continuation.ts";
-import { claim, type EventState, ReplyState, type TimerState } from "./node-state.ts";
+import { claim, type EventState, ReplyState, type TimerState } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import type { SuspendedCall } from "./suspended-call.ts";
-import { plan } from "./timetable.ts";
-import { Deadline, Sleep, type TimedPromise } from "./timed-promises.ts";
+import type { SuspendedCall } from "../state/suspended-call.ts";
+import { plan } from "../state/timetable.ts";
+import { Deadline, Sleep, type TimedPromise } from "../state/timed-promises.ts";
 
 const isCall = (waiter: Waiter): waiter is SuspendedCall => "sender" in waiter;
 

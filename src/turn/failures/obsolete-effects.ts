@@ -2,16 +2,16 @@
  * Outside effects for which nobody waits any more, because the call was cancelled or a time limit is over. They end, and
  * free their places. Only for effects that were made by `effect`: a plain one goes on, because a program may rely on it.
  */
-import { type DurablePromise, pending, settle, waitersOf } from "../async/durable-promise.ts";
-import { leftPromises } from "../async/left-promises.ts";
-import { noteHandled } from "../async/ready-jobs.ts";
-import { partsOf } from "../async/suspended-calls.ts";
-import { MaceKenError } from "../base/error.ts";
-import { appended } from "../base/short-list.ts";
-import { hasPolicy } from "../service/effect.ts";
-import type { Outside } from "../service/turn-context.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { ReplyState } from "./node-state.ts";
+import { type DurablePromise, pending, settle, waitersOf } from "../../async/durable-promise.ts";
+import { leftPromises } from "../../async/left-promises.ts";
+import { noteHandled } from "../../async/ready-jobs.ts";
+import { partsOf } from "../../async/suspended-calls.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { appended } from "../../base/short-list.ts";
+import { hasPolicy } from "../../service/effect.ts";
+import type { Outside } from "../../service/turn-context.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { ReplyState } from "../state/node-state.ts";
 
 /** To be called at the end of a turn, when no function is ready to go on. */
 export function endObsoleteEffects(turn: ActiveTurn, effects: Outside): void {

@@ -3,8 +3,8 @@
  * so is what they take together. What cannot become a letter because of that is not lost: its input stays where it is, and
  * is tried again later (kernel/waiting/parking.ts).
  */
-import { MaceKenError, messageOf } from "../base/error.ts";
-import { touch } from "../heap/changes/barrier.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { touch } from "../../heap/changes/barrier.ts";
 import { lengthOfArguments } from "./payload.ts";
 
 interface Letter {

@@ -4,11 +4,11 @@
  * log, and the key keeps only their place. The counts are part of the node's state: they are undone and recovered with it. This file does no I/O:
  * kernel/requests/answer-storage.ts does.
  */
-import { MaceKenError } from "../base/error.ts";
-import type { Outcome } from "../base/rejection.ts";
-import { readMessageValue } from "../codec/message-reader.ts";
-import { ExcessError, Reader } from "../codec/reader.ts";
-import { touch } from "../heap/changes/barrier.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { readMessageValue } from "../../codec/message-reader.ts";
+import { ExcessError, Reader } from "../../codec/reader.ts";
+import { touch } from "../../heap/changes/barrier.ts";
 import type { KeyState, NodeState } from "./node-state.ts";
 import { byteOf, outcomeFrom } from "./outcome-bytes.ts";
 import { unreadable } from "./payload.ts";

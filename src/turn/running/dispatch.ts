@@ -4,13 +4,13 @@
  * handler or writes.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import { MaceKenError } from "../base/error.ts";
-import type { Heap } from "../heap/images/heap.ts";
-import type { MessageEntry, ServiceClass } from "../service/messages.ts";
-import { classOfService, methodOf } from "../service/service-class.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Heap } from "../../heap/images/heap.ts";
+import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
+import { classOfService, methodOf } from "../../service/service-class.ts";
 import { refuseThenable } from "./call-handler.ts";
 import { isHeld } from "./exclusive.ts";
-import type { NodeState, RequestMessage } from "./node-state.ts";
+import type { NodeState, RequestMessage } from "../state/node-state.ts";
 
 export type Handler = (...args: unknown[]) => unknown;
 

@@ -3,13 +3,13 @@
  * sender has forgotten them, so they become dead letters: a deployment in the wrong order loses nothing. What one peer
  * can fill with them is limited, and beyond that only its node learns of the refusal.
  */
-import { MaceKenError } from "../base/error.ts";
-import type { Rejection } from "../base/rejection.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { hasRoomForLetter, type RefusedShare } from "./dead-letters.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Rejection } from "../../base/rejection.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { hasRoomForLetter, type RefusedShare } from "../state/dead-letters.ts";
 import { requestOf } from "./held-calls.ts";
-import { lengthOfArguments } from "./payload.ts";
-import type { TurnInput } from "./turn-input.ts";
+import { lengthOfArguments } from "../state/payload.ts";
+import type { TurnInput } from "../running/turn-input.ts";
 
 /** What a node keeps for each peer; for all that are not configured together, the same. */
 const most = { letters: 1_000, bytes: 4 * 1024 * 1024 };

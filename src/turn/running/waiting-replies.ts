@@ -2,10 +2,10 @@
  * The replies of a node for which something waits: a continuation, a forward, an `await`, or the program, which has
  * stored them in its objects. Finds the one that an input settles. Runs nothing, and writes nothing to the heap.
  */
-import type { DurablePromise } from "../async/durable-promise.ts";
-import { isPersistent } from "../heap/objects/mark.ts";
-import type { NodeState, ReplyState } from "./node-state.ts";
-import { TimedPromise } from "./timed-promises.ts";
+import type { DurablePromise } from "../../async/durable-promise.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
+import type { NodeState, ReplyState } from "../state/node-state.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
 import { callOfInput, type TurnInput } from "./turn-input.ts";
 
 export class WaitingReplies {

@@ -2,9 +2,9 @@
  * The outputs of a turn. They are collected while the turn runs, and leave when it is durable (K2). If it is undone,
  * only its notes remain.
  */
-import type { Outcome } from "../base/rejection.ts";
-import { appended, none } from "../base/short-list.ts";
-import type { TimerState } from "./node-state.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { appended, none } from "../../base/short-list.ts";
+import type { TimerState } from "../state/node-state.ts";
 
 export interface OutgoingMessage {
   readonly node: string;

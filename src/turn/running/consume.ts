@@ -3,10 +3,10 @@
  * itself, a deferred message, or the outcome of an effect. A request with an idempotency key takes that key here. Runs
  * no code of the program.
  */
-import { appended } from "../base/short-list.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { RequestMessage, TimerState } from "./node-state.ts";
-import { nextTime } from "./timetable.ts";
+import { appended } from "../../base/short-list.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { RequestMessage, TimerState } from "../state/node-state.ts";
+import { nextTime } from "../state/timetable.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import type { TurnInput } from "./turn-input.ts";
 

@@ -2,14 +2,14 @@
  * The kinds of input that a turn consumes, and for each input: who sent it, which call it answers, which handler it
  * runs, and what a dead letter keeps of it. Reads the system's tables, writes nothing.
  */
-import { DurablePromise } from "../async/durable-promise.ts";
-import type { SuspendedFunction } from "../async/suspended-calls.ts";
-import { contextAbove } from "../async/context-above.ts";
-import { assert } from "../base/assert.ts";
-import { areContextsKept, type AsyncContext, contextOf } from "../base/async-context.ts";
-import type { MaceKenError } from "../base/error.ts";
-import type { Outcome } from "../base/rejection.ts";
-import type { Sender } from "../service/turn-context.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
+import type { SuspendedFunction } from "../../async/suspended-calls.ts";
+import { contextAbove } from "../../async/context-above.ts";
+import { assert } from "../../base/assert.ts";
+import { areContextsKept, type AsyncContext, contextOf } from "../../base/async-context.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import type { Sender } from "../../service/turn-context.ts";
 import {
   type DeferredRequest,
   type EffectState,
@@ -17,12 +17,12 @@ import {
   type ReplyState,
   type RequestMessage,
   withTrace,
-} from "./node-state.ts";
-import type { RefusedShare } from "./dead-letters.ts";
-import type { Payload } from "./payload.ts";
-import { nameOfService } from "./service-table.ts";
+} from "../state/node-state.ts";
+import type { RefusedShare } from "../state/dead-letters.ts";
+import type { Payload } from "../state/payload.ts";
+import { nameOfService } from "../state/service-table.ts";
 import { whoWaitsFor } from "./who-waits.ts";
-import { classOfService } from "../service/service-class.ts";
+import { classOfService } from "../../service/service-class.ts";
 
 /** Where a request came from, and so where its answer goes. Plain data: origins persist inside deferred replies and messages. */
 export type Origin =

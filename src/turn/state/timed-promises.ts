@@ -2,12 +2,12 @@
  * Promises that a durable timer settles: `this.turn.sleep` and `this.turn.within`. The timer calls their `due` as it
  * calls the method of a service.
  */
-import { DurablePromise, pending, settle, subscribe } from "../async/durable-promise.ts";
-import { leave } from "../async/left-promises.ts";
-import type { Waiter } from "../async/ready-jobs.ts";
-import { MaceKenError } from "../base/error.ts";
-import type { Outcome } from "../base/rejection.ts";
-import { registerClass } from "../heap/classes/class-registry.ts";
+import { DurablePromise, pending, settle, subscribe } from "../../async/durable-promise.ts";
+import { leave } from "../../async/left-promises.ts";
+import type { Waiter } from "../../async/ready-jobs.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { TimerState } from "./node-state.ts";
 
 /** A promise that a timer may have in place of a service. */

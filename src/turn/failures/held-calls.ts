@@ -2,25 +2,25 @@
  * Calls with `failure: "hold"`: a call whose handler fails at every try stays where it was, as a dead letter, and its
  * caller waits. An operator retries it, with repaired code, or drops it; only then is the caller answered.
  */
-import type { CallFrame } from "../async/call-frame.ts";
-import { settle, waitersOf, type DurablePromise } from "../async/durable-promise.ts";
-import { abandonCall, cancelCall, framesBelow, outermost } from "../async/suspended-calls.ts";
-import { MaceKenError } from "../base/error.ts";
-import type { Outcome } from "../base/rejection.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { AppDefinition } from "../service/app.ts";
-import type { ServiceClass } from "../service/messages.ts";
-import { classOfService } from "../service/service-class.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { entryOf } from "./dispatch.ts";
+import type { CallFrame } from "../../async/call-frame.ts";
+import { settle, waitersOf, type DurablePromise } from "../../async/durable-promise.ts";
+import { abandonCall, cancelCall, framesBelow, outermost } from "../../async/suspended-calls.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { ServiceClass } from "../../service/messages.ts";
+import { classOfService } from "../../service/service-class.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { entryOf } from "../running/dispatch.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
-import { claim, ReplyState, type EffectState, type NodeState, type RequestMessage } from "./node-state.ts";
+import { claim, ReplyState, type EffectState, type NodeState, type RequestMessage } from "../state/node-state.ts";
 import { isOutdated } from "./outdated-frames.ts";
-import { findService } from "./service-table.ts";
-import { TimedPromise } from "./timed-promises.ts";
-import { SuspendedCall } from "./suspended-call.ts";
-import { outcomeOf, type DeadInput, type LostCall, type Origin, type TurnInput } from "./turn-input.ts";
-import { waitingFunction, whoWaitsFor } from "./who-waits.ts";
+import { findService } from "../state/service-table.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
+import { SuspendedCall } from "../state/suspended-call.ts";
+import { outcomeOf, type DeadInput, type LostCall, type Origin, type TurnInput } from "../running/turn-input.ts";
+import { waitingFunction, whoWaitsFor } from "../running/who-waits.ts";
 
 /**
  * `awaited`: the promise that the input settles, if suspended functions wait for it. `keyedType`: the class of keyed

@@ -3,16 +3,16 @@
  * the frames of its functions, and is notified of their end like any other waiter (async/). Runs nothing; async-turn.ts
  * decides what the end means for the turn.
  */
-import { DurablePromise } from "../async/durable-promise.ts";
-import type { Waiter } from "../async/ready-jobs.ts";
-import { framesBelow, outermost } from "../async/suspended-calls.ts";
-import { registerClass } from "../heap/classes/class-registry.ts";
-import type { Heap } from "../heap/images/heap.ts";
-import { touch } from "../heap/changes/barrier.ts";
-import type { Sender } from "../service/turn-context.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
+import type { Waiter } from "../../async/ready-jobs.ts";
+import { framesBelow, outermost } from "../../async/suspended-calls.ts";
+import { registerClass } from "../../heap/classes/class-registry.ts";
+import type { Heap } from "../../heap/images/heap.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { Sender } from "../../service/turn-context.ts";
 import type { NodeState } from "./node-state.ts";
-import type { Origin } from "./turn-input.ts";
-import { activeTurn } from "./active-turn.ts";
+import type { Origin } from "../running/turn-input.ts";
+import { activeTurn } from "../running/active-turn.ts";
 
 export class SuspendedCall implements Waiter {
   /** Null for timers and continuations, which have no caller to answer, and when the caller has been told that the call is held. */
