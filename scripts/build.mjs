@@ -137,9 +137,9 @@ async function compileLibrary() {
 /** The script of the page that shows a trace. It runs in a browser, so tsc does not compile it with the rest; trace-html.ts reads it as text. */
 function buildTracePage() {
   const name = "trace-page.ts";
-  const { code, errors } = transformSync(name, readFileSync(join(root, "src/check", name), "utf8"));
+  const { code, errors } = transformSync(name, readFileSync(join(root, "src/check/trace", name), "utf8"));
   if (errors.length > 0) throw new Error(errors[0].message);
-  for (const folder of ["check", "bundle"]) writeFileSync(join(dist, folder, "trace-page.js"), code);
+  for (const folder of ["check/trace", "bundle"]) writeFileSync(join(dist, folder, "trace-page.js"), code);
 }
 
 /**

@@ -3,17 +3,17 @@
  * properties in each. An app under Ken cannot notice a crash, so by default the checker explores every order of turns,
  * and no crashes.
  */
-import type { Coarse } from "./search-notes.ts";
+import type { Coarse } from "./node/search-notes.ts";
 import type { WorldDefinition } from "../sim/world-definition.ts";
-import type { LossKind } from "./app-model.ts";
-import type { SearchEnd } from "./breadth-first.ts";
+import type { LossKind } from "./world/app-model.ts";
+import type { SearchEnd } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
-import type { SearchFigures } from "./searches.ts";
-import type { StoredNode } from "./stored-node.ts";
-import type { TraceStep } from "./trace.ts";
+import type { SearchFigures } from "./search/searches.ts";
+import type { StoredNode } from "./node/stored-node.ts";
+import type { TraceStep } from "./world/trace.ts";
 
-export type { SentMessage, TraceStep } from "./trace.ts";
-export { violationInWords } from "./trace-table.ts";
+export type { SentMessage, TraceStep } from "./world/trace.ts";
+export { violationInWords } from "./trace/trace-table.ts";
 export { CallHistory } from "../sim/call-history.ts";
 export { closure } from "../sim/closure.ts";
 export type { SequentialModel, TimedCall } from "../sim/linearizability.ts";

@@ -5,13 +5,13 @@
 import { seededChance } from "../sim/seeded-chance.ts";
 import { installGuards } from "../sim/turn-guards.ts";
 import { hasToBeReached, type WorldDefinition } from "../sim/world-definition.ts";
-import type { AppModel } from "./app-model.ts";
+import type { AppModel } from "./world/app-model.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
-import { canBeShared, SearchOnCores, type Cores } from "./cores.ts";
-import { EveryState, Walks, type Found, type SearchFigures } from "./searches.ts";
-import { stateDifference } from "./state-difference.ts";
-import { traceOf } from "./trace.ts";
-import { modelOf } from "./trace-walk.ts";
+import { canBeShared, SearchOnCores, type Cores } from "./cores/cores.ts";
+import { EveryState, Walks, type Found, type SearchFigures } from "./search/searches.ts";
+import { stateDifference } from "./node/state-difference.ts";
+import { traceOf } from "./world/trace.ts";
+import { modelOf } from "./search/trace-walk.ts";
 
 const progressEveryMs = 200;
 /** How many states are looked at closely when nothing was found. */

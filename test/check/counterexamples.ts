@@ -9,7 +9,7 @@ import {
   type WorldDefinition,
 } from "#maceken/check/check.js";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
-import type { Counterexample } from "#maceken/check/counterexample.js";
+import type { Counterexample } from "#maceken/check/trace/counterexample.js";
 import { gossipWorld } from "./gossip.ts";
 import { holder, member, ring } from "./rings.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";

@@ -5,12 +5,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { violationInWords } from "#maceken/check/check.js";
-import { messageWays, type Counterexample } from "#maceken/check/counterexample.js";
-import { replayTrace } from "#maceken/check/replay.js";
-import { readTrace, writeTrace, type TraceFile } from "#maceken/check/trace-file.js";
-import { traceAsMermaid } from "#maceken/check/trace-mermaid.js";
-import { clockedEvents, traceAsShiviz, type ClockedEvent } from "#maceken/check/trace-shiviz.js";
-import { traceTable } from "#maceken/check/trace-table.js";
+import { messageWays, type Counterexample } from "#maceken/check/trace/counterexample.js";
+import { replayTrace } from "#maceken/check/trace/replay.js";
+import { readTrace, writeTrace, type TraceFile } from "#maceken/check/trace/trace-file.js";
+import { traceAsMermaid } from "#maceken/check/trace/trace-mermaid.js";
+import { clockedEvents, traceAsShiviz, type ClockedEvent } from "#maceken/check/trace/trace-shiviz.js";
+import { traceTable } from "#maceken/check/trace/trace-table.js";
 import { circle, counterexampleOf, gossip, hasty, lost, thrown } from "./counterexamples.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";
 

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, check, type Predicate, type WorldView } from "#maceken/check/check.js";
-import { AppModel } from "#maceken/check/app-model.js";
-import { AppView } from "#maceken/check/app-view.js";
-import { BreadthFirst } from "#maceken/check/breadth-first.js";
-import { PredicateMemory } from "#maceken/check/predicate-memory.js";
+import { AppModel } from "#maceken/check/world/app-model.js";
+import { AppView } from "#maceken/check/world/app-view.js";
+import { BreadthFirst } from "#maceken/check/search/breadth-first.js";
+import { PredicateMemory } from "#maceken/check/world/predicate-memory.js";
 import type { Coordinator, Participant } from "../../examples/two-phase-commit/two-phase-commit.ts";
 import { commitWorld } from "../../examples/two-phase-commit/world.ts";
 

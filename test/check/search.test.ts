@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BreadthFirst } from "#maceken/check/breadth-first.js";
-import { FoundWays } from "#maceken/check/found-ways.js";
-import { Frontier } from "#maceken/check/frontier.js";
-import type { SearchRules } from "#maceken/check/state-layers.js";
-import { VisitedStates } from "#maceken/check/visited-states.js";
-import { hashHigh, hashLow, type Model, type Successors } from "#maceken/check/model.js";
+import { BreadthFirst } from "#maceken/check/search/breadth-first.js";
+import { FoundWays } from "#maceken/check/tables/found-paths.js";
+import { Frontier } from "#maceken/check/tables/frontier.js";
+import type { SearchRules } from "#maceken/check/search/state-layers.js";
+import { VisitedStates } from "#maceken/check/tables/visited-states.js";
+import { hashHigh, hashLow, type Model, type Successors } from "#maceken/check/tables/model.js";
 import { TwoPhaseCommitSpecification } from "./two-phase-commit-specification.ts";
 
 const nothing: SearchRules = { violation: () => undefined, isExpanded: () => true };

@@ -3,7 +3,7 @@
  * messages are a set that only grows. Packed into one integer and a half: its number of reachable states is published, 288 with 3
  * resource managers, 8,832 with 5, 296,448 with 7.
  */
-import type { Model, Successors } from "#maceken/check/model.js";
+import type { Model, Successors } from "#maceken/check/tables/model.js";
 
 export const working = 0;
 export const prepared = 1;

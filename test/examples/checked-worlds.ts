@@ -3,7 +3,7 @@
  * turns at the least. `npm run check:examples` explores them all, `npm run test:long` those that are quick. Explores nothing itself.
  */
 import type { CheckOptions, WorldDefinition } from "#maceken/check/check.js";
-import type { Model } from "#maceken/check/model.js";
+import type { Model } from "#maceken/check/tables/model.js";
 import { chordWorld, fiveNodes, invariant, ringProperties } from "../../examples/chord/world.ts";
 import { fourNodes } from "../../examples/chord/lost-ring.ts";
 import { inTurn, raftWorld } from "../../examples/raft/world.ts";

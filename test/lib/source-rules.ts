@@ -4,7 +4,7 @@
  */
 import { posix } from "node:path";
 import { parseSync } from "oxc-parser";
-import { strongComponents } from "#maceken/check/strong-components.js";
+import { strongComponents } from "#maceken/check/tables/strong-components.js";
 
 export interface SourceFile {
   readonly path: string;

@@ -3,7 +3,7 @@
  */
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
-import type { Cores } from "../../check/cores.ts";
+import type { Cores } from "../../check/cores/cores.ts";
 
 /** There is a limit because each thread keeps its own tables of turns. */
 export const mostCores = 64;

@@ -1,7 +1,7 @@
 /** Describes the result of a search in plain sentences and a table. Prints nothing itself. */
 import { styleText } from "node:util";
 import type { CheckOptions, CheckResult } from "../../check/check.ts";
-import { traceTable } from "../../check/trace-table.ts";
+import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { everythingEnds, type WorldDefinition } from "../../sim/world-definition.ts";
 import { sharePercent, whole } from "./check-progress.ts";

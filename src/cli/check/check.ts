@@ -5,8 +5,8 @@
 import { randomInt } from "node:crypto";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
-import type { Counterexample } from "../../check/counterexample.ts";
-import type { StoredNode } from "../../check/stored-node.ts";
+import type { Counterexample } from "../../check/trace/counterexample.ts";
+import type { StoredNode } from "../../check/node/stored-node.ts";
 import type { WorldDefinition } from "../../sim/world-definition.ts";
 import { chanceHidden, reportOf } from "./check-report.ts";
 import { coresFor, mostCores } from "./check-cores.ts";
@@ -162,7 +162,7 @@ async function run(input: CommandInput): Promise<number> {
 async function exploreByHand(definition: WorldDefinition, options: CheckOptions): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) throw usage(command, "--explore needs a terminal");
   const [{ Explorer }, { stepThrough }] = await Promise.all([
-    import("../../check/explorer.ts"),
+    import("../../check/trace/explorer.ts"),
     import("./step-through.ts"),
   ]);
   const explorer = Explorer.from(definition, options);
@@ -241,8 +241,8 @@ async function walkedAgain(
   violation: PropertyViolation,
 ): Promise<PropertyViolation> {
   const [{ traceOf }, { modelOf, walkActions }, { installGuards }] = await Promise.all([
-    import("../../check/trace.ts"),
-    import("../../check/trace-walk.ts"),
+    import("../../check/world/trace.ts"),
+    import("../../check/search/trace-walk.ts"),
     import("../../sim/turn-guards.ts"),
   ]);
   const remove = installGuards();

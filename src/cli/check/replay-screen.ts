@@ -2,9 +2,9 @@
  * The terminal screen of `maceken replay`, and the effect of each key. A state machine: keys in, lines out. Reads and
  * writes nothing.
  */
-import type { Counterexample } from "../../check/counterexample.ts";
-import type { Explorer } from "../../check/explorer.ts";
-import { stepOutcome, whatOf } from "../../check/trace-table.ts";
+import type { Counterexample } from "../../check/trace/counterexample.ts";
+import type { Explorer } from "../../check/trace/explorer.ts";
+import { stepOutcome, whatOf } from "../../check/trace/trace-table.ts";
 
 /** A key press, as Node's readline reports it. */
 export interface Key {

@@ -4,9 +4,9 @@
  */
 import { readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import type { StoredNode } from "../../check/stored-node.ts";
-import { readTrace } from "../../check/trace-file.ts";
-import { traceTable } from "../../check/trace-table.ts";
+import type { StoredNode } from "../../check/node/stored-node.ts";
+import { readTrace } from "../../check/trace/trace-file.ts";
+import { traceTable } from "../../check/trace/trace-table.ts";
 import type { CommandInput, CommandSpec } from "../common/command.ts";
 import { exitCode } from "../common/exit-codes.ts";
 import { demandFile } from "../common/load-app.ts";
@@ -37,8 +37,8 @@ async function run(input: CommandInput): Promise<number> {
   demandWritable(input.values);
   const folder = dirname(resolve(file));
   const [{ replayTrace }, { Explorer }] = await Promise.all([
-    import("../../check/replay.ts"),
-    import("../../check/explorer.ts"),
+    import("../../check/trace/replay.ts"),
+    import("../../check/trace/explorer.ts"),
   ]);
   const definition = await loadWorld(join(folder, trace.world));
   const from = new Map<string, StoredNode>(

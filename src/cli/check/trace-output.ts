@@ -2,8 +2,8 @@
 import { existsSync, statSync, writeFileSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import type { Counterexample } from "../../check/counterexample.ts";
-import { traceFormat, writeTrace, type TraceFile } from "../../check/trace-file.ts";
+import type { Counterexample } from "../../check/trace/counterexample.ts";
+import { traceFormat, writeTrace, type TraceFile } from "../../check/trace/trace-file.ts";
 import type { OptionSpec } from "../common/command.ts";
 import { version } from "../common/package-files.ts";
 
@@ -56,17 +56,17 @@ export async function writeExports(
   const { html, mermaid, shiviz } = values;
   const written: string[] = [];
   if (html !== undefined) {
-    const { traceAsHtml } = await import("../../check/trace-html.ts");
+    const { traceAsHtml } = await import("../../check/trace/trace-html.ts");
     write(html, traceAsHtml(counterexample, title));
     written.push(`the diagram is in ${html}; open it in a browser`);
   }
   if (mermaid !== undefined) {
-    const { traceAsMermaid } = await import("../../check/trace-mermaid.ts");
+    const { traceAsMermaid } = await import("../../check/trace/trace-mermaid.ts");
     write(mermaid, traceAsMermaid(counterexample));
     written.push(`the Mermaid diagram is in ${mermaid}`);
   }
   if (shiviz !== undefined) {
-    const { traceAsShiviz } = await import("../../check/trace-shiviz.ts");
+    const { traceAsShiviz } = await import("../../check/trace/trace-shiviz.ts");
     write(shiviz, traceAsShiviz(counterexample));
     written.push(`the log for ShiViz is in ${shiviz}`);
   }

@@ -1,0 +1,76 @@
+/**
+ * The worker threads of a search on several cores: what such a thread does, and the messages between it and the main
+ * thread. Nothing here starts a thread or loads the world's file. Errors are sent as data, because a cloned error loses
+ * its class.
+ */
+import type { ErrorCode } from "../../base/error-codes.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { installGuards } from "../../sim/turn-guards.ts";
+import type { WorldDefinition } from "../../sim/world-definition.ts";
+import type { SearchBounds } from "../search/breadth-first.ts";
+import { SharedNames } from "../tables/naming.ts";
+import { PartSearch, type PartMemory, type PartViolation } from "./part-search.ts";
+import { SharedLog } from "../tables/shared-log.ts";
+import { modelOf, type WalkOptions } from "../search/trace-walk.ts";
+
+/** What a thread gets when it starts. It can be cloned. */
+export interface HelperStart {
+  readonly part: number;
+  readonly memory: PartMemory;
+  readonly bounds: SearchBounds;
+  readonly options: Pick<WalkOptions, "persistence" | "faults" | "crashes">;
+}
+
+/** Sent by the main thread to ask how the state with this number was reached. */
+export interface AskForWay {
+  readonly state: number;
+}
+
+export type FromHelper =
+  | { readonly kind: "done"; readonly violation: PartViolation | undefined }
+  | { readonly kind: "way"; readonly source: number; readonly parent: number; readonly action: number }
+  | {
+      readonly kind: "failed";
+      readonly error: unknown;
+      readonly code: MaceKenError["code"] | undefined;
+      readonly remedy: string | undefined;
+    };
+
+/** The thread's end of its channel to the main thread, as in `node:worker_threads`. */
+export interface HelperPort {
+  postMessage(message: FromHelper): void;
+  on(event: "message", listener: (message: AskForWay) => void): unknown;
+}
+
+/**
+ * Searches this thread's part of the states, then answers the main thread's questions about it until the thread is
+ * terminated.
+ */
+export async function helpSearch(
+  definition: WorldDefinition,
+  { part, memory, bounds, options }: HelperStart,
+  port: HelperPort,
+): Promise<void> {
+  const remove = installGuards();
+  try {
+    const names = new SharedNames(new SharedLog(memory.names));
+    const search = new PartSearch(modelOf(definition, options, names), names, bounds, memory, part);
+    await search.begin();
+    while ((await search.round()) === undefined);
+    port.on("message", ({ state }) => port.postMessage({ kind: "way", ...search.wayTo(state) }));
+    port.postMessage({ kind: "done", violation: search.violation });
+  } finally {
+    remove();
+  }
+}
+
+export function failedWith(error: unknown): FromHelper {
+  if (error instanceof MaceKenError)
+    return { kind: "failed", error: error.message, code: error.code, remedy: error.remedy };
+  return { kind: "failed", error, code: undefined, remedy: undefined };
+}
+
+export function errorOf({ error, code, remedy }: FromHelper & { readonly kind: "failed" }): unknown {
+  if (code === undefined) return error;
+  return new MaceKenError(code as ErrorCode, String(error), remedy === undefined ? {} : { remedy });
+}

@@ -1,0 +1,195 @@
+/**
+ * Writes a node's state as text that is the same for all states that no program should tell apart. Objects come in the
+ * order in which they are reached, and entries of Maps, Sets and dictionaries in the order of their keys, unless keys
+ * are objects: then the entries stay in their order. Timers, messages of the node to itself and dead letters come
+ * without the numbers that they happened to get. The text is only used to tell states apart: the search keeps each
+ * state, and runs turns on it, as it is.
+ */
+import { refAddress } from "../../codec/ref-value.ts";
+import { shownAs } from "../../codec/value-codec.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { trackingMethods } from "../../heap/objects/own-properties.ts";
+import { DeadLetter, EffectState, NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import { SuspendedCall } from "../../turn/state/suspended-call.ts";
+
+export interface CanonicalForm {
+  /** One line an object, so that two forms can be compared line by line. */
+  readonly text: string;
+  /** Numbers of the calls to other nodes whose answers the node still waits for, or may. */
+  readonly waitingCalls: readonly number[];
+  /** The keys of Maps and Sets that are not in order, as the program has them. */
+  readonly order: string;
+}
+
+/** Replaces the names of nodes in texts and in the numbers of calls, for worlds in which nodes are interchangeable. */
+export interface Rename {
+  text(text: string): string;
+  call(call: number): number;
+}
+
+export interface FormOptions {
+  readonly rename?: Rename;
+  /** The order of the keys of Maps and Sets counts as well. */
+  readonly keepsOrder?: boolean;
+}
+
+export function canonicalForm(root: object, { rename, keepsOrder = false }: FormOptions = {}): CanonicalForm {
+  const form = new Form(rename);
+  const text = form.write(root);
+  const { order, waitingCalls } = form;
+  return { text: keepsOrder && order !== "" ? `${text}${order}` : text, waitingCalls, order };
+}
+
+class Form {
+  readonly waitingCalls: number[] = [];
+  order = "";
+  readonly #rename: Rename | undefined;
+  readonly #numbers = new Map<object, number>();
+  readonly #queue: object[] = [];
+  /** The node's own tables whose keys are ids that mean nothing outside of the node. */
+  #numbered: ReadonlySet<object> = new Set();
+  #calls: object | undefined;
+
+  constructor(rename: Rename | undefined) {
+    this.#rename = rename;
+  }
+
+  write(root: object): string {
+    this.#calls = root instanceof NodeState ? root.calls : undefined;
+    if (root instanceof NodeState)
+      this.#numbered = new Set([root.timers, root.local, root.deferred, root.effects, root.dead]);
+    this.#slot(root);
+    let text = "";
+    for (let at = 0; at < this.#queue.length; at++) text += `${at} ${this.#describe(this.#queue[at]!)}\n`;
+    return text;
+  }
+
+  #slot(value: unknown): string {
+    switch (typeof value) {
+      case "number":
+        return Object.is(value, -0) ? "-0" : String(value);
+      case "string":
+        return JSON.stringify(this.#rename?.text(value) ?? value);
+      case "bigint":
+        return `${value}n`;
+      case "object":
+        return value === null ? "null" : this.#object(value);
+      default:
+        return String(value);
+    }
+  }
+
+  #object(value: object): string {
+    const address = refAddress(value);
+    if (address !== undefined) return `ref ${this.#rename?.text(address) ?? address}`;
+    let number = this.#numbers.get(value);
+    if (number === undefined) {
+      number = this.#queue.push(value) - 1;
+      this.#numbers.set(value, number);
+    }
+    return `@${number}`;
+  }
+
+  #describe(object: object): string {
+    if (object instanceof ReplyState && object.isOpen && object.node !== "") this.waitingCalls.push(object.call);
+    const shown = shownAs(object);
+    if (shown !== undefined) return `persistent ${shown.name} ${this.#slot(shown.encoded)}`;
+    const record = classOfInstance(object);
+    const prototype = Object.getPrototypeOf(object) as object | null;
+    const isDictionary = prototype === Object.prototype || prototype === null;
+    let text = record?.name ?? (prototype as { constructor?: { name?: string } } | null)?.constructor?.name ?? "null";
+    if (Object.isFrozen(object)) text += " frozen";
+    if (object instanceof Map) return text + this.#map(object) + this.#properties(object, record, false);
+    if (object instanceof Set) return text + this.#set(object) + this.#properties(object, record, false);
+    if (object instanceof Date) text += ` ${Date.prototype.getTime.call(object)}`;
+    else if (object instanceof RegExp) text += ` ${object.source} ${object.flags}`;
+    else if (object instanceof ArrayBuffer)
+      return `${text} ${Array.from(new Uint8Array(object), (byte) => byte.toString(16)).join(" ")}`;
+    else if (ArrayBuffer.isView(object))
+      return `${text} ${this.#slot(object.buffer)} ${object.byteOffset} ${object.byteLength}`;
+    for (const { info } of record?.withPrivates ?? []) {
+      const { names } = info!.privates!;
+      info!.privates!.get(object).forEach((value, i) => (text += ` ${names[i]}:${this.#slot(value)}`));
+    }
+    return text + this.#properties(object, record, isDictionary);
+  }
+
+  #properties(object: object, record: ReturnType<typeof classOfInstance>, isDictionary: boolean): string {
+    const keys = Reflect.ownKeys(object);
+    const parts: string[] = [];
+    const shown = (key: string | symbol): string =>
+      typeof key === "string" && isDictionary ? (this.#rename?.text(key) ?? key) : String(key);
+    if (isDictionary && keys.length > 1) keys.sort((a, b) => (shown(a) < shown(b) ? -1 : 1));
+    const left = leftOut(object);
+    const volatiles = record !== undefined && record.volatiles.size > 0 ? record.volatiles : undefined;
+    for (const key of keys) {
+      const value = (object as Record<string | symbol, unknown>)[key];
+      if (key === left || volatiles?.has(String(key)) === true) continue;
+      if (typeof value === "function" && trackingMethods.has(value)) continue;
+      if (key === "error" && object instanceof DeadLetter) {
+        parts.push(` error:${this.#slot(object.error.split("\n    at ", 1)[0])}`);
+        continue;
+      }
+      const isCall = key === "call" && typeof value === "number" && value > 0 && this.#rename !== undefined;
+      parts.push(` ${shown(key)}:${isCall ? this.#rename.call(value) : this.#slot(value)}`);
+    }
+    return parts.join("");
+  }
+
+  #map(map: Map<unknown, unknown>): string {
+    if (map === this.#calls) return this.#callTable(map as Map<number, unknown>);
+    if (this.#numbered.has(map)) return this.#table(map as Map<number | string, unknown>);
+    const entries = [...Map.prototype.entries.call(map)];
+    const isSorted = entries.every(([key]) => typeof key !== "object" || key === null || refAddress(key) !== undefined);
+    if (!isSorted) return entries.map(([key, value]) => ` ${this.#slot(key)}=>${this.#slot(value)}`).join("");
+    const slots = entries.map(([key, value]): [string, unknown] => [this.#slot(key), value]);
+    const sorted = slots.toSorted(byKey);
+    this.#noteOrder(
+      slots.map(([key]) => key),
+      sorted.map(([key]) => key),
+    );
+    return sorted.map(([key, value]) => ` ${key}=>${this.#slot(value)}`).join("");
+  }
+
+  #noteOrder(keys: readonly string[], sorted: readonly string[]): void {
+    if (keys.some((key, at) => key !== sorted[at])) this.order += `order ${keys.join(" ")}\n`;
+  }
+
+  #callTable(map: Map<number, unknown>): string {
+    const entries = [...Map.prototype.entries.call(map)].map(([call, value]): [number, unknown] => [
+      this.#rename?.call(call) ?? call,
+      value,
+    ]);
+    return entries
+      .sort(([a], [b]) => a - b)
+      .map(([call, value]) => ` ${call}=>${this.#slot(value)}`)
+      .join("");
+  }
+
+  #table(map: Map<number | string, unknown>): string {
+    return [...Map.prototype.values.call(map)].map((value) => ` ${this.#slot(value)}`).join("");
+  }
+
+  #set(set: Set<unknown>): string {
+    const values = [...Set.prototype.values.call(set)];
+    const slots = values.map((value) => this.#slot(value));
+    if (values.some((value) => typeof value === "object" && value !== null && refAddress(value) === undefined))
+      return slots.map((slot) => ` ${slot}`).join("");
+    const sorted = slots.toSorted();
+    this.#noteOrder(slots, sorted);
+    return sorted.map((slot) => ` ${slot}`).join("");
+  }
+}
+
+/** The property that tells nothing about the object. */
+function leftOut(object: object): string | undefined {
+  if (object instanceof TimerState) return "id";
+  if (object instanceof EffectState) return "key";
+  if (object instanceof SuspendedCall) return "args";
+  // A stack trace says where the error was thrown, not which error it is.
+  return object instanceof Error ? "stack" : undefined;
+}
+
+function byKey([a]: [string, unknown], [b]: [string, unknown]): number {
+  return a < b ? -1 : 1;
+}

@@ -1,0 +1,89 @@
+/**
+ * A `linearizable` property as a part of the states of a model: a number stands for all ways to explain the answers so far. Histories that can be
+ * explained in the same ways lead to the same states, so a search stays as small as it can be.
+ */
+import type { Outcome } from "../../base/rejection.ts";
+import {
+  answerInWords,
+  hasDoneNothing,
+  isCertain,
+  explanationKey,
+  ModelRun,
+  partOf,
+  withParts,
+  type Explanation,
+  type ModelCall,
+} from "../../sim/linearizability.ts";
+import { outcomeInWords } from "../../sim/value-words.ts";
+import type { ClientCall, LinearizableProperty } from "../../sim/world-definition.ts";
+
+interface LinearState {
+  readonly explanations: readonly Explanation[];
+  /** Calls that may still happen although their clients wait no longer, as their node was lost. */
+  readonly lost: ReadonlyMap<number, ModelCall>;
+  /** Why there is no explanation. */
+  readonly what?: string;
+}
+
+export class LinearStates {
+  readonly name: string;
+  readonly #model: LinearizableProperty["model"];
+  readonly #run: ModelRun;
+  readonly #states: LinearState[] = [];
+  readonly #numbers = new Map<string, number>();
+  /** Before the first answer. */
+  readonly first: number;
+
+  constructor({ name, model }: LinearizableProperty) {
+    this.name = name;
+    this.#model = model;
+    this.#run = new ModelRun(withParts(model));
+    this.first = this.#numberOf({ explanations: [this.#run.first], lost: new Map() });
+  }
+
+  has({ service, method }: ClientCall): boolean {
+    return (this.#model.service ?? service) === service && Object.hasOwn(this.#model.calls, method);
+  }
+
+  violation(state: number): string | undefined {
+    return this.#states[state]!.what;
+  }
+
+  /** The state after the call `id` of those that wait was answered. */
+  answered(
+    state: number,
+    waiting: ReadonlyMap<number, ModelCall>,
+    id: number,
+    client: string,
+    answer: Outcome<unknown>,
+  ): number {
+    const { explanations, lost } = this.#states[state]!;
+    if (hasDoneNothing(answer)) return state;
+    const call = waiting.get(id)!;
+    if (!isCertain(answer)) return this.#numberOf({ explanations, lost: new Map(lost).set(id, call) });
+    const part = partOf(this.#model, call);
+    const others = new Map([...waiting, ...lost].filter(([, other]) => partOf(this.#model, other) === part));
+    const found = new Map<string, Explanation>();
+    const possible = new Set<string>();
+    const tried = new Map(explanations.map((each) => [explanationKey(each), each]));
+    for (const from of tried.values()) {
+      const result = this.#run.explain(from, id, call, answer);
+      if ("explained" in result) found.set(explanationKey(result.explained), result.explained);
+      else possible.add(outcomeInWords(result.possible));
+      for (const other of this.#run.others(from, id, others)) tried.set(explanationKey(other), other);
+    }
+    return this.#numberOf({
+      explanations: [...found.values()],
+      lost,
+      ...(found.size === 0 ? { what: answerInWords(client, call, answer, possible) } : {}),
+    });
+  }
+
+  #numberOf(state: LinearState): number {
+    const { explanations, lost, what = "" } = state;
+    const key = `${explanations.map(explanationKey).sort().join("; ")} | ${[...lost.keys()].join(" ")} ${what}`;
+    let number = this.#numbers.get(key);
+    if (number === undefined) this.#numbers.set(key, (number = this.#states.push(state) - 1));
+    return number;
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * Gives numbers to messages and to the queues between nodes, so that equal ones have the same number. A queue is stored
+ * as its first message and the number of the queue behind that; 0 is the empty queue. Ken's channels are consumed in
+ * order (K4), so a queue is a complete description of a channel.
+ */
+import { assert } from "../../base/assert.ts";
+import type { Name, Naming } from "../tables/naming.ts";
+import { PairTable } from "../tables/pair-table.ts";
+
+export class MessageTable {
+  readonly #payloads: Uint8Array[] = [];
+  readonly #numbers = new Map<string, number>();
+  /** By queue: its first message, and the queue behind that. */
+  readonly #heads: number[] = [-1];
+  readonly #rests: number[] = [0];
+  readonly #queues = new PairTable();
+  readonly #appended = new PairTable();
+  readonly #nameMessage: Name | undefined;
+  readonly #nameQueue: Name | undefined;
+
+  /** `naming`: given when several cores search, so that all of them use the same numbers. */
+  constructor(naming?: Naming) {
+    this.#nameMessage = naming?.table((reader) => void this.#enterMessage(reader.raw(reader.remaining)));
+    this.#nameQueue = naming?.table((reader) => void this.#enterQueue(reader.uint(), reader.uint()));
+  }
+
+  numberOf(payload: Uint8Array): number {
+    const key = bytesKey(payload);
+    const known = this.#numbers.get(key);
+    if (known !== undefined) return known;
+    return this.#nameMessage === undefined
+      ? this.#enterMessage(payload, key)
+      : this.#nameMessage(
+          () => this.#numbers.get(key),
+          (writer) => writer.raw(payload),
+        );
+  }
+
+  #enterMessage(payload: Uint8Array, key = bytesKey(payload)): number {
+    const number = this.#payloads.push(payload) - 1;
+    this.#numbers.set(key, number);
+    return number;
+  }
+
+  payloadOf(number: number): Uint8Array {
+    return this.#payloads[number]!;
+  }
+
+  /** The oldest message of a queue that is not empty. */
+  head(queue: number): number {
+    return this.#heads[queue]!;
+  }
+
+  rest(queue: number): number {
+    assert(queue !== 0, "the empty queue has no rest");
+    return this.#rests[queue]!;
+  }
+
+  append(queue: number, message: number): number {
+    let appended = this.#appended.get(queue, message);
+    if (appended >= 0) return appended;
+    appended =
+      queue === 0 ? this.#queue(message, 0) : this.#queue(this.head(queue), this.append(this.rest(queue), message));
+    this.#appended.set(queue, message, appended);
+    return appended;
+  }
+
+  *inQueue(queue: number): Iterable<number> {
+    for (; queue !== 0; queue = this.#rests[queue]!) yield this.#heads[queue]!;
+  }
+
+  #queue(head: number, rest: number): number {
+    const known = this.#queues.get(head, rest);
+    if (known >= 0) return known;
+    if (this.#nameQueue === undefined) return this.#enterQueue(head, rest);
+    const find = (): number | undefined => {
+      const queue = this.#queues.get(head, rest);
+      return queue < 0 ? undefined : queue;
+    };
+    return this.#nameQueue(find, (writer) => {
+      writer.uint(head);
+      writer.uint(rest);
+    });
+  }
+
+  #enterQueue(head: number, rest: number): number {
+    const queue = this.#heads.push(head) - 1;
+    this.#rests.push(rest);
+    this.#queues.set(head, rest, queue);
+    return queue;
+  }
+}
+
+/** Bytes as a string, one character a byte: equal bytes have equal keys. */
+export function bytesKey(bytes: Uint8Array): string {
+  let key = "";
+  for (let at = 0; at < bytes.length; at += 4096) key += String.fromCharCode(...bytes.subarray(at, at + 4096));
+  return key;
+}

@@ -1,0 +1,122 @@
+/**
+ * What may happen to a node: the message at the head of a channel, a client's call, or something in the node's own
+ * tables (a timer, a message to itself, a deferred message whose guard holds, the outcome of a pending effect). Without
+ * Ken also the crash of a peer.
+ */
+import type { Outcome } from "../../base/rejection.ts";
+import { readMessageValue } from "../../codec/message-reader.ts";
+import { Reader } from "../../codec/reader.ts";
+import { outcomeInWords, valuesInWords } from "../../sim/value-words.ts";
+import type { ClientCall } from "../../sim/world-definition.ts";
+import { DeferredRequests } from "../../kernel/waiting/deferred-requests.ts";
+import { handlerOf, messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
+import { encodeArguments, readPayload } from "../../turn/state/payload.ts";
+import type { LoadedNode } from "./loaded-node.ts";
+
+export type NodeEvent =
+  | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
+  | { readonly kind: "call"; readonly client: string; readonly request: number; readonly call: ClientCall }
+  /** The oldest message of the node to itself. */
+  | { readonly kind: "local" }
+  | { readonly kind: "deferred" }
+  /** A timer, by its place among those that may fire. */
+  | { readonly kind: "timer"; readonly place: number }
+  | { readonly kind: "effect"; readonly place: number; readonly outcome: Outcome<unknown> }
+  /** A peer has restarted with other data: calls that wait for its answer fail. */
+  | { readonly kind: "lost"; readonly peer: string };
+
+export type EffectOutcomes = (name: string, args: readonly unknown[]) => readonly Outcome<unknown>[];
+
+/** What may happen next in the node's own tables. */
+export function* ownEvents(node: LoadedNode, outcomesOf: EffectOutcomes): Iterable<NodeEvent> {
+  const { state } = node;
+  if (state.local.size > 0) yield { kind: "local" };
+  if (readyDeferred(node) !== undefined) yield { kind: "deferred" };
+  for (const place of node.dueTimers().keys()) yield { kind: "timer", place };
+  let place = 0;
+  for (const { name, args } of state.effects.values()) {
+    for (const outcome of outcomesOf(name, args)) yield { kind: "effect", place, outcome };
+    place++;
+  }
+}
+
+function readyDeferred({ state }: LoadedNode): TurnInput | undefined {
+  if (state.deferred.size === 0) return undefined;
+  const deferred = new DeferredRequests({ watch: undefined, isPutOff: () => false });
+  deferred.restore(state);
+  return deferred.ready(state);
+}
+
+export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
+  const { state } = node;
+  switch (event.kind) {
+    case "message":
+      return messageInput(event.from, readPayload(event.payload), state.histories?.get(event.from)?.begun);
+    case "call": {
+      const { service, method, args } = event.call;
+      return {
+        kind: "request",
+        request: {
+          service,
+          method,
+          args: copyOf(args) as unknown[],
+          origin: { kind: "external", request: event.request, key: null },
+          sender: { kind: "client" },
+        },
+      };
+    }
+    case "lost":
+      return { kind: "system", what: `${event.peer} is lost`, run: () => node.losePeer(event.peer) };
+    case "local":
+      return { kind: "local", id: state.local.keys().next().value! };
+    case "deferred":
+      return readyDeferred(node)!;
+    case "timer":
+      return { kind: "timer", id: node.dueTimers()[event.place]!.id };
+    case "effect":
+      return {
+        kind: "effect",
+        key: [...state.effects.keys()][event.place]!,
+        outcome: event.outcome.ok ? { ok: true, value: copyOf(event.outcome.value) } : event.outcome,
+      };
+  }
+}
+
+/** A copy, made from bytes as in production, so that no two turns get the same objects. */
+function copyOf(value: unknown): unknown {
+  return (readMessageValue(new Reader(encodeArguments([value], "a value"))) as unknown[])[0];
+}
+
+/**
+ * Whether production tries the event again when its handler throws: it does for messages from peers and from the node
+ * itself, timers and effects, but not for requests from outside.
+ */
+export function isRetried({ kind }: NodeEvent): boolean {
+  return kind !== "call";
+}
+
+/** The event for people to read, such as `bank.transfer("ann", 5) from auction`. */
+export function eventInWords(event: NodeEvent, node: LoadedNode): string {
+  const input = inputOf(event, node);
+  const handler = handlerOf(input, node.state);
+  switch (event.kind) {
+    case "message": {
+      const payload = readPayload(event.payload);
+      if (payload.kind === "request") return `${handler}(${valuesInWords(payload.args)}) from ${event.from}`;
+      if (payload.kind === "failure") return `${event.from}: ${payload.what} failed`;
+      return `${handler} gets ${outcomeInWords(payload.outcome)} from ${event.from}`;
+    }
+    case "call":
+      return `${handler}(${valuesInWords(event.call.args)}) from client ${event.client}`;
+    case "timer":
+      return `${handler} by its timer`;
+    case "effect":
+      return `${handler} gets ${outcomeInWords(event.outcome)} from an effect`;
+    case "deferred":
+      return `${handler}, deferred before`;
+    case "lost":
+      return `${event.peer} has lost its data`;
+    case "local":
+      return `${handler} by itself`;
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Notes what the verdict names besides states: which handlers have run, which `sometimes` properties were reached, and what handlers do that a
+ * search explores only in part. They read the clock, which stands still, use random numbers, of which there are two, or fill Maps and Sets in
+ * different orders, which count as one. If several cores search, each has the notes of all.
+ */
+import type { Name, Naming } from "../tables/naming.ts";
+
+export interface Coarse {
+  /** Lines that read the time, such as `watchdog.ts:9`. */
+  readonly clock: readonly string[];
+  /** Lines that use a random number for more than a choice between two. */
+  readonly random: readonly string[];
+  /** States that differ only in the order of the keys of a Map or Set were taken for one. */
+  readonly order: boolean;
+}
+
+const kinds = ["clock", "random", "order", "ran", "reached"] as const;
+type Kind = (typeof kinds)[number];
+
+/** After so many uses without a new line, no more are looked at: a stack takes longer than many a handler. */
+const looksForNew = 100;
+
+/** In so many turns, random numbers are tried that the search does not use. */
+const mostProbes = 50;
+
+export class SearchNotes {
+  readonly #noted: Readonly<Record<Kind, Set<string>>> = {
+    clock: new Set(),
+    random: new Set(),
+    order: new Set(),
+    ran: new Set(),
+    reached: new Set(),
+  };
+  readonly #name: Name | undefined;
+  #looks = 0;
+  #probes = 0;
+  /** The lines that use random numbers in the probe that is under way. */
+  #probed: Set<string> | undefined;
+
+  /** `naming`: given when several cores search. */
+  constructor(naming?: Naming) {
+    this.#name = naming?.table((reader) => void this.#noted[kinds[reader.uint()]!].add(reader.string()));
+  }
+
+  note(kind: Kind, what: string): void {
+    const noted = this.#noted[kind];
+    if (noted.has(what)) return;
+    if (kind === "clock") this.#looks = 0;
+    if (this.#name === undefined) noted.add(what);
+    else
+      this.#name(
+        () => (noted.has(what) ? 1 : undefined),
+        (writer) => {
+          writer.uint(kinds.indexOf(kind));
+          writer.string(what);
+        },
+      );
+  }
+
+  noted(kind: Kind): ReadonlySet<string> {
+    return this.#noted[kind];
+  }
+
+  /** `used`: the function that the handler has called. */
+  use(what: "clock" | "random", used: (...args: never[]) => unknown): void {
+    if (what === "random") {
+      const line = this.#probed && lineThatCalls(used);
+      if (line !== undefined) this.#probed!.add(line);
+    } else if (this.#looks++ < looksForNew) {
+      const line = lineThatCalls(used);
+      if (line !== undefined) this.note("clock", line);
+    }
+  }
+
+  /** `isSame`: runs a turn with random numbers that the search does not use, and says whether it does the same. */
+  probe(isSame: () => boolean): void {
+    if (this.#probes++ >= mostProbes) return;
+    if (isSame()) return;
+    // Once more, for the lines: most turns do the same, and stacks take long.
+    const probed = (this.#probed = new Set<string>());
+    isSame();
+    this.#probed = undefined;
+    for (const line of probed.size === 0 ? ["Math.random"] : probed) this.note("random", line);
+  }
+
+  get coarse(): Coarse {
+    const { clock, random, order } = this.#noted;
+    return { clock: [...clock], random: [...random], order: order.size > 0 };
+  }
+}
+
+function lineThatCalls(used: (...args: never[]) => unknown): string | undefined {
+  const trace: { stack?: string } = {};
+  Error.captureStackTrace(trace, used);
+  return /([^/\\()]+:\d+):\d+\)?$/m.exec(trace.stack ?? "")?.[1];
+}

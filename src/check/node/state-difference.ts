@@ -1,0 +1,145 @@
+/**
+ * Describes for people what a turn changed in a node's state: `bank.accounts.get("ann"): 10 -> 5`. Compares what two
+ * states have at the same paths, so an object that moved is shown both where it was and where it is now.
+ */
+import { DurablePromise } from "../../async/durable-promise.ts";
+import { propertyLabel } from "../../codec/value-path.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { childrenOfObject } from "../../heap/images/heap.ts";
+import { trackingMethods } from "../../heap/objects/own-properties.ts";
+import { printView } from "../../observe/words/print-view.ts";
+import { rhythmOf } from "../../observe/state/timers.ts";
+import { defaultBounds, viewOf } from "../../observe/words/view.ts";
+import { serviceName } from "../../turn/running/turn-input.ts";
+import { DeferredState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
+import { whoWaitsFor } from "../../turn/running/who-waits.ts";
+import { canonicalForm } from "./canonical-form.ts";
+
+/** The most lines for one turn. Further changes are only counted. */
+const mostLines = 40;
+const shownWidth = 80;
+/** In longer arrays, items are compared by their places alone. */
+const mostCompared = 100;
+
+export function stateDifference(before: NodeState, after: NodeState): string[] {
+  const lines: string[] = [];
+  const seen = new Map<object, Set<object>>();
+  for (const [name, service] of after.services) compare(name, before.services.get(name), service, lines, seen);
+  compareLists(pendingOf(before), pendingOf(after), lines);
+  return lines.length <= mostLines ? lines : [...lines.slice(0, mostLines), `and ${lines.length - mostLines} more`];
+}
+
+function compare(path: string, before: unknown, after: unknown, lines: string[], seen: Map<object, Set<object>>): void {
+  if (Object.is(before, after)) return;
+  if (!isContainer(before) || !isContainer(after) || Object.getPrototypeOf(before) !== Object.getPrototypeOf(after)) {
+    if (leafText(before) !== leafText(after)) lines.push(`${path}: ${leafText(before)} -> ${leafText(after)}`);
+    return;
+  }
+  let with_ = seen.get(before);
+  if (with_ === undefined) seen.set(before, (with_ = new Set()));
+  if (with_.has(after)) return;
+  with_.add(after);
+  if (Array.isArray(before) && Array.isArray(after) && compareLengths(path, before, after, lines)) return;
+  const [was, is] = [childrenByLabel(before), childrenByLabel(after)];
+  for (const [label, value] of is) {
+    const old = was.get(label);
+    if (old === undefined && !was.has(label)) lines.push(`${path}${label}: ${leafText(value)}, new`);
+    else compare(`${path}${label}`, old, value, lines, seen);
+  }
+  for (const [label, value] of was) if (!is.has(label)) lines.push(`${path}${label}: gone, was ${leafText(value)}`);
+}
+
+/** If only items were removed from the middle of an array, or put there: says so, and returns true. */
+function compareLengths(path: string, before: unknown[], after: unknown[], lines: string[]): boolean {
+  const [short, long] = before.length < after.length ? [before, after] : [after, before];
+  const more = long.length - short.length;
+  if (more === 0 || long.length > mostCompared) return false;
+  let at = 0;
+  while (at < short.length && isSame(short[at], long[at])) at++;
+  if (at === short.length) return false;
+  for (let rest = at; rest < short.length; rest++) if (!isSame(short[rest], long[rest + more])) return false;
+  const what = long === before ? "removed" : "inserted";
+  for (let i = at; i < at + more; i++) lines.push(`${path}[${i}]: ${leafText(long[i])}, ${what}`);
+  return true;
+}
+
+function isSame(before: unknown, after: unknown): boolean {
+  return isContainer(before) && isContainer(after)
+    ? canonicalForm(before).text === canonicalForm(after).text
+    : leafText(before) === leafText(after);
+}
+
+/** What a service keeps to answer later, to cancel a timer and the like: its fields are MaceKen's own. */
+function ownText(value: unknown): string | undefined {
+  if (value instanceof DeferredState) {
+    const { origin, settled } = value;
+    const caller = origin.kind === "node" ? origin.node : origin.kind === "local" ? "itself" : "a client";
+    return `the answer ${settled ? "given" : "owed"} to ${caller}`;
+  }
+  if (value instanceof TimerState) return `the timer for ${value.method}`;
+  if (value instanceof ReplyState) return `the reply of ${value.what}`;
+  return value instanceof DurablePromise ? "a promise" : undefined;
+}
+
+function isContainer(value: unknown): value is object {
+  return (
+    ownText(value) === undefined &&
+    typeof value === "object" &&
+    value !== null &&
+    refAddress(value) === undefined &&
+    !(value instanceof Date) &&
+    !(value instanceof RegExp) &&
+    !ArrayBuffer.isView(value) &&
+    !(value instanceof ArrayBuffer)
+  );
+}
+
+function childrenByLabel(object: object): Map<string, unknown> {
+  const children = new Map<string, unknown>();
+  for (const [label, value] of childrenOfObject(object)) {
+    if (label.startsWith(".keys(") || trackingMethods.has(value as object) || label === propertyLabel("length"))
+      continue;
+    children.set(label, value);
+  }
+  return children;
+}
+
+function leafText(value: unknown): string {
+  const view = viewOf(value, { ...defaultBounds, depth: 2, items: 5, inWords: ownText });
+  return printView(view, "", shownWidth).replaceAll(/\s*\n\s*/g, " ");
+}
+
+/** What the node's tables hold, in words. */
+function pendingOf(state: NodeState): string[] {
+  const lines: string[] = [];
+  for (const { service, method, periodMs, timetable } of state.timers.values())
+    if (!(service instanceof DurablePromise)) {
+      const period = periodMs === 0 ? "" : `, ${rhythmOf({ periodMs, ...timetable })}`;
+      lines.push(`a timer for ${serviceName(service, state)}.${method}${period}`);
+    }
+  for (const { service, method } of state.deferred.values()) lines.push(`${service}.${method} deferred`);
+  for (const message of state.local.values())
+    lines.push(
+      "request" in message ? `${message.request.service}.${message.request.method} to itself` : "an answer to itself",
+    );
+  for (const { name } of state.effects.values()) lines.push(`the effect ${name} under way`);
+  for (const { promise, what } of state.calls.values())
+    if (promise !== undefined) lines.push(`${whoWaitsFor(promise, state.services)} waits for ${what}`);
+  for (const { service } of state.timers.values())
+    if (service instanceof DurablePromise) lines.push(`${whoWaitsFor(service, state.services)} waits for a timer`);
+  for (const reply of state.calls.values())
+    if (reply.service !== null)
+      lines.push(`${serviceName(reply.service, state)}.${reply.method} waits for ${reply.what}`);
+  for (const { error } of state.dead.values()) lines.push(`a dead letter: ${error.split("\n", 1)[0]!}`);
+  return lines;
+}
+
+function compareLists(before: readonly string[], after: readonly string[], lines: string[]): void {
+  const left = [...before];
+  for (const line of after) {
+    const at = left.indexOf(line);
+    if (at >= 0) left.splice(at, 1);
+    else lines.push(`+ ${line}`);
+  }
+  for (const line of left) lines.push(`- ${line}`);
+}

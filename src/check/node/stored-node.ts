@@ -1,0 +1,54 @@
+/**
+ * Lets a search start with a node as it is in its data directory: with its state, and with the messages that it has
+ * sent and its peers have not consumed. Time stands still in a search, so timers only keep how long they still have to
+ * wait.
+ */
+import type { Kernel } from "../../kernel/kernel.ts";
+import { invalidWorld } from "../../sim/world-mistakes.ts";
+import { LoadedNode, type NodePorts } from "./loaded-node.ts";
+
+export interface StoredNode {
+  /** Made from the node's data directory. It is only read, not run. */
+  readonly kernel: Kernel;
+  /** Node time of its last turn, ms. */
+  readonly nowMs: number;
+}
+
+/**
+ * Makes the node in its stored state. Errors: MK_WORLD_INVALID when the data belong to another node or to another
+ * version of the app.
+ */
+export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode): LoadedNode {
+  if (kernel.options.name !== ports.name)
+    throw invalidWorld(`the data directory given for ${ports.name} belongs to ${kernel.options.name}`);
+  if (kernel.state.version !== ports.app.version)
+    throw invalidWorld(
+      `the data of ${ports.name} were written by version ${kernel.state.version} of its app, but the world has version ${ports.app.version}`,
+      { remedy: "Upgrade a copy of the data first, or use the version of the app that wrote them." },
+    );
+  const node = LoadedNode.load(ports, LoadedNode.chunksOf(kernel.heap), 0);
+  // Timers are set again in the order in which they are due, as if they had been set in that order.
+  const inOrder = [...node.state.timers.values()].sort((a, b) => a.dueAt - b.dueAt);
+  for (const timer of inOrder) node.setAnew(timer, Math.max(0, timer.dueAt - nowMs));
+  return node;
+}
+
+/**
+ * The payloads of the messages that `from` has sent and `to` has not consumed, in order. Errors: MK_WORLD_INVALID when
+ * there were too many to be kept in memory.
+ */
+export function underWay(from: Kernel, to: Kernel): Uint8Array[] {
+  const channel = from.channels.get(to.options.name);
+  if (channel === undefined) return [];
+  const consumed = to.channels.get(from.options.name)?.executed ?? 0;
+  const payloads: Uint8Array[] = [];
+  for (let number = Math.max(channel.acknowledged, consumed) + 1; number <= channel.sent; number++) {
+    const payload = channel.outbox.payloadOf(number);
+    if (payload === undefined)
+      throw invalidWorld(
+        `too many messages from ${from.options.name} to ${to.options.name} are waiting to start a check with them`,
+      );
+    payloads.push(payload);
+  }
+  return payloads;
+}

@@ -1,0 +1,249 @@
+/**
+ * Checks liveness properties exactly, on the whole graph of a finite world. A path (`way` in the code) that violates
+ * one either ends in a state where nothing more can happen, or repeats a circle for ever and is fair: it does not pass
+ * over any source of actions that could always act. (Components as in Lichtenstein and Pnueli, POPL 1985. Fairness is
+ * weak and by source: model.ts.)
+ */
+import { assert } from "../../base/assert.ts";
+import { unfair } from "../tables/model.ts";
+import type { StateGraph } from "../tables/state-graph.ts";
+import { strongComponents } from "../tables/strong-components.ts";
+
+export interface LivenessProperty {
+  readonly kind: "eventually" | "eventuallyAlways" | "leadsTo";
+  /** Whether the property's predicate holds in the state with this number. */
+  holds(state: number): boolean;
+  /** Only for `leadsTo`: whether its first predicate holds, after which the second must come true. */
+  from?(state: number): boolean;
+}
+
+export interface LivenessViolation {
+  /** The numbers of the states on the path, from an initial one. */
+  readonly way: readonly number[];
+  /**
+   * Index in `way` of the state where the circle begins; the last state of `way` is that state again. Undefined if
+   * nothing can happen after the last state.
+   */
+  readonly circleFrom: number | undefined;
+  /**
+   * Index in `way` of the first state from which the property can no longer come true: the critical transition leads to
+   * it. Undefined if there is none, and always for `eventuallyAlways`.
+   */
+  readonly criticalAt: number | undefined;
+}
+
+/**
+ * Looks for a path that violates the property. Returns undefined if there is none in the part of the graph that was
+ * explored. The first `initial` states are the initial ones.
+ */
+export function livenessViolation(
+  graph: StateGraph,
+  states: number,
+  initial: number,
+  property: LivenessProperty,
+): LivenessViolation | undefined {
+  const bad = (state: number): boolean => !property.holds(state);
+  // `starts`: states from which on a path may violate the property. `isPart`: the states that the path may visit from
+  // there on.
+  const starts: number[] = [];
+  if (property.kind === "eventually") for (let state = 0; state < initial; state++) starts.push(state);
+  else
+    for (let state = 0; state < states; state++)
+      if (property.kind === "eventuallyAlways" || property.from!(state)) starts.push(state);
+  const isPart = property.kind === "eventuallyAlways" ? (): boolean => true : bad;
+  const from = starts.filter(isPart);
+  const reached = reach(graph, from, isPart);
+  const ending = firstEnding(graph, reached.states, bad, isPart);
+  if (ending === undefined) return undefined;
+  const tail = reached.wayTo(ending.states[0]!);
+  const begin = tail[0]!;
+  const lead =
+    begin < initial
+      ? []
+      : reach(graph, range(initial), () => true)
+          .wayTo(begin)
+          .slice(0, -1);
+  const circle =
+    ending.sources === undefined ? [] : circleThrough(graph, ending.states, ending.states[0]!, ending.sources);
+  const way = [...lead, ...tail, ...circle];
+  return {
+    way,
+    circleFrom: ending.sources === undefined ? undefined : lead.length + tail.length - 1,
+    criticalAt: criticalAt(graph, states, way, property),
+  };
+}
+
+function range(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => index);
+}
+
+/** Searches a part of the graph breadth-first, and can return the path to each state that it found. */
+function reach(
+  graph: StateGraph,
+  from: readonly number[],
+  isPart: (state: number) => boolean,
+): { readonly states: readonly number[]; wayTo(state: number): number[] } {
+  const before = new Map<number, number>();
+  const states: number[] = [];
+  for (const state of from) {
+    if (before.has(state)) continue;
+    before.set(state, -1);
+    states.push(state);
+  }
+  for (let at = 0; at < states.length; at++) {
+    const state = states[at]!;
+    for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
+      const target = graph.target(transition);
+      if (before.has(target) || !isPart(target)) continue;
+      before.set(target, state);
+      states.push(target);
+    }
+  }
+  return {
+    states,
+    wayTo(state) {
+      const way: number[] = [];
+      for (let at = state; at >= 0; at = before.get(at)!) way.push(at);
+      return way.reverse();
+    },
+  };
+}
+
+/**
+ * Finds out how a path can violate the property in the end: in the nearest bad state where nothing more can happen, or
+ * else in a component in which a fair path can stay for ever and always come back to a bad state. Bad are the states in
+ * which the property's predicate does not hold.
+ */
+function firstEnding(
+  graph: StateGraph,
+  states: readonly number[],
+  bad: (state: number) => boolean,
+  isPart: (state: number) => boolean,
+): { readonly states: readonly number[]; readonly sources: readonly number[] | undefined } | undefined {
+  const isTerminal = (state: number): boolean =>
+    graph.isExpanded(state) && graph.begins(state) === graph.begins(state + 1);
+  const terminal = states.find((state) => bad(state) && isTerminal(state));
+  if (terminal !== undefined) return { states: [terminal], sources: undefined };
+  const within = new Set(states);
+  for (const component of strongComponents(graph, states, (state) => within.has(state) && isPart(state))) {
+    const first = component.find(bad);
+    const sources = first === undefined ? undefined : fairSources(graph, component);
+    if (sources !== undefined) return { states: [first!, ...component.filter((state) => state !== first)], sources };
+  }
+  return undefined;
+}
+
+/**
+ * The sources that could act in each of these states, if a fair path can stay among them for ever: it has to take an
+ * action of each of these sources. Undefined if there is no such path.
+ */
+function fairSources(graph: StateGraph, component: readonly number[]): readonly number[] | undefined {
+  const members = new Set(component);
+  const taken = new Set<number>();
+  let always: Set<number> | undefined;
+  for (const state of component) {
+    const enabled = new Set<number>();
+    for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
+      if (graph.source(transition) !== unfair) enabled.add(graph.source(transition));
+      if (members.has(graph.target(transition))) taken.add(graph.source(transition));
+    }
+    always = always === undefined ? enabled : new Set([...always].filter((source) => enabled.has(source)));
+  }
+  return taken.size > 0 && [...always!].every((source) => taken.has(source)) ? [...always!] : undefined;
+}
+
+/**
+ * A path from `start` through its component back to `start`, with an action of each of these sources. Returns the
+ * states after `start`.
+ */
+function circleThrough(
+  graph: StateGraph,
+  component: readonly number[],
+  start: number,
+  sources: readonly number[],
+): number[] {
+  const members = new Set(component);
+  const circle: number[] = [];
+  let at = start;
+  const walk = (isEnd: (transition: number) => boolean): void => {
+    const steps = wayWithin(graph, members, at, isEnd);
+    circle.push(...steps);
+    at = circle.at(-1)!;
+  };
+  const left = new Set(sources);
+  for (const source of sources) {
+    if (!left.has(source)) continue;
+    walk((transition) => graph.source(transition) === source);
+    left.delete(source);
+  }
+  if (circle.length === 0 || at !== start) walk((transition) => graph.target(transition) === start);
+  return circle;
+}
+
+/**
+ * Finds a shortest path inside the component whose last transition satisfies `isEnd`. Returns the states after `from`.
+ */
+function wayWithin(
+  graph: StateGraph,
+  members: ReadonlySet<number>,
+  from: number,
+  isEnd: (transition: number) => boolean,
+): number[] {
+  const before = new Map<number, number>();
+  const queue = [from];
+  for (let at = 0; at < queue.length; at++) {
+    const state = queue[at]!;
+    for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
+      const target = graph.target(transition);
+      if (!members.has(target)) continue;
+      if (isEnd(transition)) {
+        const way = [target];
+        for (let back = state; back !== from; back = before.get(back)!) way.unshift(back);
+        return way;
+      }
+      if (target === from || before.has(target)) continue;
+      before.set(target, state);
+      queue.push(target);
+    }
+  }
+  assert(false, "the component is strongly connected");
+}
+
+/**
+ * Index of the first state on the path from which no state can be reached in which the property holds. States that were
+ * not expanded count as if it could still come true there.
+ */
+function criticalAt(
+  graph: StateGraph,
+  states: number,
+  way: readonly number[],
+  property: LivenessProperty,
+): number | undefined {
+  if (property.kind === "eventuallyAlways") return undefined;
+  const canStill = backwards(graph, states, (state) => property.holds(state) || !graph.isExpanded(state));
+  const at = way.findIndex((state) => !canStill.has(state));
+  return at < 0 ? undefined : at;
+}
+
+/** All states from which a state can be reached for which `isGoal` is true, and those states themselves. */
+function backwards(graph: StateGraph, states: number, isGoal: (state: number) => boolean): ReadonlySet<number> {
+  const into: number[][] = [];
+  for (let state = 0; state < states; state++)
+    for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++)
+      (into[graph.target(transition)] ??= []).push(state);
+  const found = new Set<number>();
+  const queue: number[] = [];
+  for (let state = 0; state < states; state++) {
+    if (!isGoal(state)) continue;
+    found.add(state);
+    queue.push(state);
+  }
+  for (let at = 0; at < queue.length; at++) {
+    for (const state of into[queue[at]!] ?? []) {
+      if (found.has(state)) continue;
+      found.add(state);
+      queue.push(state);
+    }
+  }
+  return found;
+}

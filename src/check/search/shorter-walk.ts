@@ -1,0 +1,83 @@
+/**
+ * Makes the trace of a random walk shorter: leaves out steps, more and more of them, as long as the rest still leads to the same violation. A step
+ * is known by its source, so what a later one does may change. The result is not always a shortest trace.
+ */
+import { Successors, type Model, type Source } from "../tables/model.ts";
+
+/** One of the actions that a source has in a state. */
+interface Taken {
+  readonly source: Source;
+  readonly place: number;
+}
+
+interface Way {
+  readonly states: readonly Int32Array[];
+  readonly taken: readonly Taken[];
+}
+
+/** All attempts together take at most this many steps. */
+const mostSteps = 50_000;
+
+/**
+ * `ends`: whether a step from one state to the next is the violation. `leadsOn`: whether anything may follow a state.
+ */
+export function shorterWalk(
+  model: Model,
+  states: readonly Int32Array[],
+  ends: (before: Int32Array, after: Int32Array) => boolean,
+  leadsOn: (state: Int32Array) => boolean,
+): readonly Int32Array[] {
+  const successors = new Successors(model.width);
+  let steps = 0;
+  const row = (at: number): Int32Array => successors.rows.subarray(at * model.width, (at + 1) * model.width);
+
+  /** The successor that `isMeant`, with its place among those of its source. */
+  const next = (
+    state: Int32Array,
+    isMeant: (taken: Taken, at: number) => boolean,
+  ): { readonly taken: Taken; readonly state: Int32Array } | undefined => {
+    steps++;
+    successors.begin(state, 0, 0);
+    model.expand(state, successors);
+    const places = new Map<Source, number>();
+    for (let at = 0; at < successors.count; at++) {
+      const source = successors.sources[at]!;
+      const place = places.get(source) ?? 0;
+      places.set(source, place + 1);
+      const taken = { source, place };
+      if (isMeant(taken, at)) return { taken, state: row(at).slice() };
+    }
+    return undefined;
+  };
+
+  /** Takes the steps that are possible, up to the violation. */
+  const attempt = (wanted: readonly Taken[]): Way | undefined => {
+    const way = { states: [states[0]!], taken: [] as Taken[] };
+    for (const { source, place } of wanted) {
+      const from = way.states.at(-1)!;
+      if (!leadsOn(from)) return undefined;
+      const found = next(from, (taken) => taken.source === source && taken.place === place);
+      if (found === undefined) continue;
+      way.states.push(found.state);
+      way.taken.push(found.taken);
+      if (ends(from, found.state)) return way;
+    }
+    return undefined;
+  };
+
+  const taken = states.slice(1).map((to, at) => {
+    const found = next(states[at]!, (_, index) => row(index).every((value, place) => value === to[place]));
+    return found!.taken;
+  });
+  let best: Way = { states, taken };
+  for (let size = (taken.length + 1) >> 1; size > 0; ) {
+    const { length } = best.taken;
+    for (let at = best.taken.length - size; at > -size && steps < mostSteps; at -= size) {
+      const from = Math.max(0, at);
+      best = attempt([...best.taken.slice(0, from), ...best.taken.slice(at + size)]) ?? best;
+    }
+    if (size > 1) size = (size + 1) >> 1;
+    else if (best.taken.length === length) size = 0;
+  }
+  return best.states;
+}

@@ -1,0 +1,105 @@
+/**
+ * Sleep sets (Godefroid 1996, with state matching). If two actions commute, both orders lead to the same state, so one
+ * order is enough. Once one of them was explored from a state, its source sleeps in the state to which the other leads:
+ * its actions are passed over there, until something happens that they do not commute with. The search still finds
+ * every state, by paths that are as short, but makes fewer transitions. A sleep set is one integer, called a word, with
+ * a bit for each source.
+ */
+import type { Source } from "../tables/model.ts";
+import type { Name, Naming } from "../tables/naming.ts";
+
+/**
+ * How many sources can sleep; any further ones are always awake. The bit after theirs says that the state was expanded.
+ */
+const mostSources = 30;
+const expandedBit = 1 << 30;
+
+export class SleepSets {
+  /** The states that are to be expanded again: by number, the sources that were passed over the first time. */
+  readonly again = new Map<number, number>();
+  /** The sources that sleep in the successor for which `take` was called last. */
+  asleepAfter = 0;
+  /** The word that `meet` has made. */
+  word = 0;
+  readonly #bits = new Map<Source, number>();
+  /** By process, the bits of its sources. */
+  readonly #ofProcess = new Map<number, number>();
+  readonly #processOf: (source: Source) => number;
+  readonly #name: Name | undefined;
+  /** The sources that sleep in the state being expanded. */
+  #asleep = 0;
+  /** The only sources to explore, if the state is expanded again. */
+  #only: number | undefined;
+  #explored = 0;
+  #last: Source = -1;
+
+  /** `naming`: given when several cores search, so that a source has the same bit on all of them. */
+  constructor(processOf: (source: Source) => number, naming?: Naming) {
+    this.#processOf = processOf;
+    this.#name = naming?.table((reader) => void this.#enter(reader.uint()));
+  }
+
+  /** To be called when the expansion of a state begins, with the state's word. Returns its new word. */
+  expanding(word: number, number: number): number {
+    this.#asleep = word & ~expandedBit;
+    this.#only = this.again.get(number);
+    this.again.delete(number);
+    this.#explored = 0;
+    this.#last = -1;
+    return word | expandedBit;
+  }
+
+  readonly isAwake = (source: Source): boolean => {
+    const bit = this.#bitOf(source);
+    return this.#only === undefined ? (this.#asleep & bit) === 0 : (this.#only & bit) !== 0;
+  };
+
+  /**
+   * To be called for each successor with the source of its action. Successors by one source must come one after the
+   * other.
+   */
+  take(source: Source): void {
+    if (source !== this.#last && this.#last >= 0) this.#explored |= this.#bitOf(this.#last);
+    this.#last = source;
+    const process = this.#processOf(source);
+    this.asleepAfter = process < 0 ? 0 : (this.#asleep | this.#explored) & ~(this.#ofProcess.get(process) ?? 0);
+  }
+
+  /**
+   * Whether a state with this word has sources asleep that are not in `asleep`, the set with which it was reached
+   * again.
+   */
+  wakes(word: number, asleep: number): boolean {
+    return (word & ~expandedBit & ~asleep) !== 0;
+  }
+
+  /**
+   * To be called when `wakes` is true. Leaves the state's new word in `word`. Returns the sources that were passed over
+   * when the state was expanded, but have to be explored.
+   */
+  meet(word: number, asleep: number): number {
+    const woken = word & ~expandedBit & ~asleep;
+    this.word = word & ~woken;
+    return (word & expandedBit) === 0 ? 0 : woken;
+  }
+
+  #bitOf(source: Source): number {
+    const bit = this.#bits.get(source);
+    if (bit !== undefined) return bit;
+    return this.#name === undefined
+      ? this.#enter(source)
+      : this.#name(
+          () => this.#bits.get(source),
+          (writer) => writer.uint(source),
+        );
+  }
+
+  #enter(source: Source): number {
+    const process = this.#processOf(source);
+    // A source whose actions commute with nothing never sleeps.
+    const bit = process < 0 || this.#bits.size >= mostSources ? 0 : 1 << this.#bits.size;
+    this.#bits.set(source, bit);
+    this.#ofProcess.set(process, (this.#ofProcess.get(process) ?? 0) | bit);
+    return bit;
+  }
+}

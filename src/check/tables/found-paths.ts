@@ -1,0 +1,77 @@
+/**
+ * How a breadth-first search found each state: from which other state (its parent), and by which of the parent's
+ * actions. That is enough to walk to the state again (TLC keeps traces in the same way). Parents come in the order of
+ * their numbers, so only the gaps between these numbers are kept, in unary. That takes at most two bits a state, as in
+ * level-order trees (Jacobson 1989), and 1.3 bytes together with a byte for the action.
+ */
+import { assert } from "../../base/assert.ts";
+
+const pieceLength = 1 << 12;
+/** At most this many entries are counted through to find one. */
+const mark = 1 << 10;
+/** Actions with this number or a larger one are kept in a map of their own. */
+const manyActions = 0xff;
+
+/** Where a search records how it found each state. */
+export interface Ways {
+  readonly byteLength: number;
+  /**
+   * Records that a new state was found from `parent` (-1 for an initial state) by `action`. Returns the new state's
+   * number.
+   */
+  note(parent: number, action: number): number;
+}
+
+export class FoundWays implements Ways {
+  count = 0;
+  /** For each state, a zero for each number from the parent before it up to its own parent, then a one. */
+  readonly #bits: Uint32Array[] = [];
+  #bitCount = 0;
+  readonly #actions: Uint8Array[] = [];
+  readonly #largeActions = new Map<number, number>();
+  /** For every `mark`th state, the position of its one. */
+  readonly #marks: number[] = [];
+  #lastParent = -1;
+
+  get byteLength(): number {
+    return this.#bits.length * pieceLength * Uint32Array.BYTES_PER_ELEMENT + this.#actions.length * pieceLength;
+  }
+
+  /** As in `Ways`. `parent` must not be smaller than in the call before. */
+  note(parent: number, action: number): number {
+    assert(parent >= this.#lastParent, "states are expanded in the order of their numbers");
+    const number = this.count++;
+    this.#bitCount += parent - this.#lastParent;
+    this.#lastParent = parent;
+    const bit = this.#bitCount++;
+    const word = bit >>> 5;
+    // A gap may be longer than a piece.
+    while (this.#bits.length * pieceLength <= word) this.#bits.push(new Uint32Array(pieceLength));
+    this.#bits[Math.floor(word / pieceLength)]![word % pieceLength]! |= 1 << (bit & 31);
+    if (number % mark === 0) this.#marks.push(bit);
+    const at = number % pieceLength;
+    if (at === 0) this.#actions.push(new Uint8Array(pieceLength));
+    this.#actions[Math.floor(number / pieceLength)]![at] = Math.min(action, manyActions);
+    if (action >= manyActions) this.#largeActions.set(number, action);
+    return number;
+  }
+
+  parentOf(number: number): number {
+    let bit = this.#marks[Math.floor(number / mark)]!;
+    for (let left = number % mark; left > 0; left--)
+      do bit++;
+      while (!this.#isOne(bit));
+    // Before this bit there are `number` ones, and as many zeros as the parent's number plus 1.
+    return bit - number - 1;
+  }
+
+  #isOne(bit: number): boolean {
+    const word = bit >>> 5;
+    return (this.#bits[Math.floor(word / pieceLength)]![word % pieceLength]! & (1 << (bit & 31))) !== 0;
+  }
+
+  actionOf(number: number): number {
+    const action = this.#actions[Math.floor(number / pieceLength)]![number % pieceLength]!;
+    return action < manyActions ? action : this.#largeActions.get(number)!;
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * The states that a search has seen. Each is kept as a fingerprint of 64 bits in place of the state (Stern and Dill
+ * 1995), in hash tables with open addressing, together with how it was found. A state takes 10 to 12 bytes, or 15 to 18
+ * if its number or a word is kept with it. The first bits of a fingerprint select one of many tables. Each table grows
+ * on its own and by little, so only a small part of all is copied at a time.
+ */
+import type { FoundWays, Ways } from "./found-paths.ts";
+
+const shardBits = 8;
+/** The bits of a fingerprint's upper half that say where in its shard it belongs. */
+const placeBits = 32 - shardBits;
+const firstCapacity = 16;
+const fullestShare = 0.85;
+const growth = 1.15;
+/** Additional slots at the end of a table, for fingerprints that are pushed behind their place. One stays empty. */
+const slack = 8;
+
+/**
+ * One of the tables. Its fingerprints are sorted, and each is as near to its own place as that allows (Amble and Knuth
+ * 1974).
+ */
+class Shard {
+  count = 0;
+  capacity = firstCapacity;
+  /** (low, high) of each, and a third integer where one is kept. High is 0 in an empty slot. */
+  slots: Int32Array;
+
+  constructor(slotWidth: number) {
+    this.slots = new Int32Array((firstCapacity + slack) * slotWidth);
+  }
+}
+
+export class VisitedStates<W extends Ways = FoundWays> {
+  count = 0;
+  readonly ways: W;
+  readonly #slotWidth: number;
+  readonly #keepsNumbers: boolean;
+  readonly #shards: readonly Shard[];
+  /** Where the state is that was looked up last. Valid until another state is added. */
+  #slots: Int32Array;
+  #at = 0;
+
+  /** `keeps`: what is kept with each fingerprint, the state's number or a word (sleep-sets.ts). Default: neither. */
+  constructor(ways: W, keeps?: "numbers" | "words") {
+    this.ways = ways;
+    this.#keepsNumbers = keeps === "numbers";
+    this.#slotWidth = keeps === undefined ? 2 : 3;
+    this.#shards = Array.from({ length: 1 << shardBits }, () => new Shard(this.#slotWidth));
+    this.#slots = this.#shards[0]!.slots;
+  }
+
+  /** Memory for each state, including the empty slots of all tables. */
+  get bytesPerState(): number {
+    return (
+      (this.#shards.reduce((sum, { slots }) => sum + slots.byteLength, 0) + this.ways.byteLength) /
+      Math.max(1, this.count)
+    );
+  }
+
+  /**
+   * Adds a state that was reached from `parent` by the action with this number. Returns the state's number, or -1 if it
+   * was there before.
+   */
+  add(low: number, high: number, parent: number, action: number, word = 0): number {
+    // 0 would mark an empty slot, so 1 is used in its place.
+    if (high === 0) high = 1;
+    const shard = this.#shards[high >>> placeBits]!;
+    if (this.#find(shard, low, high)) return -1;
+    const number = this.ways.note(parent, action);
+    this.count++;
+    this.#insert(shard, low, high, this.#keepsNumbers ? number : word);
+    return number;
+  }
+
+  /** The number of a state that is in the table. Only with `keeps: "numbers"`. */
+  numberOf(low: number, high: number): number {
+    return this.wordOf(low, high);
+  }
+
+  /** The word of a state that is in the table. Setting `word` then changes it. */
+  wordOf(low: number, high: number): number {
+    this.has(low, high);
+    return this.word;
+  }
+
+  /** The word of the state that `add` has just found to be there, or that `wordOf` was called for. */
+  get word(): number {
+    return this.#slots[this.#at + 2]!;
+  }
+
+  set word(word: number) {
+    this.#slots[this.#at + 2] = word;
+  }
+
+  has(low: number, high: number): boolean {
+    if (high === 0) high = 1;
+    return this.#find(this.#shards[high >>> placeBits]!, low, high);
+  }
+
+  /** Finds the fingerprint and returns true, or finds the slot where it has to go and returns false. */
+  #find({ slots, capacity }: Shard, low: number, high: number): boolean {
+    const width = this.#slotWidth;
+    let at = placeOf(high, capacity) * width;
+    let there = slots[at + 1]!;
+    // All upper halves in a shard have the same sign, so comparing them as signed integers keeps their order.
+    while (there !== 0 && (there < high || (there === high && slots[at]! < low))) {
+      at += width;
+      there = slots[at + 1]!;
+    }
+    this.#slots = slots;
+    this.#at = at;
+    return there === high && slots[at] === low;
+  }
+
+  /**
+   * Inserts a fingerprint at the slot that `#find` has found. Those from there up to the next empty slot move on by
+   * one.
+   */
+  #insert(shard: Shard, low: number, high: number, third: number): void {
+    const { slots } = shard;
+    const width = this.#slotWidth;
+    let at = this.#at;
+    for (;;) {
+      const [lowThere, highThere] = [slots[at]!, slots[at + 1]!];
+      slots[at] = low;
+      slots[at + 1] = high;
+      if (width === 3) {
+        const thirdThere = slots[at + 2]!;
+        slots[at + 2] = third;
+        third = thirdThere;
+      }
+      at += width;
+      if (highThere === 0) break;
+      low = lowThere;
+      high = highThere;
+    }
+    if (++shard.count > shard.capacity * fullestShare || at === slots.length) this.#grow(shard);
+  }
+
+  /** Copies a table into a larger one. Fingerprints are sorted, so both are walked from one end to the other. */
+  #grow(shard: Shard): void {
+    const before = shard.slots;
+    const width = this.#slotWidth;
+    let after: Int32Array;
+    let capacity = shard.capacity;
+    let end: number;
+    do {
+      capacity = Math.ceil(capacity * growth);
+      after = new Int32Array((capacity + slack) * width);
+      end = 0;
+      for (let from = 0; from < before.length; from += width) {
+        const high = before[from + 1]!;
+        if (high === 0) continue;
+        const at = Math.max(placeOf(high, capacity) * width, end);
+        after[at] = before[from]!;
+        after[at + 1] = high;
+        if (width === 3) after[at + 2] = before[from + 2]!;
+        end = at + width;
+      }
+    } while (end >= after.length);
+    shard.slots = after;
+    shard.capacity = capacity;
+  }
+}
+
+/**
+ * The slot where a fingerprint belongs, in proportion to its value. The capacity need not be a power of two, so a table
+ * can grow by less than a factor of two.
+ */
+function placeOf(high: number, capacity: number): number {
+  return ((high & ((1 << placeBits) - 1)) * capacity * 2 ** -placeBits) | 0;
+}

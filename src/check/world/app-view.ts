@@ -1,0 +1,116 @@
+/**
+ * A state of a model as properties read it (WorldView). They get the services as live objects, as in production, and
+ * must only read them.
+ */
+import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { WorldNames, type MessageView, type WorldView } from "../../sim/world-definition.ts";
+import { readPayload } from "../../turn/state/payload.ts";
+import type { AppModel } from "./app-model.ts";
+import { findService } from "../../turn/state/service-table.ts";
+
+/** What a predicate has read: only services, also the answers that clients got, or anything. */
+export const looked = { services: 0, answers: 1, all: 2 } as const;
+export type Looked = (typeof looked)[keyof typeof looked];
+
+export class AppView implements WorldView {
+  /** The most that was read since this was last set to `services`. */
+  looked: Looked = looked.services;
+  readonly nodes: readonly string[];
+  readonly #model: AppModel;
+  readonly #names: WorldNames;
+  /** By channel and message. Each view is made once, frozen, and returned again. */
+  readonly #messages: MessageView[][] = [];
+  #state: Int32Array;
+
+  constructor(model: AppModel, state: Int32Array) {
+    this.#model = model;
+    this.#names = new WorldNames(model.definition);
+    this.#state = state;
+    this.nodes = model.nodes.map(({ name }) => name);
+  }
+
+  /** The places in a state that belong to nodes, and those that belong to clients. */
+  get places(): { readonly nodes: readonly number[]; readonly clients: readonly number[] } {
+    return {
+      nodes: this.nodes.map((_, node) => node),
+      clients: this.#model.clientNames.map((_, client) => this.#model.placeOfClient(client)),
+    };
+  }
+
+  /** Makes this a view of another state, so that a search needs only one. */
+  turnTo(state: Int32Array): this {
+    this.#state = state;
+    return this;
+  }
+
+  service<T>(address: Address): T | undefined {
+    this.#names.demandAddress(address);
+    return this.#find(this.nodes.indexOf(nodeOfAddress(address)), serviceOfAddress(address)) as T | undefined;
+  }
+
+  services<T>(name: string): readonly T[] {
+    this.#names.demandService(name);
+    const found: T[] = [];
+    for (let number = 0; number < this.nodes.length; number++) {
+      const service = this.#find(number, name);
+      if (service !== undefined) found.push(service as T);
+    }
+    return found;
+  }
+
+  #find(number: number, name: string): object | undefined {
+    return findService(this.#model.nodes[number]!.states.view(this.#state[number]!).state, name);
+  }
+
+  get messages(): readonly MessageView[] {
+    this.looked = looked.all;
+    const model = this.#model;
+    const nodes = model.nodes.length;
+    const found: MessageView[] = [];
+    for (let from = 0; from < nodes; from++) {
+      for (let to = 0; to < nodes; to++) {
+        const queue = this.#state[model.placeOfQueue(from, to)]!;
+        if (queue !== 0)
+          for (const message of model.messages.inQueue(queue)) found.push(this.#message(from, to, message));
+      }
+    }
+    return found;
+  }
+
+  #message(from: number, to: number, message: number): MessageView {
+    const known = (this.#messages[from * this.nodes.length + to] ??= []);
+    return (known[message] ??= viewOf(this.nodes[from]!, this.nodes[to]!, this.#model.messages.payloadOf(message)));
+  }
+
+  answers(client: string): readonly Outcome<unknown>[] {
+    if (this.looked < looked.answers) this.looked = looked.answers;
+    this.#names.demandClient(client);
+    const number = this.#model.clientNames.indexOf(client);
+    return this.#model.clients.answersOf(this.#state[this.#model.placeOfClient(number)]!);
+  }
+
+  get isQuiet(): boolean {
+    this.looked = looked.all;
+    return this.#model.isQuiet(this.#state);
+  }
+}
+
+function viewOf(from: string, to: string, payload: Uint8Array): MessageView {
+  const read = readPayload(payload);
+  if (read.kind === "request")
+    return frozen({ from, to, kind: "request", service: read.service, method: read.method, args: read.args });
+  return frozen(
+    read.kind === "outcome" ? { from, to, kind: "outcome", outcome: read.outcome } : { from, to, kind: "failure" },
+  );
+}
+
+/** Freezes plain objects and arrays, and those that they contain. */
+function frozen<T>(value: T): T {
+  if (typeof value !== "object" || value === null || Object.isFrozen(value)) return value;
+  const prototype = Object.getPrototypeOf(value) as unknown;
+  if (prototype !== Object.prototype && prototype !== Array.prototype) return value;
+  Object.freeze(value);
+  for (const part of Object.values(value)) frozen(part);
+  return value;
+}

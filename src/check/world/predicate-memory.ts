@@ -1,0 +1,105 @@
+/**
+ * Remembers the results of predicates that have read only services, or only services and the answers that clients got.
+ * Such a predicate has the same result in all states that are equal in this, whatever messages are on their way. Most
+ * states differ only in these messages, so most results come from here. The memory is bounded: an entry is replaced by
+ * the next one with the same hash. A predicate that is false is called again for the text that says what is wrong.
+ */
+import type { Predicate } from "../../sim/world-definition.ts";
+import { looked, type AppView } from "./app-view.ts";
+import { hashLow } from "../tables/model.ts";
+
+const entries = 1 << 15;
+const said = { nothing: 0, true: 1, otherwise: 2 } as const;
+
+/** Results of predicates, by the values that a state has at some of its places. */
+class Remembered {
+  readonly #places: readonly number[];
+  readonly #predicates: number;
+  /** By entry, the values at these places, each + 1. */
+  readonly #keys: Int32Array;
+  /** By entry and predicate, the result. */
+  readonly said: Uint8Array;
+
+  constructor(places: readonly number[], predicates: number) {
+    this.#places = places;
+    this.#predicates = predicates;
+    this.#keys = new Int32Array(entries * places.length);
+    this.said = new Uint8Array(entries * predicates);
+  }
+
+  /** The index in `said` where the results for such a state begin. Replaces the entry if it is for other values. */
+  entryOf(state: Int32Array): number {
+    const places = this.#places;
+    const width = places.length;
+    const keys = this.#keys;
+    let hash = 0;
+    for (let i = 0; i < width; i++) hash ^= hashLow(i, state[places[i]!]!);
+    const entry = (hash >>> 0) % entries;
+    const at = entry * width;
+    const from = entry * this.#predicates;
+    for (let i = 0; i < width; i++) {
+      if (keys[at + i] === state[places[i]!]! + 1) continue;
+      for (let each = 0; each < width; each++) keys[at + each] = state[places[each]!]! + 1;
+      this.said.fill(said.nothing, from, from + this.#predicates);
+      break;
+    }
+    return from;
+  }
+}
+
+export class PredicateMemory {
+  readonly #view: AppView;
+  readonly #predicates = new Map<Predicate, number>();
+  readonly #services: Remembered;
+  readonly #answers: Remembered;
+  /** By predicate, whether it has ever read the answers of clients: then its results are kept in `#answers`. */
+  readonly #looksAtAnswers: boolean[];
+  #state: Int32Array = new Int32Array(0);
+  #servicesEntry = 0;
+  /** -1 until a predicate needs it for this state. */
+  #answersEntry = -1;
+
+  constructor(view: AppView, predicates: readonly Predicate[]) {
+    this.#view = view;
+    for (const predicate of predicates) this.#predicates.set(predicate, this.#predicates.size);
+    const { nodes, clients } = view.places;
+    this.#services = new Remembered(nodes, this.#predicates.size);
+    this.#answers = new Remembered([...nodes, ...clients], this.#predicates.size);
+    this.#looksAtAnswers = predicates.map(() => false);
+  }
+
+  /** Sets the state that the other methods are about. It must not change until the next call. */
+  turnTo(state: Int32Array): void {
+    this.#view.turnTo(state);
+    this.#state = state;
+    this.#servicesEntry = this.#services.entryOf(state);
+    this.#answersEntry = -1;
+  }
+
+  holds(predicate: Predicate): boolean {
+    const index = this.#predicates.get(predicate)!;
+    const memory = this.#looksAtAnswers[index]! ? this.#answers : this.#services;
+    const at = this.#entryIn(memory) + index;
+    const known = memory.said[at]!;
+    if (known !== said.nothing) return known === said.true;
+    const view = this.#view;
+    view.looked = looked.services;
+    const holds = predicate(view) === true;
+    if (view.looked === looked.services || (view.looked === looked.answers && memory === this.#answers))
+      memory.said[at] = holds ? said.true : said.otherwise;
+    else if (view.looked === looked.answers) this.#looksAtAnswers[index] = true;
+    return holds;
+  }
+
+  #entryIn(memory: Remembered): number {
+    if (memory === this.#services) return this.#servicesEntry;
+    if (this.#answersEntry < 0) this.#answersEntry = this.#answers.entryOf(this.#state);
+    return this.#answersEntry;
+  }
+
+  /** What is wrong in the state, according to a predicate that does not hold. */
+  wrong(predicate: Predicate): string {
+    const answer = predicate(this.#view);
+    return typeof answer === "string" ? answer : "it does not hold";
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * The rules of a world for single states, as a search needs them: its `always` properties, the rule that no handler
+ * throws, and its constraint. Remembers which property the last violation broke.
+ */
+import type { AppModel } from "./app-model.ts";
+import { AppView } from "./app-view.ts";
+import type { SearchRules } from "../search/state-layers.ts";
+import { PredicateMemory } from "./predicate-memory.ts";
+import { wrongStep } from "../../sim/value-words.ts";
+import {
+  everythingEnds,
+  isLiveness,
+  isOfStates,
+  type Predicate,
+  type StateProperty,
+  type StepProperty,
+} from "../../sim/world-definition.ts";
+
+/** Is notified of each state, in order, to check liveness properties. */
+export interface WayWatch {
+  look(state: { holds(predicate: Predicate): boolean }): void;
+  /** Called in place of `look` for a state that a handler's error led to. */
+  skip(): void;
+}
+
+export class WorldRules implements SearchRules {
+  /** The name of the property that the first violation broke. */
+  broken = "";
+  readonly isBounded: boolean;
+  readonly stepsFrom: SearchRules["stepsFrom"];
+  readonly #model: AppModel;
+  readonly #ways: WayWatch | undefined;
+  readonly #memory: PredicateMemory;
+  readonly #hasWays: boolean;
+  readonly #always: readonly StateProperty[];
+  /** The `sometimes` properties that have not held yet. */
+  #unreached: readonly StateProperty[];
+  readonly #steps: readonly StepProperty[];
+  #looked = 0;
+  /**
+   * The first state in which somebody waits for ever. A liveness property of the world says better what is wrong there,
+   * so the search goes on if there are any.
+   */
+  stuck: { readonly state: number; readonly what: string } | undefined;
+
+  /** `ways`: is notified of every state, to check liveness properties. */
+  constructor(model: AppModel, ways?: WayWatch) {
+    const { properties, constraint } = model.definition;
+    this.#model = model;
+    this.#ways = ways;
+    this.isBounded = constraint !== undefined;
+    this.#hasWays = properties.some(isLiveness);
+    const ofStates = properties.filter(isOfStates);
+    this.#always = ofStates.filter(({ kind }) => kind === "always");
+    this.#unreached = ofStates.filter(({ kind }) => kind === "sometimes");
+    this.#steps = properties.filter((property): property is StepProperty => property.kind === "step");
+    this.stepsFrom = this.#steps.length === 0 ? undefined : (from) => this.#stepsFrom(from);
+    const predicates = properties.flatMap((property) => {
+      if (property.kind === "step" || property.kind === "linearizable") return [];
+      return property.kind === "leadsTo" ? [property.from, property.holds] : [property.holds];
+    });
+    this.#memory = new PredicateMemory(
+      new AppView(model, model.initial()[0]!),
+      constraint === undefined ? predicates : [...predicates, constraint],
+    );
+  }
+
+  violation(state: Int32Array): string | undefined {
+    this.#looked++;
+    const failure = this.#model.failureIn(state);
+    if (failure !== undefined) {
+      this.#ways?.skip();
+      return this.#broke("no handler throws", failure);
+    }
+    const memory = this.#memory;
+    memory.turnTo(state);
+    this.#ways?.look(memory);
+    for (const { name, holds } of this.#always) if (!memory.holds(holds)) return this.#broke(name, memory.wrong(holds));
+    for (const property of this.#unreached) {
+      if (!memory.holds(property.holds)) continue;
+      this.#model.notes.note("reached", property.name);
+      this.#unreached = this.#unreached.filter((each) => each !== property);
+    }
+    const { linear } = this.#model;
+    for (let property = 0; property < linear.length; property++) {
+      const unexplained = linear[property]!.violation(state[this.#model.placeOfLinear(property)]!);
+      if (unexplained === undefined) continue;
+      return this.#broke(linear[property]!.name, unexplained);
+    }
+    const what = this.#model.waitsForEver(state);
+    if (what === undefined) return undefined;
+    if (this.#hasWays) {
+      this.stuck ??= { state: this.#looked - 1, what };
+      return undefined;
+    }
+    return this.#broke(everythingEnds, what);
+  }
+
+  #stepsFrom(from: Int32Array): (to: Int32Array) => string | undefined {
+    const read = (state: Int32Array): unknown[] => {
+      const view = new AppView(this.#model, state);
+      return this.#steps.map((property) => property.read(view));
+    };
+    const before = read(from);
+    return (to) => {
+      if (this.#model.failureIn(to) !== undefined) return undefined;
+      const after = read(to);
+      for (const [index, { name, holds }] of this.#steps.entries()) {
+        const answer = holds(before[index], after[index]);
+        if (answer !== true) return this.#broke(name, answer || wrongStep(before[index], after[index]));
+      }
+      return undefined;
+    };
+  }
+
+  /** The search ends at the first violation, but may look at a few more states before. */
+  #broke(property: string, what: string): string {
+    if (this.broken === "") this.broken = property;
+    return what;
+  }
+
+  /** Whether one of the world's predicates holds in a state. None does in a state that a handler's error led to. */
+  holds(predicate: Predicate, state: Int32Array): boolean {
+    if (this.#model.failureIn(state) !== undefined) return false;
+    this.#memory.turnTo(state);
+    return this.#memory.holds(predicate);
+  }
+
+  isExpanded(state: Int32Array): boolean {
+    if (this.#model.failureIn(state) !== undefined) return false;
+    const { constraint } = this.#model.definition;
+    if (constraint === undefined) return true;
+    this.#memory.turnTo(state);
+    return this.#memory.holds(constraint);
+  }
+}
