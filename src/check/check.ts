@@ -4,7 +4,7 @@
  * and no crashes.
  */
 import type { Coarse } from "./node/search-notes.ts";
-import type { WorldDefinition } from "../sim/world-definition.ts";
+import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { LossKind } from "./world/app-model.ts";
 import type { SearchEnd } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
@@ -14,9 +14,9 @@ import type { TraceStep } from "./world/trace.ts";
 
 export type { SentMessage, TraceStep } from "./world/trace.ts";
 export { violationInWords } from "./trace/trace-table.ts";
-export { CallHistory } from "../sim/call-history.ts";
-export { closure } from "../sim/closure.ts";
-export type { SequentialModel, TimedCall } from "../sim/linearizability.ts";
+export { CallHistory } from "../sim/world/call-history.ts";
+export { closure } from "../sim/world/closure.ts";
+export type { SequentialModel, TimedCall } from "../sim/world/linearizability.ts";
 export {
   always,
   call,
@@ -38,7 +38,7 @@ export {
   type Property,
   type WorldOptions,
   type WorldView,
-} from "../sim/world-definition.ts";
+} from "../sim/world/world-definition.ts";
 
 /**
  * How far and how closely `check` searches.

@@ -2,9 +2,9 @@
  * Runs the search of a declared world and makes its result: on one core at first, on several once there is enough to
  * do. Reports progress, stops when it is asked to, and makes a trace of the violation that was found.
  */
-import { seededChance } from "../sim/seeded-chance.ts";
-import { installGuards } from "../sim/turn-guards.ts";
-import { hasToBeReached, type WorldDefinition } from "../sim/world-definition.ts";
+import { seededChance } from "../sim/time/seeded-chance.ts";
+import { installGuards } from "../sim/time/turn-guards.ts";
+import { hasToBeReached, type WorldDefinition } from "../sim/world/world-definition.ts";
 import type { AppModel } from "./world/app-model.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
 import { canBeShared, SearchOnCores, type Cores } from "./cores/cores.ts";

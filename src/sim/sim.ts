@@ -23,11 +23,11 @@ export {
   type Property,
   type WorldOptions,
   type WorldView,
-} from "./world-definition.ts";
-export { CallHistory } from "./call-history.ts";
-export { closure } from "./closure.ts";
-export type { SequentialModel, TimedCall } from "./linearizability.ts";
-export { maskedFaults, unmaskedFaults, type FaultKind, type PlannedFault } from "./fault-plan.ts";
+} from "./world/world-definition.ts";
+export { CallHistory } from "./world/call-history.ts";
+export { closure } from "./world/closure.ts";
+export type { SequentialModel, TimedCall } from "./world/linearizability.ts";
+export { maskedFaults, unmaskedFaults, type FaultKind, type PlannedFault } from "./faults/fault-plan.ts";
 export {
   simulate,
   type Answered,
@@ -37,4 +37,4 @@ export {
   type SimulationResult,
   type SimulationViolation,
 } from "./simulate.ts";
-export type { TraceLine } from "./timeline.ts";
+export type { TraceLine } from "./time/timeline.ts";

@@ -3,7 +3,7 @@
  * the same violation. A single run is in world.ts.
  */
 import type { Outcome } from "../base/rejection.ts";
-import { SeededChoices } from "./choices.ts";
+import { SeededChoices } from "./time/choices.ts";
 import {
   drawPlan,
   endOfFault,
@@ -12,14 +12,14 @@ import {
   maskedFaults,
   type FaultKind,
   type PlannedFault,
-} from "./fault-plan.ts";
+} from "./faults/fault-plan.ts";
 import { shrink } from "./shrink.ts";
-import type { ReplicatedLogs } from "./replicated-logs.ts";
-import type { Tampering } from "./simulated-process.ts";
-import type { TraceLine } from "./timeline.ts";
+import type { ReplicatedLogs } from "./machines/replicated-logs.ts";
+import type { Tampering } from "./machines/simulated-process.ts";
+import type { TraceLine } from "./time/timeline.ts";
 import { World, type Seen, type Violation } from "./world.ts";
-import { drawSettings, type WorldSettings } from "./world-settings.ts";
-import { hasToBeReached, type ClientCall, type WorldDefinition } from "./world-definition.ts";
+import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
+import { hasToBeReached, type ClientCall, type WorldDefinition } from "./world/world-definition.ts";
 
 /**
  * Which runs `simulate` makes, and what goes wrong in them.

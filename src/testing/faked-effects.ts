@@ -10,9 +10,9 @@ import type { EffectProgress } from "../observe/state/effects.ts";
 import { withPolicyOf } from "../service/effect.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { Outside } from "../service/turn-context.ts";
-import { copyOfOutcome } from "../sim/message-copies.ts";
-import type { SimulatedProcess } from "../sim/simulated-process.ts";
-import type { Timeline } from "../sim/timeline.ts";
+import { copyOfOutcome } from "../sim/world/message-copies.ts";
+import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
+import type { Timeline } from "../sim/time/timeline.ts";
 import { afterPatience } from "./patience.ts";
 
 /** The fakes of a node, by effect. */

@@ -6,10 +6,10 @@ import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { CallNumbers } from "../node/call-numbers.ts";
 import type { SubmittedRequest } from "../node/http-edge.ts";
-import { bytesOf, copyOfOutcome, valuesOf } from "../sim/message-copies.ts";
-import type { SimulatedMachine } from "../sim/simulated-machine.ts";
-import type { SimulatedProcess } from "../sim/simulated-process.ts";
-import type { Timeline } from "../sim/timeline.ts";
+import { bytesOf, copyOfOutcome, valuesOf } from "../sim/world/message-copies.ts";
+import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
+import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
+import type { Timeline } from "../sim/time/timeline.ts";
 
 interface OutsideCall {
   readonly request: SubmittedRequest;

@@ -7,8 +7,8 @@ import { lockHolder } from "../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
-import { MemoryDisk } from "../sim/memory-disk.ts";
-import { dataPath, restoredDisk } from "../sim/restored-disk.ts";
+import { MemoryDisk } from "../sim/machines/memory-disk.ts";
+import { dataPath, restoredDisk } from "../sim/machines/restored-disk.ts";
 
 export interface ProductionData {
   readonly disk: MemoryDisk;

@@ -7,9 +7,9 @@
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { clearTimeout, setImmediate } from "../base/timers-node.ts";
-import { SimulatedCrash } from "../sim/memory-disk.ts";
-import type { Timeline } from "../sim/timeline.ts";
-import { installGuards, withGuards } from "../sim/turn-guards.ts";
+import { SimulatedCrash } from "../sim/machines/memory-disk.ts";
+import type { Timeline } from "../sim/time/timeline.ts";
+import { installGuards, withGuards } from "../sim/time/turn-guards.ts";
 import { afterPatience } from "./patience.ts";
 import type { Next } from "./what-is-next.ts";
 

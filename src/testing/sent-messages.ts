@@ -4,8 +4,8 @@
  */
 import type { Address } from "../base/address.ts";
 import { classOfService } from "../service/service-class.ts";
-import { bytesOf, valuesOf } from "../sim/message-copies.ts";
-import type { RecordedTurn } from "../sim/turn-history.ts";
+import { bytesOf, valuesOf } from "../sim/world/message-copies.ts";
+import type { RecordedTurn } from "../sim/judges/turn-history.ts";
 import { entryOf } from "../turn/running/dispatch.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import { readPayload } from "../turn/state/payload.ts";

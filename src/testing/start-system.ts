@@ -1,5 +1,5 @@
 /** `startSystem`, with the types that tests see. */
-import type { WorldDefinition } from "../sim/world-definition.ts";
+import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { Apps, System, SystemOptions } from "./system-types.ts";
 import { systemOf } from "./system-under-test.ts";
 

@@ -1,8 +1,8 @@
 /** The rules of a declared world, while a test runs its nodes: its `always` properties, and that no handler throws. */
-import { LiveView } from "../sim/live-view.ts";
-import { pendingWork } from "../sim/pending-work.ts";
-import type { SimulatedMachine } from "../sim/simulated-machine.ts";
-import type { WorldDefinition } from "../sim/world-definition.ts";
+import { LiveView } from "../sim/judges/live-view.ts";
+import { pendingWork } from "../sim/judges/pending-work.ts";
+import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
+import type { WorldDefinition } from "../sim/world/world-definition.ts";
 
 export const noHandlerThrows = "no handler throws";
 

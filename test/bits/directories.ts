@@ -1,5 +1,5 @@
 /** Data directories whose bits are flipped: a small one, of which each bit is tried, and a large one. */
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { crc32 } from "node:zlib";
 import { directory, keepPayload, MemoryNode, type LogSizes } from "./memory-node.ts";
 

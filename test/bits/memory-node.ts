@@ -13,7 +13,7 @@ import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
 import { examineTurnLog } from "#maceken/log/reading/recover.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
-import type { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { encodeArguments, requestPayload } from "#maceken/turn/state/payload.js";
 import { everything } from "../fixtures/everything-app.ts";
 import { exactText } from "../lib/exact.ts";

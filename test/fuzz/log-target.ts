@@ -16,7 +16,7 @@ import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
 import { pieceHeader, pieceKinds } from "#maceken/log/format/snapshot-format.js";
 import { examineTurnLog } from "#maceken/log/reading/recover.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import type { Random } from "../lib/generator.ts";
 import { decodeTurn, directory, smallSegments, TestNode } from "../log/harness.ts";
 import { joined, mutated, randomBytes } from "./mutations.ts";

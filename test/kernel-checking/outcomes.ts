@@ -1,6 +1,6 @@
 /** What a crash may leave of what was not synced. */
-import type { MemoryDisk } from "#maceken/sim/memory-disk.js";
-import type { Kept, UnsyncedOperation } from "#maceken/sim/unsynced-operations.js";
+import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import type { Kept, UnsyncedOperation } from "#maceken/sim/machines/unsynced-operations.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
 import type { Boundary } from "./run.ts";
 

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isBehind, isSnapshotDue, type SnapshotPolicy } from "#maceken/log/writing/snapshot-policy.js";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { exactText } from "../lib/exact.ts";
 import { directory, LoggedHeap } from "./logged-heap.ts";
 

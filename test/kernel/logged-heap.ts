@@ -8,7 +8,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import { openTurnLog } from "#maceken/log/reading/recover.js";
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
-import type { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 
 export const directory = "/node";
 

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { largeMin } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
 import { directory, LoggedHeap } from "./logged-heap.ts";

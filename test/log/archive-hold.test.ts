@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
 import { LogFollower } from "#maceken/log/reading/log-follower.js";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf, directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 
 function begin(hold: ArchiveHold): { readonly disk: MemoryDisk; readonly node: TestNode } {

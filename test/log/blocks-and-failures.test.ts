@@ -1,7 +1,7 @@
 /** Blocks of messages when the log fails and while the directory is synced (F07, F10): what a snapshot on disk names is there. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { openTurnLog, type OpenedLog } from "#maceken/log/reading/recover.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { directory, smallSegments } from "./harness.ts";

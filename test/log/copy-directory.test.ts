@@ -13,7 +13,7 @@ import type { Manifest } from "#maceken/log/disk/manifest.js";
 import { frameHeaderBytes } from "#maceken/log/format/group-format.js";
 import { openTurnLog } from "#maceken/log/reading/recover.js";
 import { readSegment } from "#maceken/log/format/scan.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf, directory, effort, generator, readAll, smallSegments, TestNode, testSeed } from "./harness.ts";
 
 const { salt } = smallSegments;

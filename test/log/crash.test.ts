@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
-import type { Kept, UnsyncedOperation } from "#maceken/sim/unsynced-operations.js";
+import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import type { Kept, UnsyncedOperation } from "#maceken/sim/machines/unsynced-operations.js";
 import { alwaysAsynchronous, alwaysBlocking, type SyncPolicy } from "#maceken/log/writing/sync-policy.js";
 import { directory, effort, generator, TestNode, testSeed, Truth } from "./harness.ts";
 

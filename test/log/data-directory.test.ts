@@ -16,7 +16,7 @@ import { after, test } from "node:test";
 import { openDataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { openTurnLog } from "#maceken/log/reading/recover.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf } from "./harness.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken directory ü "));

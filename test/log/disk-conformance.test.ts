@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { DiskError, type Disk, type DiskCallback } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 
 interface Subject {
   readonly disk: Disk;

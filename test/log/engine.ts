@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { MirroredDisk, type FileChange } from "#maceken/log/disk/mirrored-disk.js";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { directory } from "./harness.ts";
 
 interface Sent {

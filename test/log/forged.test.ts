@@ -19,7 +19,7 @@ import {
 } from "#maceken/log/format/snapshot-format.js";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { groupsOf, verifyLog } from "#maceken/log/reading/verify.js";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf, directory, smallSegments, TestNode, Truth } from "./harness.ts";
 
 const { salt } = smallSegments;

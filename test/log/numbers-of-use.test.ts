@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { directory, TestNode, Truth } from "./harness.ts";
 
 const options = { syncPolicy: alwaysAsynchronous };

@@ -11,7 +11,7 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { openTurnLog } from "#maceken/log/reading/recover.js";
 import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/writing/sync-policy.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 
 function newDisk(copiesOnWrite = false): MemoryDisk {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/writing/sync-policy.js";
 import { directory, readAll, smallSegments, TestNode, encodeTurn } from "./harness.ts";
 import { openTurnLog } from "#maceken/log/reading/recover.js";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { LogFollower } from "#maceken/log/reading/log-follower.js";
 import { groupsOf, verifyLog } from "#maceken/log/reading/verify.js";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
-import { MemoryDisk } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { decodeTurn, directory, smallSegments, TestNode } from "./harness.ts";
 
 function build(): { disk: MemoryDisk; node: TestNode } {

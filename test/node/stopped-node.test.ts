@@ -14,7 +14,7 @@ import { KernelLoader } from "#maceken/kernel/start/kernel-loader.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { StoppedNode } from "#maceken/node/stopped-node.js";
 import { kernelWithoutApp } from "#maceken/observe/log/read-directory.js";
-import { MemoryDisk, SimulatedCrash } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";
 

@@ -1,11 +1,11 @@
 /** Faults end: whatever overlaps with whatever, afterwards each link is again as it was. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededChoices } from "#maceken/sim/choices.js";
-import { FaultInjection } from "#maceken/sim/fault-injection.js";
-import type { PlannedFault } from "#maceken/sim/fault-plan.js";
-import { SimulatedNetwork } from "#maceken/sim/simulated-network.js";
-import { Timeline } from "#maceken/sim/timeline.js";
+import { SeededChoices } from "#maceken/sim/time/choices.js";
+import { FaultInjection } from "#maceken/sim/faults/fault-injection.js";
+import type { PlannedFault } from "#maceken/sim/faults/fault-plan.js";
+import { SimulatedNetwork } from "#maceken/sim/machines/simulated-network.js";
+import { Timeline } from "#maceken/sim/time/timeline.js";
 
 const kinds = {
   "slow link": "latencyMs",

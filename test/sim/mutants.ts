@@ -1,7 +1,7 @@
 /** Mistakes planted into a kernel or its driver from outside: each breaks one promise of Ken, and the simulator is to find each. */
 import type { Channel } from "#maceken/protocol/channel.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
-import type { Tampering } from "#maceken/sim/simulated-process.js";
+import type { Tampering } from "#maceken/sim/machines/simulated-process.js";
 
 /** Changes each channel that the kernel will ever have. */
 function withChannels(change: (channel: Channel) => void): Tampering {

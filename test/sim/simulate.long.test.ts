@@ -7,8 +7,8 @@ import { randomUUID } from "node:crypto";
 import { describe, test } from "node:test";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { check } from "#maceken/check/check.js";
-import { RecordedChoices, ReplayedChoices, SeededChoices, type ChoiceSource } from "#maceken/sim/choices.js";
-import { drawPlan } from "#maceken/sim/fault-plan.js";
+import { RecordedChoices, ReplayedChoices, SeededChoices, type ChoiceSource } from "#maceken/sim/time/choices.js";
+import { drawPlan } from "#maceken/sim/faults/fault-plan.js";
 import {
   always,
   call,
@@ -27,7 +27,7 @@ import {
   type WorldView,
 } from "#maceken/sim/sim.js";
 import { World } from "#maceken/sim/world.js";
-import { drawSettings } from "#maceken/sim/world-settings.js";
+import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { shops } from "./worlds.ts";
 

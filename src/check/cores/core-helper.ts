@@ -5,8 +5,8 @@
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { installGuards } from "../../sim/turn-guards.ts";
-import type { WorldDefinition } from "../../sim/world-definition.ts";
+import { installGuards } from "../../sim/time/turn-guards.ts";
+import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { SearchBounds } from "../search/breadth-first.ts";
 import { SharedNames } from "../tables/naming.ts";
 import { PartSearch, type PartMemory, type PartViolation } from "./part-search.ts";

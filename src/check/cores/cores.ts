@@ -4,7 +4,7 @@
  * file.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
-import { isOfStates, type WorldDefinition } from "../../sim/world-definition.ts";
+import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { SearchBounds, SearchEnd } from "../search/breadth-first.ts";
 import { errorOf, type AskForWay, type FromHelper, type HelperStart } from "./core-helper.ts";
 import { CoreRounds } from "./core-rounds.ts";

@@ -13,9 +13,9 @@ import {
   withParts,
   type Explanation,
   type ModelCall,
-} from "../../sim/linearizability.ts";
-import { outcomeInWords } from "../../sim/value-words.ts";
-import type { ClientCall, LinearizableProperty } from "../../sim/world-definition.ts";
+} from "../../sim/world/linearizability.ts";
+import { outcomeInWords } from "../../sim/world/value-words.ts";
+import type { ClientCall, LinearizableProperty } from "../../sim/world/world-definition.ts";
 
 interface LinearState {
   readonly explanations: readonly Explanation[];

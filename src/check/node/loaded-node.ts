@@ -22,7 +22,7 @@ import {
   ReplyState,
   type TimerState,
 } from "../../turn/state/node-state.ts";
-import { guardTurn, type GuardedTurn } from "../../sim/turn-guards.ts";
+import { guardTurn, type GuardedTurn } from "../../sim/time/turn-guards.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";

@@ -6,8 +6,8 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { Reader } from "../../codec/reader.ts";
-import { outcomeInWords, valuesInWords } from "../../sim/value-words.ts";
-import type { ClientCall } from "../../sim/world-definition.ts";
+import { outcomeInWords, valuesInWords } from "../../sim/world/value-words.ts";
+import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../kernel/waiting/deferred-requests.ts";
 import { handlerOf, messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { encodeArguments, readPayload } from "../../turn/state/payload.ts";

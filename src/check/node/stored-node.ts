@@ -4,7 +4,7 @@
  * wait.
  */
 import type { Kernel } from "../../kernel/kernel.ts";
-import { invalidWorld } from "../../sim/world-mistakes.ts";
+import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { LoadedNode, type NodePorts } from "./loaded-node.ts";
 
 export interface StoredNode {

@@ -2,7 +2,7 @@
  * The liveness properties of a world. While a search finds states, it is noted which predicates hold in each; when the
  * search is done, the properties are checked on the graph of all transitions.
  */
-import { isLiveness, type Predicate, type AnyProperty, type WayProperty } from "../../sim/world-definition.ts";
+import { isLiveness, type Predicate, type AnyProperty, type WayProperty } from "../../sim/world/world-definition.ts";
 import { livenessViolation, type LivenessViolation } from "./liveness.ts";
 import { StateGraph } from "../tables/state-graph.ts";
 

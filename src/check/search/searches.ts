@@ -8,7 +8,7 @@ import { BreadthFirst, type SearchBounds, type SearchEnd } from "./breadth-first
 import { fingerprint, Successors, type Choose } from "../tables/model.ts";
 import { DeadWalk } from "./dead-walk.ts";
 import { RandomWalk } from "./random-walk.ts";
-import { everythingEnds, isLiveness } from "../../sim/world-definition.ts";
+import { everythingEnds, isLiveness } from "../../sim/world/world-definition.ts";
 import { shorterWalk } from "./shorter-walk.ts";
 import type { StepTaken } from "../world/trace.ts";
 import { WalkWays, type Unmet } from "./walk-paths.ts";

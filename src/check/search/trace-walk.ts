@@ -2,7 +2,7 @@
  * Takes given actions in a world, one after the other, in a new model: this is how a trace is replayed. Does not search
  * and checks no properties.
  */
-import type { WorldDefinition } from "../../sim/world-definition.ts";
+import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { AppModel } from "../world/app-model.ts";
 import type { CheckOptions } from "../check.ts";
 import { Successors, type Model } from "../tables/model.ts";

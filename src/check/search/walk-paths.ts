@@ -2,7 +2,7 @@
  * Checks liveness properties along one random walk: which of them have not come true, and since when the walk waits for
  * them. dead-walk.ts judges whether they still can.
  */
-import { isLiveness, type Predicate, type AnyProperty, type WayProperty } from "../../sim/world-definition.ts";
+import { isLiveness, type Predicate, type AnyProperty, type WayProperty } from "../../sim/world/world-definition.ts";
 
 export interface Unmet {
   readonly property: WayProperty;

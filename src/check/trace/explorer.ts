@@ -1,6 +1,6 @@
 /** Walks through a world by hand: says what can happen next after a step, and takes one of these turns. Prints nothing. */
-import { installGuards } from "../../sim/turn-guards.ts";
-import type { WorldDefinition } from "../../sim/world-definition.ts";
+import { installGuards } from "../../sim/time/turn-guards.ts";
+import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { AppModel } from "../world/app-model.ts";
 import { traceOf, type StepTaken, type TraceStep } from "../world/trace.ts";

@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
-import { isLiveness, type WorldDefinition } from "../../sim/world-definition.ts";
-import { installGuards } from "../../sim/turn-guards.ts";
+import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
+import { installGuards } from "../../sim/time/turn-guards.ts";
 import type { AppModel } from "../world/app-model.ts";
 import type { StoredNode } from "../node/stored-node.ts";
 import { traceOf, type StepTaken, type TraceStep } from "../world/trace.ts";

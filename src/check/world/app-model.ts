@@ -6,10 +6,10 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { isOfStates, type ClientCall, type WorldDefinition } from "../../sim/world-definition.ts";
-import { invalidWorld } from "../../sim/world-mistakes.ts";
-import { handlersOf } from "../../sim/handlers.ts";
-import { bytesOf } from "../../sim/message-copies.ts";
+import { isOfStates, type ClientCall, type WorldDefinition } from "../../sim/world/world-definition.ts";
+import { invalidWorld } from "../../sim/world/world-mistakes.ts";
+import { handlersOf } from "../../sim/world/handlers.ts";
+import { bytesOf } from "../../sim/world/message-copies.ts";
 import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
 import { LinearStates } from "../node/linear-states.ts";

@@ -4,7 +4,7 @@
  */
 import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { WorldNames, type MessageView, type WorldView } from "../../sim/world-definition.ts";
+import { WorldNames, type MessageView, type WorldView } from "../../sim/world/world-definition.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { AppModel } from "./app-model.ts";
 import { findService } from "../../turn/state/service-table.ts";

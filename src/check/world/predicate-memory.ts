@@ -4,7 +4,7 @@
  * states differ only in these messages, so most results come from here. The memory is bounded: an entry is replaced by
  * the next one with the same hash. A predicate that is false is called again for the text that says what is wrong.
  */
-import type { Predicate } from "../../sim/world-definition.ts";
+import type { Predicate } from "../../sim/world/world-definition.ts";
 import { looked, type AppView } from "./app-view.ts";
 import { hashLow } from "../tables/model.ts";
 

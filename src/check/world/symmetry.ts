@@ -3,7 +3,7 @@
  * these names count as one (Ip and Dill 1996). The fingerprint of a state is the smallest one of all its exchanged
  * forms. The states themselves are kept and explored as they are.
  */
-import { invalidWorld } from "../../sim/world-mistakes.ts";
+import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { AppModel } from "./app-model.ts";
 import { canonicalForm, type Rename } from "../node/canonical-form.ts";

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { AppModel } from "./app-model.ts";
-import { outcomeInWords, valuesInWords } from "../../sim/value-words.ts";
+import { outcomeInWords, valuesInWords } from "../../sim/world/value-words.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";

@@ -6,7 +6,7 @@ import type { AppModel } from "./app-model.ts";
 import { AppView } from "./app-view.ts";
 import type { SearchRules } from "../search/state-layers.ts";
 import { PredicateMemory } from "./predicate-memory.ts";
-import { wrongStep } from "../../sim/value-words.ts";
+import { wrongStep } from "../../sim/world/value-words.ts";
 import {
   everythingEnds,
   isLiveness,
@@ -14,7 +14,7 @@ import {
   type Predicate,
   type StateProperty,
   type StepProperty,
-} from "../../sim/world-definition.ts";
+} from "../../sim/world/world-definition.ts";
 
 /** Is notified of each state, in order, to check liveness properties. */
 export interface WayWatch {

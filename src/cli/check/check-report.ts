@@ -3,7 +3,7 @@ import { styleText } from "node:util";
 import type { CheckOptions, CheckResult } from "../../check/check.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
-import { everythingEnds, type WorldDefinition } from "../../sim/world-definition.ts";
+import { everythingEnds, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { sharePercent, whole } from "./check-progress.ts";
 
 export interface ReportFacts {

@@ -7,7 +7,7 @@ import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import type { StoredNode } from "../../check/node/stored-node.ts";
-import type { WorldDefinition } from "../../sim/world-definition.ts";
+import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { chanceHidden, reportOf } from "./check-report.ts";
 import { coresFor, mostCores } from "./check-cores.ts";
 import { inOneLine } from "./check-progress.ts";
@@ -243,7 +243,7 @@ async function walkedAgain(
   const [{ traceOf }, { modelOf, walkActions }, { installGuards }] = await Promise.all([
     import("../../check/world/trace.ts"),
     import("../../check/search/trace-walk.ts"),
-    import("../../sim/turn-guards.ts"),
+    import("../../sim/time/turn-guards.ts"),
   ]);
   const remove = installGuards();
   const model = modelOf(definition, { ...options, closely: violation.closely === true });

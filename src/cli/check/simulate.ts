@@ -2,10 +2,10 @@
  * `maceken simulate`: runs a declared world with injected faults, seed after seed, until a property or a guarantee is
  * violated or all seeds are done. The simulation itself is in sim/.
  */
-import { maskedFaults, unmaskedFaults, type FaultKind } from "../../sim/fault-plan.ts";
+import { maskedFaults, unmaskedFaults, type FaultKind } from "../../sim/faults/fault-plan.ts";
 import { simulate, type InternalOptions, type SimulationResult, type SimulationViolation } from "../../sim/simulate.ts";
-import type { TraceLine } from "../../sim/timeline.ts";
-import type { WorldDefinition } from "../../sim/world-definition.ts";
+import type { TraceLine } from "../../sim/time/timeline.ts";
+import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { repeatingTest } from "../../testing/repeating-test.ts";
 import { unreachedInWords } from "./check-report.ts";
 import type { CommandInput, CommandSpec } from "../common/command.ts";

@@ -1,6 +1,6 @@
 /** Loads the file of a declared world in the same way as an app. */
 import { MaceKenError } from "../../base/error.ts";
-import { WorldDefinition } from "../../sim/world-definition.ts";
+import { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { loadDefault } from "./load-app.ts";
 

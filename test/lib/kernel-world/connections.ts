@@ -4,7 +4,7 @@
  */
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import type { SimulatedNode } from "./simulated-node.ts";
-import { simulatedKey } from "#maceken/sim/simulated-network.js";
+import { simulatedKey } from "#maceken/sim/machines/simulated-network.js";
 
 interface Connection {
   readonly from: SimulatedNode;

@@ -11,7 +11,7 @@ import { examineTurnLog, type ExaminedLog } from "#maceken/log/reading/recover.j
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
-import { MemoryDisk, type Fault } from "#maceken/sim/memory-disk.js";
+import { MemoryDisk, type Fault } from "#maceken/sim/machines/memory-disk.js";
 import type { DiskOutcome } from "./simulated-node.ts";
 
 const directory = "/node";

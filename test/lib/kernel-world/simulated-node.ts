@@ -12,8 +12,8 @@ import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { LoggedDisk } from "./logged-disk.ts";
-import type { MemoryDisk } from "#maceken/sim/memory-disk.js";
-import { SimulatedCrashNote } from "#maceken/sim/simulated-crash-note.js";
+import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 
 export interface Append {
   readonly bytes: Uint8Array;

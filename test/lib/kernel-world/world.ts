@@ -13,7 +13,7 @@ import type { TimeOfStep } from "#maceken/kernel/time/kernel-clock.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { KernelLoader, KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import { Connections, splitFrames } from "./connections.ts";
-import { SimulatedCrash } from "#maceken/sim/memory-disk.js";
+import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { copyOf, crashDisk, dropBlock, installSnapshot, isEmpty, loadFrom, putBackOn } from "./plain-disk.ts";
 import {
   durableTurn,
@@ -23,7 +23,7 @@ import {
   type DiskOutcome,
   type SimulatedNodeOptions,
 } from "./simulated-node.ts";
-import { simulatedKey } from "#maceken/sim/simulated-network.js";
+import { simulatedKey } from "#maceken/sim/machines/simulated-network.js";
 
 /** The source of every decision in a run: an integer below `options`. */
 type Choose = (options: number, what: string) => number;

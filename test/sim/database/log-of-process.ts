@@ -10,8 +10,8 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
 import { StartAgain } from "#maceken/node/predecessor.js";
 import { Standby } from "#maceken/node/standby.js";
-import type { FollowedNode, LoadingProcess, ReplicatedLog } from "#maceken/sim/replicated-logs.js";
-import { dataPath } from "#maceken/sim/restored-disk.js";
+import type { FollowedNode, LoadingProcess, ReplicatedLog } from "#maceken/sim/machines/replicated-logs.js";
+import { dataPath } from "#maceken/sim/machines/restored-disk.js";
 import type { ProcessPorts } from "./process-ports.ts";
 
 export interface StartOptions {

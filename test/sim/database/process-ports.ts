@@ -6,9 +6,9 @@
 import { compileFunction } from "node:vm";
 import type { DatabaseClient, DatabasePorts } from "#maceken/database/ports.js";
 import { pathIn } from "#maceken/log/disk/disk.js";
-import { between, chance } from "#maceken/sim/choices.js";
-import type { SimulatedProcess } from "#maceken/sim/simulated-process.js";
-import type { Timeline } from "#maceken/sim/timeline.js";
+import { between, chance } from "#maceken/sim/time/choices.js";
+import type { SimulatedProcess } from "#maceken/sim/machines/simulated-process.js";
+import type { Timeline } from "#maceken/sim/time/timeline.js";
 import type { Backend, Servers } from "./servers.ts";
 
 type Query = { readonly text: string; readonly values?: readonly unknown[] };

@@ -2,14 +2,14 @@
  * Puts the logs of a simulated world into a simulated database, with the code of production between the two, and lets go wrong what can: owners
  * that are lost, cut off or suspended while others take over, servers that fail, and commits whose outcome nobody is told.
  */
-import { between, oneOf } from "#maceken/sim/choices.js";
-import type { LoggedWorld, ReplicatedLog, ReplicatedLogs } from "#maceken/sim/replicated-logs.js";
+import { between, oneOf } from "#maceken/sim/time/choices.js";
+import type { LoggedWorld, ReplicatedLog, ReplicatedLogs } from "#maceken/sim/machines/replicated-logs.js";
 import { maskedFaults } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
 import { messageOf } from "#maceken/base/error.js";
 import { AppDefinition } from "#maceken/service/app.js";
-import type { SimulatedMachine } from "#maceken/sim/simulated-machine.js";
-import type { SimulatedProcess } from "#maceken/sim/simulated-process.js";
+import type { SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
+import type { SimulatedProcess } from "#maceken/sim/machines/simulated-process.js";
 import { LogOfProcess } from "./log-of-process.ts";
 import { ProcessPorts } from "./process-ports.ts";
 import { ReadWatch } from "./read-watch.ts";

@@ -3,8 +3,8 @@
  * and nobody sees it. But a wait can be cancelled: then the change is visible, with a warning for its client and without a copy. A failover takes
  * back what the replica does not have.
  */
-import type { Timeline } from "#maceken/sim/timeline.js";
-import { between } from "#maceken/sim/choices.js";
+import type { Timeline } from "#maceken/sim/time/timeline.js";
+import { between } from "#maceken/sim/time/choices.js";
 import { execute, Tables, type Done } from "./statements.ts";
 
 /** A client's connection, as the server sees it. */

@@ -1,0 +1,180 @@
+/**
+ * Checks Ken's promises at every turn of a running world: K1 at each recovery, K2, K3 and K4 at each message that is
+ * consumed, K5 at each acknowledgement, K9 at each timer. Also keeps the history that the reference run needs.
+ *
+ * K7 is checked in simulated-machine.ts, K10 in simulated-client.ts, and K2 for outside effects in world.ts.
+ */
+import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { TurnClock } from "../../turn/running/active-turn.ts";
+import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import type { TapListener } from "../machines/kernel-tap.ts";
+import type { SimulatedMachine } from "../machines/simulated-machine.ts";
+import type { Timeline } from "../time/timeline.ts";
+import type { ChannelHistory, Consumed, NodeHistory, RecordedTurn, TurnHistory } from "./turn-history.ts";
+import { inputInWords, outputsInWords } from "../machines/turn-in-words.ts";
+
+export interface InvariantPorts {
+  readonly timeline: Timeline;
+  readonly history: TurnHistory;
+  machine(node: string): SimulatedMachine | undefined;
+  violated(property: string, what: string): void;
+  /** The world is in a state on which its properties must be checked. */
+  settled(): void;
+  /** A process of the node has begun to live. */
+  lives(): void;
+  /** Filled with the handlers that run, if somebody wants to know. */
+  readonly ran: Set<string> | undefined;
+  /** False after a node has lost data or gone back to an old backup: then message numbers begin again. */
+  channelsHold(): boolean;
+}
+
+/** Another node, and the messages between it and this one. */
+interface Peer {
+  readonly machine: SimulatedMachine;
+  readonly sent: ChannelHistory;
+  readonly received: ChannelHistory;
+  /** How many of the messages sent to it were consumed by durable turns, as of the last check. */
+  durablyConsumed: number;
+}
+
+export class InvariantWatch implements TapListener {
+  readonly #ports: InvariantPorts;
+  readonly #machine: SimulatedMachine;
+  readonly #history: NodeHistory;
+  readonly #peers = new Map<string, Peer>();
+  /** The description of the running turn, for the trace. */
+  #words = "";
+
+  constructor(machine: SimulatedMachine, ports: InvariantPorts) {
+    this.#machine = machine;
+    this.#ports = ports;
+    this.#history = ports.history.node(machine.name);
+  }
+
+  /** Undefined if the world has no node of this name. */
+  #peer(name: string): Peer | undefined {
+    let peer = this.#peers.get(name);
+    if (peer !== undefined) return peer;
+    const { history, machine: machineOf } = this.#ports;
+    const machine = machineOf(name);
+    const sent = history.channel(this.#machine.name, name);
+    if (machine === undefined || sent === undefined) return undefined;
+    peer = { machine, sent, received: history.channel(name, this.#machine.name)!, durablyConsumed: 0 };
+    this.#peers.set(name, peer);
+    return peer;
+  }
+
+  recovered(lastTurn: number): void {
+    const { name, durable } = this.#machine;
+    const { history, violated, timeline } = this.#ports;
+    if (lastTurn > 0) timeline.note(name, `recovers up to turn ${lastTurn}`);
+    if (lastTurn < durable)
+      violated(
+        "K1 what was durable is recovered",
+        `${name} recovers up to turn ${lastTurn}, and turn ${durable} was durable`,
+      );
+    history.cut(name, lastTurn);
+  }
+
+  lives(kernel: Kernel): void {
+    this.#machine.kernel = kernel;
+    this.#ports.lives();
+    // The acknowledgements that a recovered node believes in are not sent again, so they are checked here.
+    for (const { peer, acknowledged } of kernel.channels.all())
+      if (acknowledged > 0) this.acknowledged(peer, acknowledged);
+  }
+
+  begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void {
+    const { name } = this.#machine;
+    this.#ports.ran?.add(handlerOf(input, this.#machine.kernel!.state));
+    if (this.#ports.timeline.trace !== undefined)
+      this.#words = inputInWords(input, consumed, this.#machine.kernel!.state);
+    const { violated, channelsHold } = this.#ports;
+    if (consumed.kind === "timer") {
+      const dueAt = this.#machine.kernel?.state.timers.get(consumed.id)?.dueAt;
+      if (dueAt !== undefined && dueAt > clock.now)
+        violated(
+          "K9 a timer is never early",
+          `${name}: timer ${consumed.id} fires ${dueAt - clock.now} ms before it is due`,
+        );
+    }
+    if (consumed.kind !== "message" || !channelsHold()) return;
+    const { received, machine: sender } = this.#peer(consumed.from)!;
+    const number = received.consumed.length + 1;
+    const sent = received.sent[number - 1];
+    if (sent === undefined)
+      violated(
+        "K3 a message is consumed once",
+        `${name} is about to consume message ${number} of ${consumed.from}, which no surviving turn has sent: ${handlerOf(input, this.#machine.kernel!.state)}`,
+      );
+    else if (sender.durable < sent.turn)
+      violated(
+        "K2 nothing leaves before it is durable",
+        `${name} is about to consume message ${number} of ${consumed.from}, sent by turn ${sent.turn}, and only ${sender.durable} is durable there`,
+      );
+    else if (Buffer.compare(sent.payload, consumed.payload) !== 0)
+      violated(
+        "K4 a channel is consumed in order",
+        `${name} is about to consume another message ${number} of ${consumed.from} than was sent`,
+      );
+  }
+
+  ran(ran: Omit<RecordedTurn, "order" | "node">): void {
+    const { history, timeline } = this.#ports;
+    const { name } = this.#machine;
+    const { clock, wallMs, randoms, consumed, outputs, parked } = ran;
+    history.add(this.#history, {
+      order: history.nextOrder(),
+      node: name,
+      clock,
+      wallMs,
+      randoms,
+      consumed,
+      outputs,
+      parked,
+    });
+    for (const { node, payload } of outputs.messages)
+      this.#peer(node)?.sent.sent.push({ turn: clock.turnNumber, payload });
+    if (consumed.kind === "message") this.#peer(consumed.from)!.received.consumed.push(clock.turnNumber);
+    if (timeline.trace !== undefined) {
+      const words = consumed.kind === "birth" || consumed.kind === "restart" ? consumed.kind : this.#words;
+      timeline.note(
+        name,
+        `turn ${clock.turnNumber}  ${words}${parked === undefined ? "" : " (parked)"}${outputsInWords(outputs)}`,
+      );
+    }
+    timeline.hash.int(clock.turnNumber);
+    for (const { payload } of outputs.messages) timeline.hash.bytes(payload);
+  }
+
+  failed(input: TurnInput, error: unknown): void {
+    const handler = handlerOf(input, this.#machine.kernel!.state);
+    if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
+      return this.#ports.violated(error.code, `${this.#machine.name}: ${handler}: ${error.message}`);
+    this.#ports.violated(
+      "no handler throws",
+      `${this.#machine.name}: ${handler} threw ${stackOf(error) ?? messageOf(error)}`,
+    );
+  }
+
+  /** This node believes that a peer has durably consumed the messages up to this one, and will not send them again. */
+  acknowledged(name: string, number: number): void {
+    const peer = this.#peer(name);
+    if (peer === undefined || number <= peer.durablyConsumed || !this.#ports.channelsHold()) return;
+    const { sent, machine } = peer;
+    let known = peer.durablyConsumed;
+    while (known < sent.consumed.length && sent.consumed[known]! <= machine.durable) known++;
+    peer.durablyConsumed = known;
+    this.#ports.history.settle(sent, known);
+    if (number > known)
+      this.#ports.violated(
+        "K5 an acknowledgement is honest",
+        `${this.#machine.name} was told that ${name} has consumed message ${number}, and durable is only message ${known}`,
+      );
+  }
+
+  settled(): void {
+    this.#ports.settled();
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * Lists the work that is left in a world: to find out whether it is quiet, and to report what is stuck when it should
+ * be.
+ */
+import { handlerOf } from "../../turn/running/turn-input.ts";
+import type { SimulatedClient } from "./simulated-client.ts";
+import type { SimulatedMachine } from "../machines/simulated-machine.ts";
+
+/** Maps a name, which stays the same while the work is pending, to a description. */
+export type Pending = ReadonlyMap<string, string>;
+
+/**
+ * One-shot timers count if they are due within `timersWithinMs` by the clock of their node; periodic timers count only
+ * if they are overdue.
+ */
+export function pendingWork(
+  machines: Iterable<SimulatedMachine>,
+  clients: Iterable<SimulatedClient>,
+  timersWithinMs: number,
+): Pending {
+  const pending = new Map<string, string>();
+  const gone = new Set<string>();
+  const alive: SimulatedMachine[] = [];
+  const known = new Set<string>();
+  for (const machine of machines) {
+    known.add(machine.name);
+    if (machine.hasDeparted) gone.add(machine.name);
+    else alive.push(machine);
+  }
+  for (const machine of alive) addNode(pending, machine, { gone, known }, timersWithinMs);
+  for (const client of clients) {
+    const call = client.calls[client.answers.length];
+    if (call !== undefined && !gone.has(call.node))
+      pending.set(
+        `call ${client.name} ${client.answers.length}`,
+        `${client.name} waits for the answer of ${call.node}/${call.service}.${call.method}`,
+      );
+    else if (call === undefined && !client.isDone) pending.set(`again ${client.name}`, `${client.name} asks again`);
+  }
+  return pending;
+}
+
+function addNode(
+  pending: Map<string, string>,
+  { name, kernel, isReady }: SimulatedMachine,
+  { gone, known }: { readonly gone: ReadonlySet<string>; readonly known: ReadonlySet<string> },
+  timersWithinMs: number,
+): void {
+  if (kernel === undefined || !isReady) {
+    pending.set(`start ${name}`, `${name} has not come up`);
+    if (kernel === undefined) return;
+  }
+  const { state } = kernel;
+  if (kernel.durable < kernel.executed)
+    pending.set(`durable ${name} ${kernel.executed}`, `turn ${kernel.executed} of ${name} is not durable`);
+  for (const { peer, sent, acknowledged, executed, inbox } of kernel.channels.all()) {
+    if (gone.has(peer)) continue;
+    if (sent > acknowledged)
+      pending.set(
+        `message ${name} ${peer} ${acknowledged + 1}`,
+        known.has(peer)
+          ? `message ${acknowledged + 1} of ${name} to ${peer} is not acknowledged`
+          : `${name} waits for ${peer}, which is not in this world`,
+      );
+    if (inbox.length > 0)
+      pending.set(
+        `inbox ${name} ${peer} ${executed + 1}`,
+        `message ${executed + 1} of ${peer} waits at ${name} for its turn`,
+      );
+  }
+  for (const id of state.local.keys())
+    pending.set(`local ${name} ${id}`, `a message of ${name} to itself: ${handlerOf({ kind: "local", id }, state)}`);
+  for (const [key, effect] of state.effects)
+    pending.set(`effect ${name} ${key}`, `an effect of ${name}: ${effect.name}`);
+  const until = kernel.clock.now + timersWithinMs;
+  for (const [id, timer] of state.timers)
+    if (timer.dueAt <= (timer.periodMs === 0 ? until : kernel.clock.now - timer.periodMs))
+      pending.set(
+        `timer ${name} ${id} ${timer.dueAt}`,
+        `a timer of ${name}: ${handlerOf({ kind: "timer", id }, state)}`,
+      );
+}
+
+/** The one-shot timer that is due first. */
+export function nextTimer(
+  machines: Iterable<SimulatedMachine>,
+): { readonly inMs: number; readonly what: string } | undefined {
+  let next: { readonly inMs: number; readonly what: string } | undefined;
+  for (const { name, kernel, hasDeparted } of machines) {
+    if (kernel === undefined || hasDeparted) continue;
+    const { state, clock } = kernel;
+    for (const [id, { dueAt, periodMs }] of state.timers) {
+      const inMs = dueAt - clock.now;
+      if (periodMs === 0 && inMs > 0 && inMs < (next?.inMs ?? Infinity))
+        next = { inMs, what: `a timer of ${name}, ${handlerOf({ kind: "timer", id }, state)}` };
+    }
+  }
+  return next;
+}
+
+/**
+ * Some periodic timers never stop. So a world that has any is never quiet, and is run for a while longer to show their
+ * effects.
+ */
+export function hasPeriodicTimers(machines: Iterable<SimulatedMachine>): boolean {
+  for (const { kernel, hasDeparted } of machines) {
+    if (kernel === undefined || hasDeparted) continue;
+    for (const { periodMs } of kernel.state.timers.values()) if (periodMs > 0) return true;
+  }
+  return false;
+}

@@ -1,0 +1,149 @@
+/**
+ * Checks a world's properties during one run. "always" is checked after every turn and every answer; the others are
+ * judged at the end of the run.
+ */
+import { unexplained, type SequentialModel, type TimedCall } from "../world/linearizability.ts";
+import { bytesOf, valuesOf } from "../world/message-copies.ts";
+import { wrongStep } from "../world/value-words.ts";
+import {
+  isLiveness,
+  isOfStates,
+  type LinearizableProperty,
+  type Predicate,
+  type StateProperty,
+  type StepProperty,
+  type WayProperty,
+  type AnyProperty,
+  type WorldView,
+} from "../world/world-definition.ts";
+
+interface Watched {
+  readonly property: WayProperty;
+  /** The property has held at least once. For "leadsTo": `holds` has followed each time that `from` held. */
+  isMet: boolean;
+}
+
+interface WatchedStep {
+  readonly property: StepProperty;
+  /** What it read last, as a copy. */
+  before: readonly unknown[] | undefined;
+}
+
+export interface PropertyListener {
+  violated(property: string, what: string): void;
+  /**
+   * A predicate threw. As this happens within a step of a node, it has to be reported separately: it is not a failure
+   * of that node.
+   */
+  threw(error: unknown): void;
+  /** The calls of all clients to services of this name, or to all. */
+  calls(service: string | undefined): readonly TimedCall[];
+  /** A `sometimes` property holds, for the first time in this run. */
+  reached(property: string): void;
+}
+
+export class PropertyWatch {
+  readonly #view: WorldView;
+  readonly #always: readonly StateProperty[];
+  /** The `sometimes` properties that have not held yet. */
+  #unreached: readonly StateProperty[];
+  readonly #steps: readonly WatchedStep[];
+  readonly #linearizable: readonly LinearizableProperty[];
+  readonly #ways: Watched[];
+  readonly #listener: PropertyListener;
+
+  constructor(properties: readonly AnyProperty[], view: WorldView, listener: PropertyListener) {
+    this.#view = view;
+    this.#listener = listener;
+    const ofStates = properties.filter(isOfStates);
+    this.#always = ofStates.filter(({ kind }) => kind === "always");
+    this.#unreached = ofStates.filter(({ kind }) => kind === "sometimes");
+    this.#steps = properties
+      .filter((property) => property.kind === "step")
+      .map((property) => ({ property, before: undefined }));
+    this.#linearizable = properties.filter((property) => property.kind === "linearizable");
+    this.#ways = properties.filter(isLiveness).map((property) => ({ property, isMet: property.kind === "leadsTo" }));
+  }
+
+  /** Call it after each turn and each answer to a client. */
+  look(): void {
+    for (const { name, holds } of this.#always) {
+      const answer = this.#ask(holds);
+      if (answer !== true) this.#listener.violated(name, answer === false ? "it does not hold" : answer);
+    }
+    for (const step of this.#steps) this.#lookAtStep(step);
+    for (const property of this.#unreached) {
+      if (this.#ask(property.holds) !== true) continue;
+      this.#unreached = this.#unreached.filter((each) => each !== property);
+      this.#listener.reached(property.name);
+    }
+    for (const watched of this.#ways) {
+      const { property } = watched;
+      if (property.kind === "leadsTo") {
+        if (watched.isMet && this.#ask(property.from) === true) watched.isMet = false;
+        if (!watched.isMet && this.#ask(property.holds) === true) watched.isMet = true;
+      } else if (property.kind === "eventually" && !watched.isMet) watched.isMet = this.#ask(property.holds) === true;
+    }
+  }
+
+  #lookAtStep(step: WatchedStep): void {
+    const { name, read, holds } = step.property;
+    const after = this.#try(() => valuesOf(bytesOf([read(this.#view)], `what ${JSON.stringify(name)} reads`)));
+    const { before } = step;
+    step.before = after;
+    if (before === undefined || after === undefined) return;
+    const answer = this.#try(() => holds(before[0], after[0])) ?? true;
+    if (answer !== true) this.#listener.violated(name, answer || wrongStep(before[0], after[0]));
+  }
+
+  /** Call it when a node has started again: turns that were not durable yet are undone, which is no step. */
+  startedAgain(): void {
+    for (const step of this.#steps) step.before = undefined;
+  }
+
+  /** Whether some property still has to come true. */
+  get isOwed(): boolean {
+    return this.#ways.some(({ property, isMet }) =>
+      property.kind === "eventuallyAlways" ? this.#ask(property.holds) !== true : !isMet,
+    );
+  }
+
+  /** Call it at the end of the run, when no more events are expected. `why`: added to what has not come true. */
+  end(why = ""): void {
+    // This is the first check for a world that has had no turns except births.
+    this.look();
+    for (const { name, model } of this.#linearizable) this.#judge(name, model);
+    for (const { property, isMet } of this.#ways) {
+      if (property.kind === "eventuallyAlways") {
+        const answer = this.#ask(property.holds);
+        if (answer !== true)
+          this.#listener.violated(property.name, `${answer === false ? "it does not hold in the end" : answer}${why}`);
+      } else if (!isMet)
+        this.#listener.violated(
+          property.name,
+          `${property.kind === "leadsTo" ? "what it leads from held, and what it leads to has not held since" : "it has never held"}${why}`,
+        );
+    }
+  }
+
+  #judge(name: string, model: SequentialModel): void {
+    const calls = this.#listener.calls(model.service);
+    if (calls.some(({ method }) => Object.hasOwn(model.calls, method))) this.#listener.reached(name);
+    const what = this.#try(() => unexplained(calls, model));
+    if (what !== undefined) this.#listener.violated(name, what);
+  }
+
+  #ask(predicate: Predicate): boolean | string {
+    return this.#try(() => predicate(this.#view)) ?? true;
+  }
+
+  /** Undefined if it throws. */
+  #try<T>(work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      this.#listener.threw(error);
+      return undefined;
+    }
+  }
+}

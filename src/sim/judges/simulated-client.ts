@@ -1,0 +1,184 @@
+/**
+ * A client of the world. It makes its calls one after the other, in one session. Like node/client.ts, it repeats a call
+ * with the same number if the node died or was not ready, or if the answer was lost on the way (K10).
+ */
+import type { Outcome } from "../../base/rejection.ts";
+import { between, chance } from "../time/choices.ts";
+import { graphDifference } from "./graph-difference.ts";
+import { bytesOf, copyOfOutcome, valuesOf } from "../world/message-copies.ts";
+import type { SimulatedMachine } from "../machines/simulated-machine.ts";
+import type { SimulatedProcess } from "../machines/simulated-process.ts";
+import type { TimedCall } from "../world/linearizability.ts";
+import { outcomeInWords } from "../world/value-words.ts";
+import type { Timeline } from "../time/timeline.ts";
+import type { ClientCall } from "../world/world-definition.ts";
+
+export interface ClientPorts {
+  readonly timeline: Timeline;
+  /** The session's name. */
+  readonly id: string;
+  readonly name: string;
+  machine(node: string): SimulatedMachine;
+  /** The longest time between an answer and the next call. */
+  thinkMs(): number;
+  /**
+   * How many of a thousand answers are lost on the way. The same number of answers that did arrive are asked for once
+   * more.
+   */
+  lostPerMille(): number;
+  violated(property: string, what: string): void;
+  /** Called after each new answer. */
+  answered(): void;
+  /** Given if the calls depend on the answers: the call after these. */
+  nextCall?(answers: readonly Outcome<unknown>[]): ClientCall | undefined;
+}
+
+export interface EncodedCall {
+  readonly node: string;
+  readonly service: string;
+  readonly method: string;
+  readonly args: Uint8Array;
+}
+
+const retryMs = 50;
+const wayMs = 0.1;
+/** Errors that mean that the node could not take the request yet. They say nothing about its outcome. */
+const passing: ReadonlySet<string> = new Set(["MK_HELD_BACK", "MK_CLIENT_STOPPED", "MK_KEYS_FULL", "MK_OUTBOX_FULL"]);
+
+export class SimulatedClient {
+  readonly id: string;
+  readonly name: string;
+  readonly calls: EncodedCall[];
+  readonly answers: Outcome<unknown>[] = [];
+  /** The times of each answered call, in simulated ms. */
+  readonly times: { readonly askedAtMs: number; readonly answeredAtMs: number }[] = [];
+  tries = 0;
+  /** When the present call was first made. */
+  madeAtMs = 0;
+  readonly #ports: ClientPorts;
+  /** The process that has to answer the present call. */
+  #asked: SimulatedProcess | undefined;
+  #isAskingAgain = false;
+
+  constructor(ports: ClientPorts, calls: readonly ClientCall[]) {
+    this.#ports = ports;
+    this.id = ports.id;
+    this.name = ports.name;
+    this.calls = calls.map(encoded);
+    this.#decide();
+  }
+
+  #decide(): void {
+    const next = this.#ports.nextCall?.(this.answers);
+    if (next !== undefined) this.calls.push(encoded(next));
+  }
+
+  get made(): ClientCall[] {
+    return this.calls.map(({ args, ...call }) => ({ ...call, args: valuesOf(args) }));
+  }
+
+  /** Its calls to services of this name, or to all, with what it knows of each. */
+  history(service: string | undefined): TimedCall[] {
+    const asked = this.waitsSinceMs;
+    return this.calls.flatMap((call, at) => {
+      const askedAtMs = this.times[at]?.askedAtMs ?? (at === this.answers.length ? asked : undefined);
+      if (askedAtMs === undefined || call.service !== (service ?? call.service)) return [];
+      const noted = { client: this.name, method: call.method, args: valuesOf(call.args), askedAtMs };
+      const outcome = this.answers[at];
+      return [outcome === undefined ? noted : { ...noted, outcome, answeredAtMs: this.times[at]!.answeredAtMs }];
+    });
+  }
+
+  get isDone(): boolean {
+    return this.answers.length === this.calls.length && !this.#isAskingAgain;
+  }
+
+  /** When the unanswered call was made; undefined if there is none. */
+  get waitsSinceMs(): number | undefined {
+    return this.answers.length < this.calls.length && this.madeAtMs > (this.times.at(-1)?.answeredAtMs ?? 0)
+      ? this.madeAtMs
+      : undefined;
+  }
+
+  start(): void {
+    if (this.isDone) return;
+    const { timeline, thinkMs } = this.#ports;
+    timeline.after(between(timeline.choices, 0, thinkMs(), "think time"), undefined, () => {
+      this.madeAtMs = timeline.nowMs;
+      this.#ask();
+    });
+  }
+
+  /** The number of the present call, from 1. */
+  get #number(): number {
+    return this.answers.length + (this.#isAskingAgain ? 0 : 1);
+  }
+
+  #ask(): void {
+    const { timeline, machine } = this.#ports;
+    const call = this.calls[this.#number - 1]!;
+    const node = machine(call.node);
+    if (node.hasDeparted) return;
+    const process = node.reached();
+    if (process === undefined) return this.#later();
+    this.tries++;
+    this.#asked = process;
+    const number = this.#number;
+    timeline.after(wayMs, process, () => {
+      process.driver!.submit(
+        {
+          service: call.service,
+          method: call.method,
+          args: valuesOf(call.args),
+          via: "client",
+          session: { id: this.id, number, acknowledged: number - 1 },
+        },
+        (outcome) => {
+          process.boundary("answer");
+          timeline.after(wayMs, undefined, () => this.#answered(process, number, outcome));
+        },
+      );
+    });
+  }
+
+  #later(): void {
+    this.#asked = undefined;
+    this.#ports.timeline.after(retryMs, undefined, () => this.#ask());
+  }
+
+  /** Call it when a process has ended. The client then repeats a call that this process had not answered. */
+  processEnded(process: SimulatedProcess): void {
+    if (this.#asked === process) this.#later();
+  }
+
+  #answered(process: SimulatedProcess, number: number, outcome: Outcome<unknown>): void {
+    // The answer belongs to an earlier try, which was given up.
+    if (this.#asked !== process || number !== this.#number) return;
+    const { timeline, lostPerMille } = this.#ports;
+    if (!outcome.ok && "code" in outcome.error && passing.has(String(outcome.error.code))) return this.#later();
+    if (chance(timeline.choices, lostPerMille(), "lost answer")) return this.#later();
+    this.#asked = undefined;
+    const copy = copyOfOutcome(outcome);
+    if (this.#isAskingAgain) {
+      this.#isAskingAgain = false;
+      const difference = graphDifference(this.answers.at(-1), copy, "the answer");
+      if (difference !== undefined)
+        this.#ports.violated("K10 an answer does not change", `call ${number} of ${this.name}: ${difference}`);
+    } else {
+      this.answers.push(copy);
+      this.times.push({ askedAtMs: this.madeAtMs, answeredAtMs: timeline.nowMs });
+      this.#decide();
+      if (timeline.trace !== undefined) timeline.note("", `${this.name} is answered ${outcomeInWords(copy)}`);
+      this.#ports.answered();
+      if (chance(timeline.choices, lostPerMille(), "asked again")) {
+        this.#isAskingAgain = true;
+        return this.#later();
+      }
+    }
+    this.start();
+  }
+}
+
+function encoded({ node, service, method, args }: ClientCall): EncodedCall {
+  return { node, service, method, args: bytesOf(args, `${service}.${method}`) };
+}

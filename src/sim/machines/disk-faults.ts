@@ -1,0 +1,101 @@
+/**
+ * The faults of one machine's disk, and what a power loss leaves on it. The faults are injected through the hooks of a
+ * simulated disk, which is in memory-disk.ts.
+ */
+import type { DiskOperation } from "../../log/disk/disk.ts";
+import { between, type ChoiceSource } from "../time/choices.ts";
+import type { Fault } from "./memory-disk.ts";
+import type { Kept, UnsyncedOperation } from "./unsynced-operations.ts";
+
+/** Which operations that no sync has covered survive a power loss. "torn": only some sectors of the writes. */
+export type PowerOutcome = "none" | "all" | "prefix" | "one missing" | "one kept" | "some" | "torn";
+export const powerOutcomes: readonly PowerOutcome[] = [
+  "none",
+  "all",
+  "prefix",
+  "one missing",
+  "one kept",
+  "some",
+  "torn",
+];
+
+/** The longest time that a sync takes. A slower disk would be a broken one. */
+const slowestMs = 5_000;
+
+export class DiskFaults {
+  readonly #choices: ChoiceSource;
+  syncLeastMs: number;
+  syncMostMs: number;
+  /** By which factor syncs are slower. */
+  slowness = 1;
+  /** How many of the next operations of each kind fail. */
+  failing = { sync: 0, write: 0, read: 0 };
+  /** A fault of the disk has occurred, so a node that stops because of its disk is right. */
+  met = false;
+
+  constructor(choices: ChoiceSource, syncLeastMs: number, syncMostMs: number) {
+    this.#choices = choices;
+    this.syncLeastMs = syncLeastMs;
+    this.syncMostMs = syncMostMs;
+  }
+
+  syncMs(): number {
+    return Math.min(slowestMs, between(this.#choices, this.syncLeastMs, this.syncMostMs, "sync time") * this.slowness);
+  }
+
+  fault(operation: DiskOperation): Fault {
+    const { failing } = this;
+    const kind =
+      operation === "sync" || operation === "sync-directory"
+        ? "sync"
+        : operation === "write" || operation === "read"
+          ? operation
+          : undefined;
+    if (kind === undefined || failing[kind] === 0) return null;
+    failing[kind]--;
+    this.met = true;
+    return "EIO";
+  }
+
+  heal(): void {
+    this.slowness = 1;
+    this.failing = { sync: 0, write: 0, read: 0 };
+  }
+}
+
+/** Decides for each of `count` operations what survives of it. */
+export function keepAfterPowerLoss(
+  choices: ChoiceSource,
+  outcome: PowerOutcome,
+  count: number,
+): (operation: UnsyncedOperation, index: number) => Kept {
+  const at = choices.choose(count + 1, "power loss");
+  switch (outcome) {
+    case "none":
+      return () => false;
+    case "all":
+      return () => true;
+    case "prefix":
+      return (_, index) => index < at;
+    case "one missing":
+      return (_, index) => index !== at;
+    case "one kept":
+      return (_, index) => index === at;
+    case "some":
+      return () => choices.choose(2, "power loss") === 1;
+    case "torn":
+      return (operation) => {
+        const way = choices.choose(4, "power loss");
+        if (operation.kind !== "write" || way < 2) return way === 0;
+        if (way === 2) return { firstBytes: choices.choose(operation.bytes.length + 1, "power loss") };
+        const kept = new Map<number, boolean>();
+        return {
+          sectors: (sector) => {
+            let isKept = kept.get(sector);
+            if (isKept === undefined) kept.set(sector, (isKept = choices.choose(2, "power loss") === 1));
+            return isKept;
+          },
+        };
+      };
+  }
+}

@@ -1,0 +1,236 @@
+/**
+ * Observes a kernel from outside: which turn consumed which input, with which clock and random numbers, and with which
+ * result. It wraps the kernel's own methods, so the kernel need not know about it. It changes nothing, but also tells
+ * the guards (turn-guards.ts) when a turn runs.
+ */
+import { assert } from "../../base/assert.ts";
+import type { TimeOfStep } from "../../kernel/time/kernel-clock.ts";
+import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
+import type { KernelInput } from "../../kernel/contract/kernel-input.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { NextTurn } from "../../kernel/waiting/turn-queue.ts";
+import type { TurnClock } from "../../turn/running/active-turn.ts";
+import type { TurnResult } from "../../turn/executor.ts";
+import type { TurnInput } from "../../turn/running/turn-input.ts";
+import { copyOfOutcome } from "../world/message-copies.ts";
+import { guardTurn, type GuardedTurn } from "../time/turn-guards.ts";
+import type { Consumed, RecordedTurn } from "../judges/turn-history.ts";
+
+export interface TapListener {
+  /** The kernel has run the first turn of this process. */
+  lives(kernel: Kernel): void;
+  /** The turns up to this one were recovered; the restart turn is next, or after 0 the birth. */
+  recovered(lastTurn: number): void;
+  /** Called before the turn, while its input is still in the queue. */
+  begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void;
+  /** The executor has committed the turn; the kernel has not recorded it yet. */
+  ran(turn: Omit<RecordedTurn, "order" | "node">): void;
+  /** The kernel has accepted a peer's word that it has consumed the messages up to this one. */
+  acknowledged(peer: string, number: number): void;
+  /** The handler threw, and its turn was undone. */
+  failed(input: TurnInput, error: unknown): void;
+  /** Called between two turns: heap, channels and tables are consistent. */
+  settled(): void;
+}
+
+export interface TapPorts {
+  readonly kernel: Kernel;
+  wallMs(): number;
+  /** The world's source of random numbers. */
+  random(): number;
+  readonly listener: TapListener;
+}
+
+export class KernelTap {
+  readonly #kernel: Kernel;
+  readonly #listener: TapListener;
+  readonly #wallMs: () => number;
+  readonly #guarded: GuardedTurn;
+  readonly #random: () => number;
+  #randoms: number[] = [];
+  #turnWallMs = 0;
+  #next: NextTurn | undefined;
+  /** A turn has run and the kernel may not have recorded it yet. */
+  #unsettled = false;
+  #isRunning = false;
+  /** For requests under way, by the driver's number: up to which call the client has its answers. */
+  readonly #acknowledged = new Map<number, number>();
+
+  constructor({ kernel, wallMs, random, listener }: TapPorts) {
+    this.#kernel = kernel;
+    this.#listener = listener;
+    this.#wallMs = wallMs;
+    this.#random = random;
+    const tap = this;
+    this.#guarded = {
+      get wallMs() {
+        return tap.#turnWallMs;
+      },
+      random: () => tap.random(),
+    };
+    this.#tapStep();
+    this.#tapChannels();
+    this.#tapQueue();
+    this.#tapExecutor();
+  }
+
+  /** The source of random numbers to pass in the kernel's options. */
+  random(): number {
+    const drawn = this.#random();
+    if (this.#isRunning) this.#randoms.push(drawn);
+    return drawn;
+  }
+
+  #tapStep(): void {
+    const kernel = this.#kernel;
+    const step = kernel.step.bind(kernel);
+    kernel.step = (input: KernelInput, time: TimeOfStep): KernelEffect[] => {
+      if (input.kind === "request" && input.session !== undefined)
+        this.#acknowledged.set(input.request, input.session.acknowledged);
+      const effects = step(input, time);
+      this.#settle();
+      return effects;
+    };
+  }
+
+  #tapChannels(): void {
+    const { channels } = this.#kernel;
+    const acknowledge = channels.acknowledge.bind(channels);
+    channels.acknowledge = (channel, number) => {
+      const isPossible = acknowledge(channel, number);
+      if (isPossible) this.#listener.acknowledged(channel.peer, channel.acknowledged);
+      return isPossible;
+    };
+  }
+
+  #tapQueue(): void {
+    const { queue } = this.#kernel;
+    const next = queue.next.bind(queue);
+    queue.next = () => (this.#next = this.#ask(next));
+  }
+
+  #ask(queue: () => NextTurn | undefined): NextTurn | undefined {
+    this.#settle();
+    // Guards of deferred messages are evaluated here. They are code of the program, so they get the same protection as
+    // turns.
+    this.#turnWallMs = this.#wallMs();
+    guardTurn(this.#guarded);
+    try {
+      return queue();
+    } finally {
+      guardTurn(undefined);
+    }
+  }
+
+  #settle(): void {
+    if (!this.#unsettled) return;
+    this.#unsettled = false;
+    this.#listener.settled();
+  }
+
+  #tapExecutor(): void {
+    const { executor } = this.#kernel;
+    const { run, park, birth, restart } = {
+      run: executor.run.bind(executor),
+      park: executor.park.bind(executor),
+      birth: executor.birth.bind(executor),
+      restart: executor.restart.bind(executor),
+    };
+    executor.run = (input, writer, clock, options) => {
+      const consumed = this.#consumed(input);
+      this.#listener.begins(input, consumed, clock);
+      const result = this.#guard(() => run(input, writer, clock, options));
+      if (result.kind === "failed") this.#listener.failed(input, result.error);
+      else {
+        if (result.kind === "committed" && result.threw !== undefined) this.#listener.failed(input, result.threw);
+        this.#ran(consumed, clock, result, undefined);
+      }
+      return result;
+    };
+    executor.park = (input, outcome, writer, clock, options) => {
+      // Within a turn, the executor itself parks an input that was refused. That is part of the turn and not another
+      // one.
+      if (this.#isRunning) return park(input, outcome, writer, clock, options);
+      const consumed = this.#consumed(input);
+      const result = this.#guard(() => park(input, outcome, writer, clock, options));
+      this.#ran(consumed, clock, result, { outcome, options });
+      return result;
+    };
+    executor.birth = (root, writer, clock) => {
+      // A process before may have died with a birth that was not durable.
+      this.#listener.recovered(0);
+      return this.#life({ kind: "birth", incarnation: root.incarnation }, clock, () => birth(root, writer, clock));
+    };
+    executor.restart = (writer, clock, work) => {
+      // A record about the end of the last process may lie between.
+      this.#listener.recovered(this.#kernel.durable);
+      return this.#life({ kind: "restart" }, clock, () => restart(writer, clock, work));
+    };
+  }
+
+  #life(consumed: Consumed, clock: TurnClock, run: () => TurnResult): TurnResult {
+    const result = this.#guard(run);
+    this.#listener.lives(this.#kernel);
+    this.#ran(consumed, clock, result, undefined);
+    return result;
+  }
+
+  #guard(run: () => TurnResult): TurnResult {
+    this.#turnWallMs = this.#wallMs();
+    if (this.#randoms.length > 0) this.#randoms = [];
+    this.#isRunning = true;
+    guardTurn(this.#guarded);
+    try {
+      return run();
+    } finally {
+      this.#isRunning = false;
+      guardTurn(undefined);
+    }
+  }
+
+  #ran(consumed: Consumed, clock: TurnClock, result: TurnResult, parked: RecordedTurn["parked"]): void {
+    // A request without a key that has changed nothing: no other turn depends on it, and the next one has its number.
+    if (result.kind === "read") return;
+    assert(result.kind === "committed", "a failed turn is undone");
+    this.#unsettled = true;
+    this.#listener.ran({
+      clock,
+      wallMs: this.#turnWallMs,
+      randoms: this.#randoms,
+      consumed,
+      outputs: result.outputs,
+      parked,
+    });
+  }
+
+  #consumed(input: TurnInput): Consumed {
+    const { channel } = this.#next?.input === input ? this.#next : {};
+    if (channel !== undefined) return { kind: "message", from: channel.peer, payload: channel.inbox.peek()! };
+    switch (input.kind) {
+      case "request": {
+        const { origin } = input.request;
+        assert(origin.kind === "external", "a request comes from outside");
+        // Only the clients of a world have sessions. Other requests are never run again for comparison.
+        const [, client = "", number] = origin.key?.split(" ") ?? [];
+        const acknowledged = this.#acknowledged.get(origin.request) ?? 0;
+        this.#acknowledged.delete(origin.request);
+        return { kind: "call", client, number: Number(number), acknowledged, request: origin.request };
+      }
+      case "local":
+      case "deferred":
+      case "timer":
+        return { kind: input.kind, id: input.id };
+      case "effect":
+        return {
+          kind: "effect",
+          key: input.key,
+          outcome: copyOfOutcome(input.outcome),
+          isDeadly: input.isDeadly === true,
+        };
+      case "system":
+        return { kind: "system", what: input.what };
+      default:
+        throw new Error(`no world has turns of ${input.kind}`);
+    }
+  }
+}

@@ -1,0 +1,450 @@
+/**
+ * A disk in memory that can lose everything that was not synced. Reads see the page cache. Besides that, the disk keeps
+ * what a power loss would leave: the durable image and, in order, the operations that no sync has covered, also those
+ * on directories.
+ *
+ * `crash` returns the disk after a power loss, with any choice of those operations; `restart` returns it after the
+ * process alone has died. The operations of a failed sync stay uncovered for good: later syncs succeed without them, as
+ * on Linux. Any operation can be made to fail or to be the last. The disk uses no randomness, and no time except what
+ * its owner sets.
+ */
+import { assert } from "../../base/assert.ts";
+import { crc32 } from "../../log/disk/crc32.ts";
+import { DiskError, type Disk, type DiskCallback, type DiskFile, type DiskOperation } from "../../log/disk/disk.ts";
+import { FileImage } from "./file-image.ts";
+import {
+  emptyInode,
+  isData,
+  applyOperation,
+  redo,
+  withoutSuperseded,
+  type Directory,
+  type Inode,
+  type Kept,
+  type UnsyncedOperation,
+} from "./unsynced-operations.ts";
+
+/** Thrown by the operation before which the process dies. */
+export class SimulatedCrash extends Error {
+  override readonly name = "SimulatedCrash";
+}
+
+/** An error code, or "crash"; null for no fault. */
+export type Fault = string | null;
+
+class MemoryFile implements DiskFile {
+  readonly path: string;
+  readonly inode: Inode;
+  readonly writable: boolean;
+  closed = false;
+
+  constructor(path: string, inode: Inode, writable: boolean) {
+    this.path = path;
+    this.inode = inode;
+    this.writable = writable;
+  }
+}
+
+export class MemoryDisk implements Disk {
+  /** Called before every operation. `index` counts them from 0. */
+  fault: ((operation: DiskOperation, path: string, index: number) => Fault) | null = null;
+  /** How long each sync takes on this disk's clock. */
+  syncTakesMs = 0.2;
+  timeMs = 0;
+  /** Replaces the disk's own clock, which only syncs advance. */
+  clock: (() => number) | null = null;
+  /** Called for each sync that blocks the process. */
+  onBlockingSync: () => void = () => {};
+  capacityBytes = Infinity;
+  /** Overwriting needs new space first, as on btrfs. */
+  copiesOnWrite = false;
+  /** Returns whether a file that is being created will never be read. Only the size of such a file is kept. */
+  isUnread: (path: string) => boolean = () => false;
+  operations = 0;
+  readonly counts = new Map<DiskOperation, number>();
+  /**
+   * Receives the completions of background operations. By default they go to a queue that `step` and `settle` empty.
+   */
+  schedule: (complete: () => void) => void = (complete) => this.#queue.push(complete);
+  readonly #queue: (() => void)[] = [];
+  #unsynced: UnsyncedOperation[] = [];
+  readonly #directories = new Map<string, Directory>([["", { cache: new Map(), durable: new Map() }]]);
+  #dead = false;
+
+  // Time and completions
+
+  /** Turns take no time here, so the process is idle all the time. */
+  idleMs(): number {
+    return this.nowMs();
+  }
+
+  nowMs(): number {
+    return this.clock?.() ?? this.timeMs;
+  }
+
+  /** Completes the oldest background operation. Returns false if there is none. */
+  step(): boolean {
+    const complete = this.#queue.shift();
+    complete?.();
+    return complete !== undefined;
+  }
+
+  settle(): void {
+    while (this.step());
+  }
+
+  // Crashes
+
+  get unsynced(): readonly UnsyncedOperation[] {
+    return this.#unsynced;
+  }
+
+  /**
+   * Returns the disk after a power loss. `keep` decides what survives of each unsynced operation. This object does not
+   * change.
+   */
+  crash(keep: (operation: UnsyncedOperation, index: number) => Kept): MemoryDisk {
+    const copyInode = (inode: Inode): Inode => ({ cache: inode.durable.copy(), durable: new FileImage() });
+    const copy = this.#copy(copyInode, (directory) => directory.durable);
+    this.#unsynced.forEach((operation, index) =>
+      redo(operation, copy.inodeOf(operation.inode), keep(operation, index), copy.disk.#directories),
+    );
+    for (const inode of copy.inodes) inode.durable = inode.cache.copy();
+    for (const directory of copy.disk.#directories.values()) directory.durable = new Map(directory.cache);
+    return copy.disk;
+  }
+
+  /**
+   * Returns the disk as the next process finds it if only the process has died: the cache is still there, and still not
+   * durable.
+   */
+  restart(): MemoryDisk {
+    const copyInode = (inode: Inode): Inode => ({ cache: inode.cache.copy(), durable: inode.durable.copy() });
+    const copy = this.#copy(copyInode, (directory) => directory.cache);
+    for (const [path, directory] of this.#directories) {
+      const durable = [...directory.durable].map(([name, inode]) => [name, copy.inodeOf(inode)] as const);
+      copy.disk.#directories.get(path)!.durable = new Map(durable);
+    }
+    copy.disk.#unsynced = this.#unsynced.map((operation) => ({ ...operation, inode: copy.inodeOf(operation.inode) }));
+    return copy.disk;
+  }
+
+  /** Flips one bit, on the medium and in the cache. */
+  flipBit(path: string, bit: number): void {
+    const inode = this.#inode("open", path);
+    for (const image of [inode.cache, inode.durable]) image.flipBit(bit);
+  }
+
+  contents(path: string): Uint8Array {
+    return this.#inode("open", path).cache.contents();
+  }
+
+  // The port
+
+  open(path: string, mode: "read" | "write"): DiskFile {
+    this.#begin("open", path);
+    return new MemoryFile(path, this.#inode("open", path), mode === "write");
+  }
+
+  create(path: string): DiskFile {
+    this.#begin("create", path);
+    const [directory, name] = this.#split("create", path);
+    const entries = this.#directories.get(directory)!.cache;
+    if (entries.has(name) || this.#directories.has(path)) throw new DiskError("EEXIST", "create", path);
+    const inode = emptyInode();
+    if (this.isUnread(path)) inode.isUnread = true;
+    entries.set(name, inode);
+    this.#note({ kind: "link", directory, name, inode, abandoned: false });
+    return new MemoryFile(path, inode, true);
+  }
+
+  close(file: DiskFile): void {
+    const opened = this.#file("close", file);
+    opened.closed = true;
+  }
+
+  read(file: DiskFile, position: number, into: Uint8Array): number {
+    return this.#file("read", file).inode.cache.read(position, into);
+  }
+
+  write(file: DiskFile, position: number, bytes: Uint8Array, start: number, length: number): void {
+    assert((file as MemoryFile).writable, "write to a file open for reading");
+    let code: string | null = null;
+    try {
+      this.#file("write", file);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      code = error.code;
+      length >>= 1;
+    }
+    const { inode } = file as MemoryFile;
+    const growth = this.copiesOnWrite ? length : position + length - inode.cache.size;
+    const room = growth > 0 && this.capacityBytes < Infinity ? this.capacityBytes - this.usedBytes : Infinity;
+    if (growth > room) {
+      code ??= "ENOSPC";
+      length = Math.max(0, length - (growth - room));
+    }
+    if (inode.isUnread === true) inode.cache.size = Math.max(inode.cache.size, position + length);
+    else if (length > 0) this.#write(inode, position, bytes.slice(start, start + length));
+    if (code !== null) throw new DiskError(code, "write", file.path);
+  }
+
+  truncate(file: DiskFile, sizeBytes: number): void {
+    const { inode } = this.#file("truncate", file);
+    inode.cache.resize(sizeBytes);
+    this.#note({ kind: "truncate", inode, size: sizeBytes, abandoned: false });
+  }
+
+  size(file: DiskFile): number {
+    return this.#file("size", file).inode.cache.size;
+  }
+
+  sync(file: DiskFile, callback: DiskCallback): void {
+    const { inode } = this.#fileUnchecked(file);
+    this.#inBackground("sync", file.path, (operation) => isData(operation) && operation.inode === inode, callback);
+  }
+
+  syncNow(file: DiskFile): void {
+    const { inode } = this.#fileUnchecked(file);
+    this.#blocking("sync", file.path, (operation) => isData(operation) && operation.inode === inode);
+  }
+
+  rename(from: string, to: string): void {
+    this.#begin("rename", from);
+    const [directory, oldName] = this.#split("rename", from);
+    const [toDirectory, name] = this.#split("rename", to);
+    assert(directory === toDirectory, "renames stay in their directory");
+    const entries = this.#directories.get(directory)!.cache;
+    const inode = entries.get(oldName);
+    if (inode === undefined) throw new DiskError("ENOENT", "rename", from);
+    entries.delete(oldName);
+    entries.set(name, inode);
+    this.#note({ kind: "rename", directory, from: oldName, name, inode, abandoned: false });
+  }
+
+  unlink(path: string): void {
+    this.#begin("unlink", path);
+    const [directory, name] = this.#split("unlink", path);
+    const entries = this.#directories.get(directory)!.cache;
+    const inode = entries.get(name);
+    if (inode === undefined) throw new DiskError("ENOENT", "unlink", path);
+    entries.delete(name);
+    this.#note({ kind: "unlink", directory, name, inode, abandoned: false });
+  }
+
+  unlinkLater(path: string, callback: DiskCallback): void {
+    let error: DiskError | null = null;
+    try {
+      this.unlink(path);
+    } catch (thrown) {
+      if (!(thrown instanceof DiskError)) throw thrown;
+      error = thrown;
+    }
+    this.schedule(() => callback(error));
+  }
+
+  list(path: string): string[] {
+    this.#begin("list", path);
+    const directory = this.#directories.get(path);
+    if (directory === undefined) throw new DiskError(this.#exists(path) ? "ENOTDIR" : "ENOENT", "list", path);
+    const names = [...directory.cache.keys()];
+    for (const other of this.#directories.keys()) {
+      const below = other.startsWith(`${path}/`) ? other.slice(path.length + 1) : "";
+      if (below !== "" && !below.includes("/")) names.push(below);
+    }
+    return names.sort();
+  }
+
+  kind(path: string): "file" | "directory" | "other" | null {
+    this.#begin("kind", path);
+    return this.#directories.has(path) ? "directory" : this.#exists(path) ? "file" : null;
+  }
+
+  makeDirectory(path: string): void {
+    this.#begin("make-directory", path);
+    for (let at = path.indexOf("/", 1); ; at = path.indexOf("/", at + 1)) {
+      const part = at < 0 ? path : path.slice(0, at);
+      if (this.#exists(part)) throw new DiskError(part === path ? "EEXIST" : "ENOTDIR", "make-directory", path);
+      // New directories are durable at once: the log creates only one, and syncs it before relying on it.
+      if (!this.#directories.has(part)) this.#directories.set(part, { cache: new Map(), durable: new Map() });
+      if (at < 0) return;
+    }
+  }
+
+  syncDirectory(path: string, callback: DiskCallback): void {
+    this.#inBackground(
+      "sync-directory",
+      path,
+      (operation) => !isData(operation) && operation.directory === path,
+      callback,
+    );
+  }
+
+  syncDirectoryNow(path: string): void {
+    this.#blocking("sync-directory", path, (operation) => !isData(operation) && operation.directory === path);
+  }
+
+  /** This disk has no file descriptors that could run out. */
+  holdDirectory(): () => void {
+    return () => {};
+  }
+
+  spareBytes(): number {
+    return this.copiesOnWrite ? Math.max(0, this.capacityBytes - this.usedBytes) : Infinity;
+  }
+
+  crc32(bytes: Uint8Array, seed: number, start: number, end: number): number {
+    return crc32(bytes, seed, start, end);
+  }
+
+  zeros(bytes: Uint8Array): boolean {
+    return bytes.every((byte) => byte === 0);
+  }
+
+  // Inside
+
+  #begin(operation: DiskOperation, path: string): void {
+    if (this.#dead) throw new SimulatedCrash("the process is dead");
+    const index = this.operations++;
+    this.counts.set(operation, (this.counts.get(operation) ?? 0) + 1);
+    const fault = this.fault?.(operation, path, index) ?? null;
+    if (fault === "crash") {
+      this.#dead = true;
+      throw new SimulatedCrash(`before operation ${index}, ${operation} of ${path}`);
+    }
+    if (fault !== null) throw new DiskError(fault, operation, path);
+  }
+
+  /** A sync that fails still takes its time: the error is returned, and reported when the sync ends. */
+  #beginSync(operation: "sync" | "sync-directory", path: string): DiskError | null {
+    try {
+      this.#begin(operation, path);
+      return null;
+    } catch (thrown) {
+      if (!(thrown instanceof DiskError)) throw thrown;
+      return thrown;
+    }
+  }
+
+  #inBackground(
+    operation: "sync" | "sync-directory",
+    path: string,
+    covers: (operation: UnsyncedOperation) => boolean,
+    callback: DiskCallback,
+  ): void {
+    const error = this.#beginSync(operation, path);
+    const covered = this.#unsynced.filter(covers);
+    this.schedule(() => {
+      if (this.#dead) return;
+      this.timeMs += this.syncTakesMs;
+      this.#synced(covered, error);
+      callback(error);
+    });
+  }
+
+  #blocking(
+    operation: "sync" | "sync-directory",
+    path: string,
+    covers: (operation: UnsyncedOperation) => boolean,
+  ): void {
+    const error = this.#beginSync(operation, path);
+    this.timeMs += this.syncTakesMs;
+    this.onBlockingSync();
+    this.#synced(this.#unsynced.filter(covers), error);
+    if (error !== null) throw error;
+  }
+
+  #synced(covered: UnsyncedOperation[], error: DiskError | null): void {
+    if (error !== null) {
+      for (const operation of covered) operation.abandoned = true;
+      return;
+    }
+    // A later sync may have finished before this one, so some covered operations may be gone already, and newer ones
+    // may have been added. Both lists have the same order.
+    let next = 0;
+    let left: UnsyncedOperation[] = [];
+    let areSomeAbandoned = false;
+    for (const operation of this.#unsynced) {
+      while (next < covered.length && covered[next] !== operation && !this.#unsynced.includes(covered[next]!)) next++;
+      const isCovered = covered[next] === operation;
+      if (isCovered) next++;
+      if (isCovered && !operation.abandoned) {
+        applyOperation(operation, this.#directories);
+        if (areSomeAbandoned)
+          left = left.flatMap((older) => (older.abandoned ? withoutSuperseded(older, operation) : [older]));
+      } else {
+        left.push(operation);
+        areSomeAbandoned ||= operation.abandoned;
+      }
+    }
+    this.#unsynced = left;
+  }
+
+  #write(inode: Inode, position: number, bytes: Uint8Array): void {
+    inode.cache.write(position, bytes);
+    this.#note({ kind: "write", inode, position, bytes, abandoned: false });
+  }
+
+  #note(change: UnsyncedOperation): void {
+    this.#unsynced.push(change);
+  }
+
+  #copy(copyInode: (inode: Inode) => Inode, entriesOf: (directory: Directory) => Map<string, Inode>) {
+    const disk = new MemoryDisk();
+    disk.syncTakesMs = this.syncTakesMs;
+    disk.timeMs = this.timeMs;
+    disk.capacityBytes = this.capacityBytes;
+    disk.copiesOnWrite = this.copiesOnWrite;
+    const inodes = new Map<Inode, Inode>();
+    const inodeOf = (inode: Inode): Inode => {
+      let copied = inodes.get(inode);
+      if (copied === undefined) inodes.set(inode, (copied = copyInode(inode)));
+      return copied;
+    };
+    for (const [path, directory] of this.#directories) {
+      const cache = new Map([...entriesOf(directory)].map(([name, inode]) => [name, inodeOf(inode)]));
+      disk.#directories.set(path, { cache, durable: new Map() });
+    }
+    for (const operation of this.#unsynced) inodeOf(operation.inode);
+    return { disk, inodeOf, inodes: { [Symbol.iterator]: () => inodes.values() } };
+  }
+
+  #file(operation: DiskOperation, file: DiskFile): MemoryFile {
+    const opened = this.#fileUnchecked(file);
+    this.#begin(operation, file.path);
+    return opened;
+  }
+
+  #fileUnchecked(file: DiskFile): MemoryFile {
+    assert(file instanceof MemoryFile && !file.closed, "the file is closed, or another disk's");
+    return file;
+  }
+
+  #inode(operation: DiskOperation, path: string): Inode {
+    const [directory, name] = this.#split(operation, path);
+    const inode = this.#directories.get(directory)!.cache.get(name);
+    if (inode === undefined) throw new DiskError(this.#directories.has(path) ? "EISDIR" : "ENOENT", operation, path);
+    return inode;
+  }
+
+  #split(operation: DiskOperation, path: string): [directory: string, name: string] {
+    const at = path.lastIndexOf("/");
+    const directory = at < 0 ? "" : path.slice(0, at);
+    if (!this.#directories.has(directory))
+      throw new DiskError(this.#exists(directory) ? "ENOTDIR" : "ENOENT", operation, path);
+    return [directory, path.slice(at + 1)];
+  }
+
+  #exists(path: string): boolean {
+    const at = path.lastIndexOf("/");
+    return this.#directories.get(at < 0 ? "" : path.slice(0, at))?.cache.has(path.slice(at + 1)) ?? false;
+  }
+
+  /** The size of all files that have a name. */
+  get usedBytes(): number {
+    let used = 0;
+    for (const directory of this.#directories.values())
+      for (const inode of directory.cache.values()) used += inode.cache.size;
+    return used;
+  }
+}

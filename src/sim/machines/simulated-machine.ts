@@ -1,0 +1,363 @@
+/**
+ * A node across all its processes: its disk, its clocks, and how it dies and restarts. A single process is in
+ * simulated-process.ts. The faults, and when they happen, are decided elsewhere (fault-plan.ts).
+ */
+import { AssertionFailure } from "../../base/assert.ts";
+import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
+import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { keepAfterPowerLoss, type DiskFaults, type PowerOutcome } from "./disk-faults.ts";
+import type { TapListener } from "./kernel-tap.ts";
+import { MemoryDisk, SimulatedCrash } from "./memory-disk.ts";
+import { endsForLog, listenToLatest, type ReplicatedLogs } from "./replicated-logs.ts";
+import { restoredDisk } from "./restored-disk.ts";
+import type { SimulatedClock } from "../time/simulated-clock.ts";
+import type { SimulatedNetwork } from "./simulated-network.ts";
+import { SimulatedCrashNote } from "./simulated-crash-note.ts";
+import { SimulatedProcess, type LogSizes, type Tampering, type ProcessPorts } from "./simulated-process.ts";
+import type { Timeline } from "../time/timeline.ts";
+
+/** A planned crash. */
+export interface Death {
+  /** Undefined: only the process dies, and the machine keeps its power. */
+  readonly power: PowerOutcome | undefined;
+  readonly downMs: number;
+  /** The process crashes again in the following recoveries, before these operations. */
+  readonly again: readonly number[];
+}
+
+export interface MachinePorts {
+  readonly name: string;
+  readonly app: AppDefinition;
+  readonly timeline: Timeline;
+  readonly network: SimulatedNetwork;
+  makeClock(): SimulatedClock;
+  readonly diskFaults: DiskFaults;
+  readonly peering: Peering;
+  readonly limits: Partial<KernelLimits>;
+  readonly audit: "full" | "off";
+  readonly hasDisk: boolean;
+  /** False if no process ever ends, so that no log is ever read. */
+  readonly isLogRead: boolean;
+  readonly log: LogSizes;
+  readonly snapshots: SnapshotPolicy;
+  readonly roundMs?: number;
+  readonly longestAlarmMs?: number;
+  readonly tampering?: Tampering;
+  /** Undefined if the log is on the disk of the machine. Otherwise each process has a machine of its own. */
+  readonly logs?: ReplicatedLogs;
+  listener(machine: SimulatedMachine): TapListener;
+  runEffect: ProcessPorts["runEffect"];
+  abandonEffect?: NonNullable<ProcessPorts["abandonEffect"]>;
+  /** A process has died, or has stopped because of a disk fault. */
+  ended(process: SimulatedProcess): void;
+  /** `error`: for which the node has stopped. */
+  violated(property: string, what: string, error?: unknown): void;
+  onNote(note: Note): void;
+}
+
+/** A node that stops because of its disk is started again after this time. */
+const restartAfterFaultMs = 250;
+/** A node that performs no more operations crashes after this time. */
+const restMs = 100;
+const segment = /\/(log|free)-\d+$/;
+const diskCodes: ReadonlySet<string> = new Set([
+  "MK_LOG_SYNC_FAILED",
+  "MK_LOG_WRITE_FAILED",
+  "MK_LOG_READ_FAILED",
+  "MK_DIRECTORY_UNUSABLE",
+]);
+
+export class SimulatedMachine {
+  readonly name: string;
+  clock: SimulatedClock;
+  readonly diskFaults: DiskFaults;
+  disk = new MemoryDisk();
+  /** With a replicated log, the last process that has come to own it, or else one that tries to. */
+  process: SimulatedProcess | undefined;
+  /** With a replicated log there can be several: also former owners, and processes that wait to take over. */
+  readonly #living = new Set<SimulatedProcess>();
+  /**
+   * The kernel of the last process that has run a turn, whether it is still alive or not. It has the last state of the
+   * node that anyone can have seen.
+   */
+  kernel: Kernel | undefined;
+  #durable = 0;
+  /** The last process that has recovered the node from a replicated log, and the last turn that it found. */
+  #latest: { readonly process: SimulatedProcess; readonly turn: number } | undefined;
+  /** The node has left for ever. */
+  hasDeparted = false;
+  readonly counts = { starts: 0, deaths: 0, powerLosses: 0, deathsInRecovery: 0, stopsForDisk: 0 };
+  readonly #crashNote = new SimulatedCrashNote();
+  readonly #ports: MachinePorts;
+  readonly #listener: TapListener;
+  #lives = 0;
+  #death: Death | undefined;
+  #again: readonly number[] = [];
+  /** There are no more faults: a process that dies now has a bug. */
+  isHealed = false;
+
+  constructor(ports: MachinePorts) {
+    this.#ports = ports;
+    this.name = ports.name;
+    this.clock = ports.makeClock();
+    this.diskFaults = ports.diskFaults;
+    this.#listener = ports.listener(this);
+    if (!ports.isLogRead) this.disk.isUnread = (path) => segment.test(path);
+  }
+
+  /** The last turn that the log has ever reported durable. */
+  get durable(): number {
+    return this.#ports.hasDisk ? this.#durable : (this.kernel?.durable ?? 0);
+  }
+
+  get isReady(): boolean {
+    return this.process?.isReady === true && !this.process.isDead;
+  }
+
+  /** A process that takes requests. While a former owner lives, a client may also reach that one. */
+  reached(): SimulatedProcess | undefined {
+    if (this.#living.size <= 1) return this.isReady ? this.process : undefined;
+    const ready = [...this.#living].filter(({ isReady, isDead }) => isReady && !isDead);
+    return ready[this.#ports.timeline.choices.choose(Math.max(1, ready.length), "which process")];
+  }
+
+  start(): void {
+    if (this.process !== undefined || this.hasDeparted) return;
+    const { logs } = this.#ports;
+    this.process = this.#makeProcess();
+    if (logs === undefined) this.#run(this.process);
+    else this.#own(this.process, logs);
+  }
+
+  /** Another machine starts the node as well, whatever has become of its process. */
+  startElsewhere(logs: ReplicatedLogs): void {
+    if (!this.hasDeparted) this.#own(this.#makeProcess(), logs);
+  }
+
+  #own(process: SimulatedProcess, logs: ReplicatedLogs): void {
+    const { timeline } = this.#ports;
+    process.own(logs).then(
+      () =>
+        timeline.after(0, process, () => {
+          // Another may have taken over while this one read the log.
+          if (process.isOwner) {
+            this.process = process;
+            this.clock = process.clock;
+          }
+          this.#run(process);
+        }),
+      (error: unknown) => {
+        if (process.isDead) return;
+        process.isDead = true;
+        this.#stopped(process, error);
+      },
+    );
+  }
+
+  #makeProcess(): SimulatedProcess {
+    this.counts.starts++;
+    const { timeline, logs, makeClock } = this.#ports;
+    const [dieAt, ...again] = this.#again;
+    const isLatest = (): boolean => this.#latest?.process === process;
+    let wasLatest = false;
+    const takesOver = (turn: number): void => {
+      if (!process.isOwner) return;
+      this.#latest = { process, turn };
+      wasLatest = true;
+    };
+    const process: SimulatedProcess = new SimulatedProcess({
+      ...this.#ports,
+      app: logs === undefined ? this.#ports.app : logs.deployed(this.name, this.#ports.app),
+      disk: logs === undefined ? this.disk : new MemoryDisk(),
+      crashNote: this.#crashNote.open(),
+      clock: logs === undefined ? this.clock : makeClock(),
+      listener: logs === undefined ? this.#listener : listenToLatest(takesOver, isLatest, this.#listener),
+      newIncarnation: () => this.#newIncarnation(),
+      becameDurable: (turn) => {
+        if (logs !== undefined && !isLatest()) return void (wasLatest && this.#formerBecameDurable(turn));
+        if (turn < this.#durable)
+          this.#ports.violated(
+            "K7 watermarks are monotone",
+            `turn ${turn} of ${this.name} became durable after ${this.#durable}`,
+          );
+        this.#durable = Math.max(this.#durable, turn);
+      },
+      dies: () => this.#dies(process),
+      stopped: (error) => this.#stopped(process, error),
+    });
+    this.#living.add(process);
+    if (dieAt !== undefined && !this.isHealed) {
+      process.dieAt = dieAt;
+      this.#death = { power: timeline.choices.choose(2, "death again") === 0 ? undefined : "some", downMs: 5, again };
+      this.#again = [];
+    }
+    timeline.note(this.name, "starts");
+    return process;
+  }
+
+  /** A former owner may hear late of a commit, but then its successor has found it. */
+  #formerBecameDurable(turn: number): void {
+    const found = this.#latest?.turn ?? 0;
+    if (turn > found)
+      this.#ports.violated(
+        "K1 what was durable is recovered",
+        `turn ${turn} of ${this.name} became durable for a former owner, and its successor has found ${found}`,
+      );
+  }
+
+  #run(process: SimulatedProcess): void {
+    try {
+      process.start();
+    } catch (error) {
+      if (error instanceof SimulatedCrash || process.isDead) return;
+      process.isDead = true;
+      if (
+        error instanceof MaceKenError &&
+        (error.code === "MK_START_FAILED" || error.code === "MK_SERVICE_INVALID" || error.code === "MK_NOT_COMPILED")
+      )
+        throw error;
+      this.#stopped(process, error);
+    }
+  }
+
+  #newIncarnation(): string {
+    return `${this.name}-${++this.#lives}`;
+  }
+
+  /** A copy of the node's data, from which `restore` can go on. */
+  backup(): MemoryDisk {
+    return this.disk.restart();
+  }
+
+  /** The process is killed, and the node starts with the data of the backup. Its peers learn that it has lost data. */
+  restore(backup: MemoryDisk, downMs?: number): void {
+    this.replaceDisk(restoredDisk(backup, this.#newIncarnation()), "is restored from a backup", downMs);
+  }
+
+  /** The process dies before its n-th operation from now, or after `restMs` if it does not perform that many. */
+  dieSoon(death: Death, operations: number): void {
+    const { process } = this;
+    if (process === undefined || process.isDead) return;
+    this.#death = death;
+    process.dieAt = process.operations + operations;
+    this.#ports.timeline.after(restMs, process, () => {
+      if (this.#death !== death || this.isHealed) return;
+      process.isDead = true;
+      this.#dies(process);
+    });
+  }
+
+  /** Cancels faults that have not happened yet. */
+  heal(): void {
+    this.isHealed = true;
+    this.#again = [];
+    this.diskFaults.heal();
+    this.disk.capacityBytes = Infinity;
+    if (this.process !== undefined) this.process.dieAt = Infinity;
+    else this.start();
+  }
+
+  /** The node leaves and does not come back. */
+  depart(): void {
+    this.hasDeparted = true;
+    const { process } = this;
+    if (process === undefined) return;
+    process.isDead = true;
+    this.#bury(process, true);
+  }
+
+  #dies(process: SimulatedProcess): void {
+    const death = this.#death ?? { power: undefined, downMs: 10, again: [] };
+    this.#death = undefined;
+    this.counts.deaths++;
+    if (!process.isReady) this.counts.deathsInRecovery++;
+    // The code of the dead process is still on the stack, so the rest has to wait for the next event.
+    this.#ports.timeline.after(0, undefined, () => {
+      if (!this.#living.has(process)) return;
+      this.#ports.timeline.note(
+        this.name,
+        death.power === undefined
+          ? "dies"
+          : `loses power: of ${this.disk.unsynced.length} unsynced operations is left: ${death.power}`,
+      );
+      if (death.power !== undefined) this.counts.powerLosses++;
+      this.#bury(process, death.power !== undefined);
+      this.disk =
+        death.power === undefined
+          ? this.disk.restart()
+          : this.disk.crash(keepAfterPowerLoss(this.#ports.timeline.choices, death.power, this.disk.unsynced.length));
+      this.#again = death.again;
+      this.#ports.timeline.after(death.downMs, undefined, () => this.start());
+    });
+  }
+
+  #stopped(process: SimulatedProcess, error: unknown): void {
+    const code = error instanceof MaceKenError ? error.code : "";
+    const forDisk = diskCodes.has(code) && (this.diskFaults.met || this.disk.capacityBytes < Infinity);
+    const forLog = this.#ports.logs !== undefined && endsForLog(code, process.driver !== undefined);
+    if (!forDisk && !forLog) {
+      const property = error instanceof AssertionFailure ? "no assertion fails" : "a node stops only for its disk";
+      this.#ports.violated(property, `${this.name}: ${stackOf(error) ?? nameAndMessageOf(error)}`, error);
+      return;
+    }
+    this.counts.stopsForDisk++;
+    this.#startAgain(process, `stops: ${nameAndMessageOf(error)}`);
+  }
+
+  #startAgain(process: SimulatedProcess, why: string): void {
+    this.#ports.timeline.after(0, undefined, () => {
+      if (!this.#living.has(process)) return;
+      this.#ports.timeline.note(this.name, why);
+      this.#bury(process, false);
+      const { capacityBytes } = this.disk;
+      this.disk = this.disk.restart();
+      this.disk.capacityBytes = capacityBytes;
+      this.#ports.timeline.after(restartAfterFaultMs, undefined, () => this.start());
+    });
+  }
+
+  /** An operator, or another process, has its process stop cleanly. Only with a replicated log. */
+  stop(process: SimulatedProcess): void {
+    if (!process.isReady) return;
+    process.stop().then(
+      () => {
+        if (process.isDead) return;
+        process.isDead = true;
+        this.#startAgain(process, "has stopped cleanly");
+      },
+      (error: unknown) =>
+        process.guard(() => {
+          throw error;
+        }),
+    );
+  }
+
+  #bury(process: SimulatedProcess, withMachine: boolean): void {
+    if (this.process === process) this.process = undefined;
+    this.#living.delete(process);
+    this.#ports.network.died(process.transport, withMachine);
+    this.#ports.ended(process);
+  }
+
+  /** Kills the process, if there is one. The node stays down until it is started. */
+  kill(): void {
+    const { process } = this;
+    if (process === undefined) return;
+    process.isDead = true;
+    this.#bury(process, false);
+    this.disk = this.disk.restart();
+  }
+
+  /** Replaces the disk without the node's knowledge. */
+  replaceDisk(disk: MemoryDisk, what: string, downMs = 10): void {
+    this.kill();
+    this.disk = disk;
+    this.#durable = 0;
+    this.#ports.timeline.note(this.name, what);
+    this.#ports.timeline.after(downMs, undefined, () => this.start());
+  }
+}

@@ -1,0 +1,348 @@
+/**
+ * One process of a node, from its start to its death: the kernel, driver, turn log and recovery of production, on
+ * simulated ports. It may die before any operation that the world could notice. What happens before and after is in
+ * simulated-machine.ts.
+ */
+import { Driver } from "../../driver/driver.ts";
+import { MachineClock } from "../../driver/machine-clock.ts";
+import { findLog, recover, type FoundLog } from "../../driver/node-log.ts";
+import type { Scheduled, Scheduler } from "../../driver/ports.ts";
+import { SpaceWatch } from "../../driver/space-watch.ts";
+import type { Attempt, CrashNote } from "../../kernel/contract/crash-note.ts";
+import { runOf } from "../../kernel/waiting/input-names.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
+import { Kernel } from "../../kernel/kernel.ts";
+import type { KnownSegments } from "../../log/format/scan.ts";
+import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
+import type { TurnLog } from "../../log/writing/turn-log.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import type { DiskFaults } from "./disk-faults.ts";
+import type { EventOwner, WorldEvent } from "../time/event-queue.ts";
+import { KernelTap, type TapListener } from "./kernel-tap.ts";
+import { SimulatedCrash, type MemoryDisk } from "./memory-disk.ts";
+import type { SimulatedClock } from "../time/simulated-clock.ts";
+import type { SimulatedNetwork } from "./simulated-network.ts";
+import type { FollowedNode, LoadingProcess, ReplicatedLog, ReplicatedLogs } from "./replicated-logs.ts";
+import { dataPath } from "./restored-disk.ts";
+import { SimulatedTransport, type TransportOwner } from "./simulated-transport.ts";
+import type { Timeline } from "../time/timeline.ts";
+
+export interface LogSizes {
+  readonly segmentBytes: number;
+  readonly firstSegmentBytes: number;
+  readonly sliceBytes: number;
+}
+
+export interface ProcessPorts {
+  readonly name: string;
+  readonly app: AppDefinition;
+  readonly timeline: Timeline;
+  readonly network: SimulatedNetwork;
+  readonly disk: MemoryDisk;
+  readonly crashNote: CrashNote;
+  readonly diskFaults: DiskFaults;
+  readonly clock: SimulatedClock;
+  readonly peering: Peering;
+  readonly limits: Partial<KernelLimits>;
+  readonly audit: "full" | "off";
+  /** Without a disk, turns are durable at once, and nothing is left when the process ends. */
+  readonly hasDisk: boolean;
+  readonly log: LogSizes;
+  readonly snapshots: SnapshotPolicy;
+  readonly listener: TapListener;
+  newIncarnation(): string;
+  /** The time until the next round of the event loop. Default 0.005. */
+  readonly roundMs?: number;
+  readonly longestAlarmMs?: number;
+  runEffect(
+    process: SimulatedProcess,
+    key: string,
+    name: string,
+    args: readonly unknown[],
+    givenKey: string | undefined,
+  ): void;
+  /** Nobody waits for the effect any more. */
+  abandonEffect?(process: SimulatedProcess, key: string): void;
+  becameDurable(turn: number): void;
+  onNote(note: Note): void;
+  readonly tampering?: Tampering;
+  /** The process dies before the present operation. */
+  dies(): void;
+  /** The process has stopped by itself. */
+  stopped(error: unknown): void;
+}
+
+/** For tests that plant a bug. */
+export interface Tampering {
+  /** Whether this effect ends the process each time it runs. */
+  isDeadly?(effect: string, args: readonly unknown[]): boolean;
+  /** Called before the kernel has recovered or was born. */
+  kernel?(kernel: Kernel): void;
+  /** Called before the first effect is performed. */
+  started?(kernel: Kernel, driver: Driver, log: TurnLog): void;
+}
+
+/** The longest time for which a process that stops waits for its last turns. */
+const stopMs = 2_000;
+/** The time until the next round of the event loop. The network and the disk may act in between. */
+const roundMs = 0.005;
+
+export class SimulatedProcess implements EventOwner, TransportOwner {
+  readonly name: string;
+  isDead = false;
+  isReady = false;
+  busyUntilMs = 0;
+  /** How many operations the process has performed so far. It can die before any of them. */
+  operations = 0;
+  /** The process dies before the operation with this number. */
+  dieAt = Infinity;
+  kernel!: Kernel;
+  driver: Driver | undefined;
+  readonly transport: SimulatedTransport;
+  readonly scheduler: Scheduler;
+  readonly #ports: ProcessPorts;
+  #log: ReplicatedLog | undefined;
+  /** Loaded while another process had the node. */
+  #loaded: FollowedNode | undefined;
+  readonly #stepClock: MachineClock;
+  readonly #space: SpaceWatch;
+
+  constructor(ports: ProcessPorts) {
+    this.#ports = ports;
+    this.name = ports.name;
+    this.scheduler = this.#makeScheduler();
+    this.#stepClock = new MachineClock(ports.clock);
+    this.#space = new SpaceWatch(this.scheduler, (note) => ports.onNote(note));
+    this.transport = new SimulatedTransport(ports.network, this, {
+      opened: (connection, peer, key) =>
+        this.driver!.step({ kind: "opened", connection, key, ...(peer === undefined ? {} : { peer }) }),
+      frames: (connection, frames) => this.driver!.frames(connection, frames),
+      drained: (connection) => this.driver!.step({ kind: "drained", connection }),
+      closed: (connection) => this.driver!.step({ kind: "closed", connection }),
+      refused: (_, reason) =>
+        ports.onNote({
+          level: "warn",
+          code: "MK_FRAME_MALFORMED",
+          message: `a connection sent ${reason} and was closed`,
+        }),
+      turnedAway: () => {},
+      dialFailed: (peer, reason) => this.driver!.step({ kind: "dialFailed", peer, reason }),
+    });
+  }
+
+  /** Call it before each operation. Throws if the process dies here or is dead already. */
+  boundary(_what: string): void {
+    if (this.isDead) throw new SimulatedCrash("the process is dead");
+    if (this.operations++ < this.dieAt) return;
+    this.isDead = true;
+    this.#ports.dies();
+    throw new SimulatedCrash("the process dies here");
+  }
+
+  #dieOf(effect: Attempt): void {
+    this.#ports.crashNote.write(effect);
+    this.dieAt = this.operations;
+    this.boundary("the effect");
+  }
+
+  /** Stops all activity of the process for a while. */
+  stall(ms: number): void {
+    this.busyUntilMs = Math.max(this.busyUntilMs, this.#ports.timeline.nowMs) + ms;
+  }
+
+  get #nowMs(): number {
+    return Math.max(this.#ports.timeline.nowMs, this.busyUntilMs);
+  }
+
+  get clock(): SimulatedClock {
+    return this.#ports.clock;
+  }
+
+  get app(): AppDefinition {
+    return this.#ports.app;
+  }
+
+  get disk(): MemoryDisk {
+    return this.#ports.disk;
+  }
+
+  /** Only for a replicated log. */
+  get isOwner(): boolean {
+    return this.#log?.isOwned === true;
+  }
+
+  /** Comes before `start` if the log of the node is not on this machine. Rejects with what ends the process. */
+  async own(logs: ReplicatedLogs): Promise<void> {
+    this.#takeDisk();
+    const log = (this.#log = logs.open(this));
+    this.#loaded = await log.own(() => this.#loading());
+    const { disk } = log;
+    // These callbacks come from promises, which would keep the crash of a process for themselves.
+    const [sync, syncDirectory] = [disk.sync.bind(disk), disk.syncDirectory.bind(disk)];
+    disk.sync = (file, callback) => sync(file, (error) => this.guard(() => callback(error)));
+    disk.syncDirectory = (path, callback) => syncDirectory(path, (error) => this.guard(() => callback(error)));
+  }
+
+  #loading(): LoadingProcess {
+    return {
+      kernel: (this.kernel = this.#makeKernel(undefined)),
+      makeCopy: () => this.#makeKernel(undefined),
+      atStart: () => this.#stepClock.now(),
+      openLog: (known) => this.#findLog(known),
+    };
+  }
+
+  /** Only with a replicated log. Resolves when everything is durable and another process may begin. */
+  async stop(): Promise<void> {
+    const { kernel, driver, scheduler } = this;
+    kernel.stop();
+    driver!.end();
+    const untilMs = scheduler.nowMs() + stopMs;
+    while (kernel.durable < kernel.executed && scheduler.nowMs() < untilMs)
+      await new Promise<void>((resolve) => scheduler.pause(2, resolve));
+    driver!.stop();
+    await new Promise<void>((resolve) => driver!.log!.close(resolve));
+    await this.#log!.release();
+  }
+
+  /** Throws SimulatedCrash, or any error that a start can throw. */
+  start(): void {
+    const { network } = this.#ports;
+    this.#takeDisk();
+    const { scheduler } = this;
+    const stepClock = this.#stepClock;
+    const loaded = this.#loaded;
+    const found = loaded?.found ?? (this.#ports.hasDisk ? this.#findLog() : undefined);
+    if (loaded === undefined) this.kernel = this.#makeKernel(found?.directory.manifest.restoredAs);
+    const { kernel } = this;
+    const woken = loaded?.effects ?? recover(kernel, found, stepClock.now());
+    const log = found?.begin() ?? null;
+    if (woken !== undefined) this.#ports.becameDurable(log!.durableTurn);
+    if (log !== null) this.#space.log = log;
+    const driver = new Driver({
+      ownership: this.#log,
+      scheduler,
+      clock: stepClock,
+      random: kernel.options.random,
+      watch: { stepBegins() {} },
+      peers: {
+        get: (peer): HostPort | undefined =>
+          kernel.options.peering.dials.has(peer) ? { host: peer, port: 1 } : undefined,
+      },
+      snapshots: this.#ports.snapshots,
+      longestAlarmMs: this.#ports.longestAlarmMs,
+      onFatal: (error) => this.#fatal(error),
+    });
+    this.driver = driver;
+    this.#log?.whenLost((error) => driver.fail(error));
+    if (log !== null) this.#ports.tampering?.started?.(kernel, driver, log);
+    const effects = woken ?? kernel.birth(stepClock.now());
+    network.listen(this.transport);
+    const node = {
+      kernel,
+      log,
+      transport: this.transport,
+      effects: {
+        run: (key: string, effect: string, args: readonly unknown[], givenKey?: string) => {
+          this.boundary("effect");
+          if (this.#ports.tampering?.isDeadly?.(effect, args) === true) this.#dieOf(runOf({ key, name: effect }));
+          this.#ports.runEffect(this, key, effect, args, givenKey);
+        },
+        abandon: (key: string) => this.#ports.abandonEffect?.(this, key),
+      },
+      onNote: (note: Note) => this.#ports.onNote(note),
+    };
+    driver.begin(node, effects, (failure) => {
+      if (failure !== undefined) return this.#fatal(failure.error);
+      // Not in the same step that made the birth durable.
+      scheduler.nextRound(() => {
+        found?.directory.markBorn();
+        this.isReady = true;
+      });
+    });
+  }
+
+  #findLog(known?: KnownSegments): FoundLog {
+    return findLog(
+      this.#log?.disk ?? this.#ports.disk,
+      { path: dataPath, name: this.name, salt: () => this.#ports.timeline.choices.choose(2 ** 31 - 1, "salt") },
+      {
+        ...this.#ports.log,
+        known,
+        onDurable: (turn) => {
+          this.#ports.becameDurable(turn);
+          this.driver!.becameDurable(turn);
+        },
+        onFailed: (error) => (this.driver === undefined ? this.#fatal(error) : this.driver.fail(error)),
+        onReserved: (reserved) => this.#space.reserved(reserved),
+      },
+    );
+  }
+
+  #makeKernel(restoredAs: string | undefined): Kernel {
+    const { name, app, peering, limits, audit, listener, clock, timeline, newIncarnation } = this.#ports;
+    let tap: KernelTap | undefined;
+    const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
+    const kernel = new Kernel({
+      name,
+      app,
+      peering,
+      // Answers stay in memory, because the reference run, with which this one is compared, has no files for them.
+      limits: { answerMemoryBytes: Infinity, ...limits },
+      audit,
+      newIncarnation,
+      random: () => tap?.random() ?? draw(),
+      durable: this.#ports.hasDisk,
+      crashNote: this.#ports.crashNote,
+      ...(restoredAs === undefined ? {} : { restoredAs }),
+    });
+    tap = new KernelTap({ kernel, listener, wallMs: () => clock.wallMs(), random: draw });
+    this.#ports.tampering?.kernel?.(kernel);
+    return kernel;
+  }
+
+  #takeDisk(): void {
+    const { disk, diskFaults, timeline } = this.#ports;
+    disk.clock = () => this.#nowMs;
+    disk.fault = (operation) => {
+      this.boundary(operation);
+      return diskFaults.fault(operation);
+    };
+    disk.onBlockingSync = () => this.stall(diskFaults.syncMs());
+    disk.schedule = (complete) => void timeline.after(diskFaults.syncMs(), this, () => this.guard(complete));
+  }
+
+  /** Events that are scheduled here belong to this process, and are dropped when it dies. */
+  #makeScheduler(): Scheduler {
+    const { timeline, clock } = this.#ports;
+    const nextRoundMs = this.#ports.roundMs ?? roundMs;
+    const later = (delayMs: number, action: () => void): WorldEvent =>
+      timeline.after(delayMs, this, () => this.guard(action));
+    return {
+      nowMs: () => this.#nowMs,
+      after: (delayMs, action) => later(delayMs / clock.rate, action),
+      cancel: (scheduled: Scheduled | undefined) => {
+        if (scheduled !== undefined) (scheduled as WorldEvent).cancelled = true;
+      },
+      nextRound: (action) => void later(nextRoundMs, action),
+      pause: (delayMs, action) => void later(delayMs / clock.rate, action),
+    };
+  }
+
+  /** In production, too, an uncaught error ends the process. */
+  guard(action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      this.#fatal(error);
+    }
+  }
+
+  #fatal(error: unknown): void {
+    if (this.isDead || error instanceof SimulatedCrash) return;
+    this.isDead = true;
+    this.#ports.stopped(error);
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * Settings that stay the same during a run and differ from seed to seed: how fast disks, links and clocks are, and how
+ * large the files of a log are.
+ */
+import type { KernelLimits } from "../../kernel/contract/kernel-options.ts";
+import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
+import { between, oneOf, type ChoiceSource } from "../time/choices.ts";
+import type { LogSizes } from "./simulated-process.ts";
+
+export interface WorldSettings {
+  readonly horizonMs: number;
+  readonly linkLatencyMs: number;
+  readonly linkJitterMs: number;
+  readonly syncLeastMs: number;
+  readonly syncMostMs: number;
+  readonly windowBytes: number;
+  readonly log: LogSizes;
+  readonly snapshots: SnapshotPolicy;
+  readonly limits: Partial<KernelLimits>;
+  /**
+   * The configuration of every node has the keys of its peers. Otherwise a node learns the keys of the nodes that it
+   * dials.
+   */
+  readonly areKeysKnown: boolean;
+  /** Nodes connect only when they have a message to send. */
+  readonly restsFirst?: boolean;
+  /** False if no process ever ends, so that no log is ever read. Default true. */
+  readonly areLogsRead?: boolean;
+  /** If false, every turn is durable at once. Default true. */
+  readonly haveDisks?: boolean;
+  /**
+   * "full": the whole heap is checked after every turn. This takes as long as everything else together, so only one
+   * seed in four does it.
+   */
+  readonly audit: "full" | "off";
+}
+
+/** Small logs and early snapshots, so that things happen here that take gigabytes in production. */
+const segmentSizes = [32 * 1024, 128 * 1024];
+
+export function drawSettings(choices: ChoiceSource, horizonMs: number | undefined): WorldSettings {
+  const what = "settings";
+  const segmentBytes = oneOf(choices, segmentSizes, what);
+  const syncMostMs = oneOf(choices, [0.05, 0.5, 5], what);
+  return {
+    horizonMs: horizonMs ?? oneOf(choices, [300, 3_000, 30_000], what),
+    linkLatencyMs: oneOf(choices, [0.02, 0.5, 20], what),
+    linkJitterMs: oneOf(choices, [0.01, 1, 50], what),
+    syncLeastMs: syncMostMs / 5,
+    syncMostMs,
+    windowBytes: oneOf(choices, [200, 64 * 1024], what),
+    log: { segmentBytes, firstSegmentBytes: segmentBytes / 4, sliceBytes: 8 * 1024 },
+    snapshots: {
+      atLeastBytes: oneOf(choices, [24 * 1024, 200 * 1024], what),
+      spareSegments: 6,
+      aheadBytes: 64 * 1024,
+      droppedBytes: 64 * 1024,
+    },
+    limits: { turnsPerStep: oneOf(choices, [1, 5, 250], what), guardedInputs: oneOf(choices, [0, 3, 100], what) },
+    areKeysKnown: choices.choose(2, what) === 0,
+    audit: choices.choose(4, what) === 0 ? "full" : "off",
+  };
+}
+
+export function drawClock(choices: ChoiceSource): { readonly rate: number; readonly offsetMs: number } {
+  return {
+    rate: 1 + between(choices, -0.01, 0.01, "clock"),
+    offsetMs: between(choices, -3_600_000, 3_600_000, "clock"),
+  };
+}

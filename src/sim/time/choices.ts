@@ -1,0 +1,94 @@
+/**
+ * The source of every decision in a world: given a number of options, it chooses one.
+ *
+ * Seeded choices have a separate sequence for each kind of decision, so leaving out one kind does not change the
+ * others. Choices can also be recorded and replayed. If a replayed run asks for another decision than the recorded one,
+ * something that the world does not control has influenced it.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { hash53 } from "../../base/hash.ts";
+import { seededChance } from "./seeded-chance.ts";
+
+export interface ChoiceSource {
+  /**
+   * A whole number from 0 to below `options`, which is at least 1. `what` names the kind of decision; use only a few
+   * different names.
+   */
+  choose(options: number, what: string): number;
+}
+
+export class SeededChoices implements ChoiceSource {
+  readonly #seed: number;
+  readonly #sequences = new Map<string, (options: number) => number>();
+
+  constructor(seed: number) {
+    this.#seed = seed;
+  }
+
+  choose(options: number, what: string): number {
+    if (options === 1) return 0;
+    let sequence = this.#sequences.get(what);
+    if (sequence === undefined) {
+      const name = Uint8Array.from(what, (unit) => unit.charCodeAt(0));
+      this.#sequences.set(what, (sequence = seededChance(hash53(name, this.#seed) | 0)));
+    }
+    return sequence(options);
+  }
+}
+
+export interface RecordedChoice {
+  readonly what: string;
+  readonly options: number;
+  readonly chosen: number;
+}
+
+/** Passes choices on and records them. */
+export class RecordedChoices implements ChoiceSource {
+  readonly record: RecordedChoice[] = [];
+  readonly #source: ChoiceSource;
+
+  constructor(source: ChoiceSource) {
+    this.#source = source;
+  }
+
+  choose(options: number, what: string): number {
+    const chosen = this.#source.choose(options, what);
+    this.record.push({ what, options, chosen });
+    return chosen;
+  }
+}
+
+export class ReplayedChoices implements ChoiceSource {
+  readonly #record: readonly RecordedChoice[];
+  #next = 0;
+
+  constructor(record: readonly RecordedChoice[]) {
+    this.#record = record;
+  }
+
+  choose(options: number, what: string): number {
+    const recorded = this.#record[this.#next++];
+    if (recorded === undefined || recorded.options !== options || recorded.what !== what) {
+      const then = recorded === undefined ? "none" : `${recorded.what}, one of ${recorded.options}`;
+      throw new MaceKenError(
+        "MK_NONDETERMINISTIC",
+        `decision ${this.#next} is ${what}, one of ${options}; in the run that is replayed it was ${then}`,
+      );
+    }
+    return recorded.chosen;
+  }
+}
+
+/** True with a chance of `perMille` in a thousand. */
+export function chance(choices: ChoiceSource, perMille: number, what: string): boolean {
+  return perMille > 0 && choices.choose(1000, what) < perMille;
+}
+
+/** A time between the two, in steps of about a millionth of the range: fine enough that ties are rare. */
+export function between(choices: ChoiceSource, leastMs: number, mostMs: number, what: string): number {
+  return leastMs + ((mostMs - leastMs) * choices.choose(1 << 20, what)) / (1 << 20);
+}
+
+export function oneOf<T>(choices: ChoiceSource, options: readonly T[], what: string): T {
+  return options[choices.choose(options.length, what)]!;
+}

@@ -1,0 +1,155 @@
+/**
+ * Keeps handlers from using clocks, randomness and callbacks that the world does not control. While worlds run, the
+ * globals for these are replaced. Inside a turn, Date and Math.random return the world's values, and the others throw
+ * MK_NONDETERMINISTIC with the handler's line. Outside a turn they work as usual. The same applies to functions that a
+ * handler imports from Node's modules, if the exports of the module can be replaced (for example node:crypto and
+ * node:timers).
+ */
+import { createRequire, syncBuiltinESMExports } from "node:module";
+import { MaceKenError } from "../../base/error.ts";
+
+/** The values that a turn gets from the world. */
+export interface GuardedTurn {
+  readonly wallMs: number;
+  random(): number;
+}
+
+let running: GuardedTurn | undefined;
+let installations = 0;
+let remove: (() => void) | undefined;
+
+/** Sets the turn that runs now; undefined between turns. */
+export function guardTurn(turn: GuardedTurn | undefined): void {
+  running = turn;
+}
+
+/** Replaces the globals until the returned function is called. Calls may be nested. */
+export function installGuards(): () => void {
+  if (installations++ === 0) remove = replaceAll();
+  let isOver = false;
+  return () => {
+    if (isOver) return;
+    isOver = true;
+    if (--installations > 0) return;
+    remove?.();
+    remove = undefined;
+    running = undefined;
+  };
+}
+
+/**
+ * Runs code that may run turns, while guards are installed. A test runner may have put its own clock in front of them
+ * since; they are then in front of that until `run` returns.
+ */
+export function withGuards<T>(run: () => T): T {
+  if (inPlace.every(({ target, name, value }) => (target as Replaceable)[name] === value)) return run();
+  const removeAgain = replaceAll();
+  try {
+    return run();
+  } finally {
+    removeAgain();
+  }
+}
+
+type Replaceable = Record<string, unknown>;
+
+/** The globals that are guarded now, and their guards. */
+let inPlace: readonly { readonly target: object; readonly name: string; readonly value: unknown }[] = [];
+
+const forbidden: readonly (readonly [module: string, names: readonly string[]])[] = [
+  ["node:crypto", ["randomBytes", "randomInt", "randomUUID", "randomFillSync", "randomFill"]],
+  ["node:timers", ["setTimeout", "setInterval", "setImmediate"]],
+  ["node:process", ["hrtime", "uptime", "nextTick"]],
+  ["node:os", ["uptime"]],
+];
+
+function replaceAll(): () => void {
+  const undo: (() => void)[] = [];
+  const before = inPlace;
+  const guards: { target: object; name: string; value: unknown }[] = [];
+  const replace = (target: object, name: string, make: (native: never) => unknown): void => {
+    const descriptor = Object.getOwnPropertyDescriptor(target, name);
+    const native = (target as Replaceable)[name];
+    if (native === undefined) return;
+    const value = make(native as never);
+    try {
+      Object.defineProperty(target, name, {
+        value,
+        writable: true,
+        configurable: true,
+        enumerable: descriptor?.enumerable ?? false,
+      });
+    } catch {
+      return;
+    }
+    guards.push({ target, name, value });
+    undo.push(() => {
+      // What a test runner has put there since is not ours to remove.
+      if ((target as Replaceable)[name] !== value) return;
+      if (descriptor === undefined) delete (target as Replaceable)[name];
+      else Object.defineProperty(target, name, descriptor);
+    });
+  };
+  const refuse = (what: string) => (native: (...args: unknown[]) => unknown) => {
+    const guarded = function (this: unknown, ...args: unknown[]): unknown {
+      if (running !== undefined) throw refusal(what);
+      return Reflect.apply(native, this, args);
+    };
+    return Object.defineProperties(guarded, Object.getOwnPropertyDescriptors(native));
+  };
+  replace(globalThis, "Date", (native) => guardedDate(native, undo));
+  replace(Math, "random", (native: () => number) => () => (running === undefined ? native() : running.random()));
+  for (const name of ["setTimeout", "setInterval", "setImmediate", "queueMicrotask", "fetch"])
+    replace(globalThis, name, refuse(name));
+  replace(ownerOf(performance, "now"), "now", refuse("performance.now"));
+  for (const name of ["getRandomValues", "randomUUID"]) replace(ownerOf(crypto, name), name, refuse(`crypto.${name}`));
+  inPlace = [...guards];
+  const require = createRequire(import.meta.url);
+  for (const [module, names] of forbidden)
+    for (const name of names)
+      replace(require(module) as object, name, refuse(`${module.slice("node:".length)}.${name}`));
+  syncBuiltinESMExports();
+  return () => {
+    inPlace = before;
+    for (const step of undo.reverse()) step();
+    syncBuiltinESMExports();
+  };
+}
+
+/** The object that has the property: the prototype, or `object` itself where a test runner has put its own in place. */
+function ownerOf(object: object, name: string): object {
+  for (let at: object | null = object; at !== null; at = Object.getPrototypeOf(at) as object | null)
+    if (Object.hasOwn(at, name)) return at;
+  return object;
+}
+
+function guardedDate(native: DateConstructor, undo: (() => void)[]): DateConstructor {
+  const now = native.now;
+  const guarded: DateConstructor = new Proxy(native, {
+    construct: (target, args, newTarget) =>
+      Reflect.construct(
+        target,
+        args.length === 0 && running !== undefined ? [running.wallMs] : args,
+        (newTarget as unknown) === guarded ? target : newTarget,
+      ) as object,
+    apply: () => (running === undefined ? native() : new native(running.wallMs).toString()),
+  });
+  native.now = () => (running === undefined ? now() : running.wallMs);
+  native.prototype.constructor = guarded;
+  undo.push(() => {
+    native.now = now;
+    native.prototype.constructor = native;
+  });
+  return guarded;
+}
+
+function refusal(what: string): MaceKenError {
+  const error = new MaceKenError("MK_NONDETERMINISTIC", `a handler used ${what}, which differs from run to run`);
+  // The first line of the stack outside this file is the place where the function was used.
+  const at = error.stack
+    ?.split("\n")
+    .slice(1)
+    .find((line) => !/turn-guards|Proxy/.test(line) && line.includes("at "))
+    ?.trim();
+  return at === undefined ? error : new MaceKenError("MK_NONDETERMINISTIC", `${error.message} (${at})`);
+}

@@ -1,0 +1,239 @@
+/**
+ * Judges whether the answers of concurrent calls could have come from calls that happen one after the other, each at some time between its
+ * question and its answer. The search is that of Wing and Gong with Lowe's memory: a call takes effect only when an answer needs it, and what is
+ * known of equal situations is not tried again. `CallHistory` judges the calls of real programs; the simulator and the model checker use the
+ * same rules.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { bytesOf, valuesOf } from "./message-copies.ts";
+import { outcomeInWords, valuesInWords } from "./value-words.ts";
+
+/**
+ * What calls do when they come one after the other.
+ * @example
+ * const store: SequentialModel<Map<string, number>> = {
+ *   start: () => new Map(),
+ *   calls: { put: (map, key, value) => void map.set(key, value), get: (map, key) => map.get(key) ?? null },
+ *   part: (key) => key,
+ * };
+ * linearizable("the store is like one Map", store);
+ */
+export interface SequentialModel<S = any> {
+  /** Makes the state before the first call: values that messages can carry. */
+  readonly start: () => S;
+  /** By method, what a call changes and returns. If it throws, a Rejection with the same message is right. */
+  readonly calls: Readonly<Record<string, (state: S, ...args: any[]) => unknown>>;
+  /** For services that keep things apart: of which part a call is, as `(key) => key`. It gets the call's arguments. Saves much time in long histories. */
+  readonly part?: (...args: any[]) => unknown;
+  /** The name of the service, if others have methods of the same name. */
+  readonly service?: string;
+}
+
+export interface ModelCall {
+  readonly method: string;
+  readonly args: readonly unknown[];
+}
+
+/**
+ * One way to explain the answers so far: the number of the model's state, and the calls that have taken effect but are
+ * not answered yet, each with the state before it.
+ */
+export interface Explanation {
+  readonly state: number;
+  readonly early: ReadonlyMap<number, number>;
+}
+
+/** More situations than this are not looked at for one history. */
+const mostTried = 2_000_000;
+
+/** Runs calls on the model, and remembers what each does in each state. */
+export class ModelRun {
+  readonly #model: SequentialModel;
+  readonly #states: Uint8Array[] = [];
+  readonly #numbers = new Map<string, number>();
+  readonly #known = new WeakMap<ModelCall, Map<number, { readonly to: number; readonly outcome: Outcome<unknown> }>>();
+
+  constructor(model: SequentialModel) {
+    this.#model = model;
+  }
+
+  get first(): Explanation {
+    return { state: this.#numberOf(this.#model.start()), early: new Map() };
+  }
+
+  #numberOf(state: unknown): number {
+    const bytes = bytesOf([state], "the state of a sequential model");
+    const key = Buffer.from(bytes).toString("latin1");
+    let number = this.#numbers.get(key);
+    if (number === undefined) this.#numbers.set(key, (number = this.#states.push(bytes) - 1));
+    return number;
+  }
+
+  #run(state: number, call: ModelCall): { readonly to: number; readonly outcome: Outcome<unknown> } {
+    let known = this.#known.get(call);
+    if (known === undefined) this.#known.set(call, (known = new Map()));
+    let result = known.get(state);
+    if (result === undefined) {
+      const [copy] = valuesOf(this.#states[state]!);
+      try {
+        const value = this.#model.calls[call.method]!(copy, ...call.args);
+        result = { to: this.#numberOf(copy), outcome: { ok: true, value } };
+      } catch (error) {
+        // The other functions of the model may not throw.
+        if (error instanceof MaceKenError && error.code === "MK_WORLD_INVALID") throw error;
+        result = { to: state, outcome: { ok: false, error: error as Error & Outcome<never>["error"] } };
+      }
+      known.set(state, result);
+    }
+    return result;
+  }
+
+  /** The next explanation, if the call `id` gets this answer without another call taking effect before it. */
+  explain(
+    { state, early }: Explanation,
+    id: number,
+    call: ModelCall,
+    answer: Outcome<unknown>,
+  ): { readonly explained: Explanation } | { readonly possible: Outcome<unknown> } {
+    const before = early.get(id);
+    const { to, outcome } = this.#run(before ?? state, call);
+    if (!isSame(outcome, answer)) return { possible: outcome };
+    if (before === undefined) return { explained: { state: to, early } };
+    const rest = new Map(early);
+    rest.delete(id);
+    return { explained: { state, early: rest } };
+  }
+
+  /** What else can come before the answer to the call `id`: one of the others that wait takes effect. */
+  *others({ state, early }: Explanation, id: number, waiting: ReadonlyMap<number, ModelCall>): Iterable<Explanation> {
+    if (early.has(id)) return;
+    for (const [other, call] of waiting)
+      if (other !== id && !early.has(other))
+        yield { state: this.#run(state, call).to, early: new Map(early).set(other, state) };
+  }
+}
+
+function isSame(one: Outcome<unknown>, other: Outcome<unknown>): boolean {
+  if (one.ok !== other.ok) return false;
+  return one.ok ? isDeepStrictEqual(one.value, other.value) : one.error!.message === other.error!.message;
+}
+
+export function explanationKey({ state, early }: Explanation): string {
+  return `${state} ${[...early].sort(([a], [b]) => a - b).join(" ")}`;
+}
+
+/** Whether the answer says what the call has done. Otherwise it may still happen, or never. */
+export function isCertain(outcome: Outcome<unknown>): boolean {
+  return outcome.ok || outcome.error.name === "Rejection";
+}
+
+/** The call has certainly done nothing. */
+export function hasDoneNothing({ error }: Outcome<unknown>): boolean {
+  return error !== undefined && "certainlyDidNotRun" in error && error.certainlyDidNotRun;
+}
+
+/**
+ * A call that `CallHistory` has noted.
+ * @group Supporting types
+ */
+export interface TimedCall extends ModelCall {
+  /** For people. */
+  readonly client: string;
+  /** When the client made it. */
+  readonly askedAtMs: number;
+  /** Absent as long as there is no answer. */
+  readonly answeredAtMs?: number;
+  /** What the client got. */
+  readonly outcome?: Outcome<unknown>;
+}
+
+/** Why no order of these calls explains their answers; undefined if one does. */
+export function unexplained(calls: readonly TimedCall[], model: SequentialModel): string | undefined {
+  const parts = new Map<string, TimedCall[]>();
+  for (const call of calls) {
+    if (!Object.hasOwn(model.calls, call.method) || (call.outcome !== undefined && hasDoneNothing(call.outcome)))
+      continue;
+    const part = partOf(model, call);
+    const known = parts.get(part);
+    if (known === undefined) parts.set(part, [call]);
+    else known.push(call);
+  }
+  for (const part of parts.values()) {
+    const what = unexplainedPart(part, new ModelRun(model));
+    if (what !== undefined) return what;
+  }
+  return undefined;
+}
+
+export function partOf({ part }: SequentialModel, { args }: ModelCall): string {
+  return part === undefined ? "" : JSON.stringify(part(...args));
+}
+
+/** The same model with one state for all parts. */
+export function withParts(model: SequentialModel): SequentialModel<Map<string, unknown>> {
+  const calls = Object.entries(model.calls).map(([method, call]) => [
+    method,
+    (parts: Map<string, unknown>, ...args: unknown[]) => {
+      const part = partOf(model, { method, args });
+      if (!parts.has(part)) parts.set(part, model.start());
+      return call(parts.get(part), ...args);
+    },
+  ]);
+  return { start: () => new Map(), calls: Object.fromEntries(calls) };
+}
+
+function unexplainedPart(calls: readonly TimedCall[], run: ModelRun): string | undefined {
+  const answered = [...calls.entries()]
+    .flatMap(([id, call]) =>
+      call.outcome !== undefined && isCertain(call.outcome) ? [{ id, call, answer: call.outcome }] : [],
+    )
+    .sort((a, b) => a.call.answeredAtMs! - b.call.answeredAtMs!);
+  const asked = [...calls.entries()].sort(([, a], [, b]) => a.askedAtMs - b.askedAtMs);
+  const open = new Map<number, ModelCall>();
+  /** By answer, the calls that can take effect before it and are not answered earlier. */
+  const waiting = answered.map(({ id, call }) => {
+    while ((asked[0]?.[1].askedAtMs ?? Infinity) <= call.answeredAtMs!) open.set(...asked.shift()!);
+    const now = new Map(open);
+    open.delete(id);
+    return now;
+  });
+  const tried = new Set<string>();
+  const stack: { readonly at: number; readonly from: Explanation; readonly isExplained?: true }[] = [
+    { at: 0, from: run.first },
+  ];
+  let furthest = 0;
+  const possible = new Set<string>();
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+    const { at, from, isExplained } = next;
+    if (at === answered.length) return undefined;
+    const { id, call, answer } = answered[at]!;
+    if (isExplained !== true) {
+      const key = `${at} ${explanationKey(from)}`;
+      if (tried.has(key)) continue;
+      tried.add(key);
+      if (tried.size > mostTried) return `not decided after ${mostTried} attempts: judge a shorter history`;
+      if (at > furthest) possible.clear();
+      furthest = Math.max(furthest, at);
+      const result = run.explain(from, id, call, answer);
+      if ("explained" in result) {
+        stack.push({ at, from, isExplained: true }, { at: at + 1, from: result.explained });
+        continue;
+      }
+      if (at === furthest) possible.add(outcomeInWords(result.possible));
+    }
+    for (const other of run.others(from, id, waiting[at]!)) stack.push({ at, from: other });
+  }
+  const { call, answer } = answered[furthest]!;
+  return answerInWords(call.client, call, answer, possible);
+}
+
+export function answerInWords(
+  client: string,
+  { method, args }: ModelCall,
+  answer: Outcome<unknown>,
+  possible: ReadonlySet<string>,
+): string {
+  return `no order of the calls explains that ${client} gets ${outcomeInWords(answer)} from ${method}(${valuesInWords(args)}); possible: ${[...possible].join(" or ")}`;
+}

@@ -1,0 +1,22 @@
+/** Copies values in the way messages do. The copies share nothing, so no two turns get the same objects. */
+import type { Outcome } from "../../base/rejection.ts";
+import { readMessageValue } from "../../codec/message-reader.ts";
+import { Reader } from "../../codec/reader.ts";
+import { byteOf, outcomeFrom } from "../../turn/state/outcome-bytes.ts";
+import { encodeArguments } from "../../turn/state/payload.ts";
+
+/** Throws MK_VALUE_NOT_SENDABLE. */
+export function bytesOf(values: readonly unknown[], what: string): Uint8Array {
+  return encodeArguments(values, what);
+}
+
+export function valuesOf(bytes: Uint8Array): unknown[] {
+  return readMessageValue(new Reader(bytes)) as unknown[];
+}
+
+export function copyOfOutcome(outcome: Outcome<unknown>): Outcome<unknown> {
+  const [copy] = valuesOf(bytesOf([outcome.ok ? outcome.value : outcome.error], "an outcome"));
+  // Dead letters quote it.
+  if (!outcome.ok) Object.defineProperty(copy, "stack", { value: outcome.error.stack });
+  return outcomeFrom(byteOf(outcome), copy);
+}

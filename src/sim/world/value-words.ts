@@ -1,0 +1,30 @@
+/**
+ * Formats values and outcomes for people, in the lines of a simulation or a trace. Long values are cut. Not an
+ * encoding.
+ */
+import type { Outcome } from "../../base/rejection.ts";
+
+const mostLetters = 60;
+
+export function outcomeInWords(outcome: Outcome<unknown>): string {
+  return outcome.ok
+    ? valuesInWords([outcome.value])
+    : `${"code" in outcome.error ? String(outcome.error.code) : "an error"}: ${outcome.error.message}`;
+}
+
+/** What a property of steps says where it has no words of its own. */
+export function wrongStep(before: unknown, after: unknown): string {
+  return `it does not hold: ${valuesInWords([before])} -> ${valuesInWords([after])}`;
+}
+
+export function valuesInWords(values: readonly unknown[]): string {
+  const text = values
+    .map((value) => (typeof value === "bigint" ? `${value}n` : (JSON.stringify(value, plain) ?? String(value))))
+    .join(", ");
+  return text.length > mostLetters ? `${text.slice(0, mostLetters)}…` : text;
+}
+
+function plain(_key: string, value: unknown): unknown {
+  if (typeof value === "bigint") return `${value}n`;
+  return value instanceof Map || value instanceof Set ? [...value] : value;
+}

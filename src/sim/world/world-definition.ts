@@ -1,0 +1,460 @@
+/**
+ * The definition of a world, for both the simulator and the model checker: nodes with their apps, the calls of clients,
+ * and the properties that must hold. Data and types; nothing runs here. world.ts (sim) and app-model.ts (check) run it.
+ */
+import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import { AppDefinition, type App } from "../../service/app.ts";
+import type { MethodName } from "../../service/messages.ts";
+import type { SequentialModel } from "./linearizability.ts";
+import { invalidWorld, namedProperty, namedReader, runDeclared } from "./world-mistakes.ts";
+
+// biome-ignore lint: any app, whatever its services.
+type AnyApp = App<any, any>;
+
+/** The name of a property that every world has. */
+export const everythingEnds = "everything pending finishes";
+
+/**
+ * One call of a client.
+ * @group Supporting types
+ */
+export interface ClientCall {
+  /** The node that is called. */
+  readonly node: string;
+  /** The service that is called. */
+  readonly service: string;
+  /** The message. */
+  readonly method: string;
+  /** Its arguments. */
+  readonly args: readonly unknown[];
+}
+
+/**
+ * The methods of a service, each of which returns a call for a client to make.
+ * @group Supporting types
+ */
+export type Calls<T> = {
+  readonly [K in MethodName<T>]: T[K] extends (...args: infer A) => unknown ? (...args: A) => ClientCall : never;
+};
+
+/**
+ * A node of a world that does not dial all others.
+ * @example
+ * world({ nodes: { bank, branch: { app: bank, dials: ["bank"] } } });
+ */
+export interface NodeDeclaration {
+  /** What the node runs. */
+  readonly app: AnyApp;
+  /**
+   * The nodes that this one dials; default: all others. If neither of two nodes dials the other, they never connect.
+   */
+  readonly dials?: readonly string[];
+}
+
+/**
+ * A message on its way between two nodes: one turn has sent it, and no turn has consumed it yet.
+ * @group Supporting types
+ */
+export interface MessageView {
+  /** The node that sent it. */
+  readonly from: string;
+  /** The node that gets it. */
+  readonly to: string;
+  /** A request, its outcome, or the news that it failed. */
+  readonly kind: "request" | "outcome" | "failure";
+  /** Of a request, like `method` and `args`. */
+  readonly service?: string;
+  /** Of a request. */
+  readonly method?: string;
+  /** Of a request. */
+  readonly args?: readonly unknown[];
+  /** Of an outcome. */
+  readonly outcome?: Outcome<unknown>;
+}
+
+/**
+ * A state of a world, for properties to read. Do not change the objects that it returns: such changes are detected and
+ * reported.
+ * @example
+ * const total = (view: WorldView) => view.services<Bank>("bank").reduce((sum, each) => sum + each.balance("ann"), 0);
+ * always("nobody owes", (view) => total(view) >= 0);
+ */
+export interface WorldView {
+  /** The names of all nodes. */
+  readonly nodes: readonly string[];
+  /**
+   * The service at an address, as it was after the node's last turn. Undefined if the node has departed or is not born
+   * yet. Errors: MK_WORLD_INVALID when the world has no such service.
+   */
+  service<T>(address: Address): T | undefined;
+  /**
+   * The services of this name on all nodes that have one, in the order of the nodes. Errors: MK_WORLD_INVALID when no
+   * node has one.
+   */
+  services<T>(name: string): readonly T[];
+  /** Messages on their way between nodes, the oldest of each channel first. */
+  readonly messages: readonly MessageView[];
+  /** The answers that a client has got so far, in order. Errors: MK_WORLD_INVALID when the world has no such client. */
+  answers(client: string): readonly Outcome<unknown>[];
+  /** Nothing is left to happen: no message, no timer, no deferred message, no call. */
+  readonly isQuiet: boolean;
+}
+
+/**
+ * Returns true if the state is as it should be; otherwise false, or a text that says what is wrong.
+ * @example
+ * const isSolvent: Predicate = (view) => view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0) || "ann owes";
+ * always("nobody owes", isSolvent);
+ */
+export type Predicate = (world: WorldView) => boolean | string;
+
+/** A liveness property: it is about whole runs, not about single states. */
+export type WayProperty =
+  | { readonly kind: "eventually" | "eventuallyAlways"; readonly name: string; readonly holds: Predicate }
+  | { readonly kind: "leadsTo"; readonly name: string; readonly from: Predicate; readonly holds: Predicate };
+
+/** A property of each step from one state to the next. */
+export interface StepProperty {
+  readonly kind: "step";
+  readonly name: string;
+  readonly read: (world: WorldView) => unknown;
+  readonly holds: (before: any, after: any) => boolean | string;
+}
+
+export interface LinearizableProperty {
+  readonly kind: "linearizable";
+  readonly name: string;
+  readonly model: SequentialModel;
+}
+
+export interface StateProperty {
+  readonly kind: "always" | "sometimes";
+  readonly name: string;
+  readonly holds: Predicate;
+}
+
+/**
+ * What `always`, `sometimes`, `eventually`, `eventuallyAlways` and `leadsTo` return.
+ * @group Supporting types
+ */
+export type Property = StateProperty | WayProperty;
+/**
+ * Any property that a world can declare.
+ * @group Supporting types
+ */
+export type AnyProperty = Property | StepProperty | LinearizableProperty;
+
+/** Whether it can be judged from single states, however they are reached. */
+export function isOfStates(property: AnyProperty): property is StateProperty {
+  return property.kind === "always" || property.kind === "sometimes";
+}
+
+/** Whether a property says nothing as long as something has not happened: the verdict names it then. */
+export function hasToBeReached(kind: AnyProperty["kind"]): boolean {
+  return kind === "sometimes" || kind === "linearizable";
+}
+
+export function isLiveness(property: AnyProperty): property is WayProperty {
+  return property.kind === "eventually" || property.kind === "eventuallyAlways" || property.kind === "leadsTo";
+}
+
+/**
+ * The property holds in every state.
+ * @example
+ * always("nobody owes", (view) => view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0));
+ */
+export function always(name: string, holds: Predicate): Property {
+  return { kind: "always", name, holds };
+}
+
+/**
+ * The property can be reached: it holds in at least one state. Shows that a world really does what its other properties
+ * are about.
+ *
+ * @example
+ * sometimes("an order is shipped", (world) => (world.service<Orders>("shop/orders")?.shipped ?? 0) > 0);
+ */
+export function sometimes(name: string, holds: Predicate): Property {
+  return { kind: "sometimes", name, holds };
+}
+
+/**
+ * Compares what `read` returns before and after each turn. `read` returns values that messages can carry.
+ *
+ * @example
+ * everyStep(
+ *   "the number of orders never falls",
+ *   (world) => world.service<Orders>("shop/orders")?.count ?? 0,
+ *   (before, after) => after >= before,
+ * );
+ */
+export function everyStep<T>(
+  name: string,
+  read: (world: WorldView) => T,
+  holds: (before: T, after: T) => boolean | string,
+): StepProperty {
+  return { kind: "step", name, read, holds };
+}
+
+/**
+ * The calls of all clients have answers as if they had been made one after the other, each at some time between its question and its answer.
+ * `model` says what the calls then do.
+ *
+ * @example
+ * linearizable("the store is like one Map", {
+ *   start: () => new Map<string, number>(),
+ *   calls: {
+ *     put: (map, key, value) => void map.set(key, value),
+ *     get: (map, key) => map.get(key) ?? null,
+ *   },
+ * });
+ */
+export function linearizable<S>(name: string, model: SequentialModel<S>): LinearizableProperty {
+  return { kind: "linearizable", name, model };
+}
+
+/**
+ * The property holds at least once in every run that goes on for as long as anything can happen.
+ * @example
+ * eventually("the order is shipped", (view) => view.service<Orders>("shop/orders")?.shipped === 1);
+ */
+export function eventually(name: string, holds: Predicate): Property {
+  return { kind: "eventually", name, holds };
+}
+
+/**
+ * Whenever `from` holds, `to` holds in the same state or a later one.
+ * @example
+ * leadsTo(
+ *   "what is ordered is shipped",
+ *   (view) => (view.service<Orders>("shop/orders")?.count ?? 0) > 0,
+ *   (view) => (view.service<Orders>("shop/orders")?.shipped ?? 0) > 0,
+ * );
+ */
+export function leadsTo(name: string, from: Predicate, to: Predicate): Property {
+  return { kind: "leadsTo", name, from, holds: to };
+}
+
+/**
+ * From some state on, the property holds for good.
+ * @example
+ * eventuallyAlways("nothing is left to do", (view) => view.messages.length === 0);
+ */
+export function eventuallyAlways(name: string, holds: Predicate): Property {
+  return { kind: "eventuallyAlways", name, holds };
+}
+
+/**
+ * A client whose calls depend on the answers that it got: `yield` makes a call and returns its outcome. It must always do the same after the
+ * same answers, because it is run again from the beginning.
+ * @example
+ * const customer: ClientProgram = function* () {
+ *   const balance = yield call<Bank>("bank/bank").balance("ann");
+ *   if (balance.ok && balance.value > 0) yield call<Bank>("bank/bank").balance("bob");
+ * };
+ * world({ nodes: { bank }, clients: { customer } });
+ */
+export type ClientProgram = () => Generator<ClientCall, void, Outcome<any>>;
+
+/**
+ * The nodes of a world, what its clients call, and what must hold.
+ * @example
+ * world({ nodes: { bank }, properties: [always("few messages", (view) => view.messages.length < 10)], mayWaitForever: true });
+ */
+export interface WorldOptions {
+  /** The app of each node, by the node's name. */
+  readonly nodes: Readonly<Record<string, AnyApp | NodeDeclaration>>;
+  /** The calls of each client. A client makes its next call when the one before is answered. */
+  readonly clients?: Readonly<Record<string, readonly ClientCall[] | ClientProgram>>;
+  /** What must hold. Default: only what holds in every world. */
+  readonly properties?: readonly AnyProperty[];
+  /**
+   * The possible outcomes of each outside effect. The model checker tries them all; the simulator chooses one at
+   * random. Default: success with undefined.
+   */
+  readonly effects?: Readonly<Record<string, (...args: readonly never[]) => readonly Outcome<unknown>[]>>;
+  /**
+   * For the model checker: states in which this does not hold are checked, but nothing is explored from them. This
+   * limits a world that would grow for ever.
+   */
+  readonly constraint?: Predicate;
+  /**
+   * For the model checker: groups of nodes, by name, that differ only in their names. States that are the same after
+   * exchanging such nodes count as one. Other nodes must not keep them in an order either: put refs in a Set or a Map,
+   * not in an array. Only for properties of single states ("always").
+   */
+  readonly symmetric?: readonly (readonly string[])[];
+  /**
+   * Clients and handlers may be left without an answer. Otherwise it is a violation if nothing more can happen and somebody still waits. Default false.
+   */
+  readonly mayWaitForever?: boolean;
+}
+
+/**
+ * A world as `world` returns it, for `simulate`, `check` and `startSystem`.
+ * @group Supporting types
+ */
+export class WorldDefinition {
+  /** `dials` is undefined if the node dials all others. */
+  readonly nodes: ReadonlyMap<string, { readonly app: AppDefinition; readonly dials: readonly string[] | undefined }>;
+  /** Empty for a client whose calls depend on answers. */
+  readonly clients: ReadonlyMap<string, readonly ClientCall[]>;
+  /** The clients whose calls depend on answers. */
+  readonly programs: ReadonlyMap<string, ClientProgram>;
+  /** As declared, like the fields below. A function that throws is named in the error. */
+  readonly properties: readonly AnyProperty[];
+  /** The possible outcomes of outside effects. */
+  readonly effects: NonNullable<WorldOptions["effects"]>;
+  /** The limit for the model checker. */
+  readonly constraint: Predicate | undefined;
+  /** Groups of nodes that differ only in their names. */
+  readonly symmetric: readonly (readonly string[])[];
+  /** Whether clients and handlers may be left without an answer. */
+  readonly mayWaitForever: boolean;
+
+  constructor(options: WorldOptions) {
+    const names = Object.keys(options.nodes);
+    const entries = Object.entries(options.nodes).map(
+      ([name, node]): [string, { app: AppDefinition; dials: readonly string[] | undefined }] => {
+        if (!isName(name)) throw invalidWorld(`${JSON.stringify(name)} is not a name for a node`);
+        const { app, dials } =
+          node instanceof AppDefinition
+            ? { app: node }
+            : (node as unknown as { app: AppDefinition; dials?: readonly string[] });
+        if (!(app instanceof AppDefinition)) throw invalidWorld(`node ${name} has no app`);
+        for (const peer of dials ?? [])
+          if (!names.includes(peer) || peer === name)
+            throw invalidWorld(`node ${name} dials ${JSON.stringify(peer)}, which is no other node of this world`);
+        return [name, { app, dials }];
+      },
+    );
+    if (entries.length === 0) throw invalidWorld("it has no nodes");
+    this.nodes = new Map(entries);
+    const clients = Object.entries(options.clients ?? {});
+    this.clients = new Map(clients.map(([client, calls]) => [client, typeof calls === "function" ? [] : calls]));
+    this.programs = new Map(
+      clients.flatMap(([client, calls]) => (typeof calls === "function" ? [[client, calls] as const] : [])),
+    );
+    for (const [client, calls] of this.clients) for (const made of calls) this.#demandCall(client, made);
+    this.properties = (options.properties ?? []).map(namedProperty);
+    const texts = this.properties.map(({ name }) => name);
+    const twice = texts.find((name, index) => texts.indexOf(name) !== index);
+    if (twice !== undefined) throw invalidWorld(`two properties are called ${JSON.stringify(twice)}`);
+    this.effects = options.effects ?? {};
+    this.constraint = options.constraint && namedReader("the constraint", options.constraint);
+    this.symmetric = options.symmetric ?? [];
+    this.mayWaitForever = options.mayWaitForever === true;
+    for (const name of this.symmetric.flat())
+      if (!this.nodes.has(name)) throw invalidWorld(`\`symmetric\` names ${JSON.stringify(name)}, which is no node`);
+  }
+
+  #demandCall(client: string, made: ClientCall): void {
+    const { node, service } = made ?? {};
+    if (node === undefined || service === undefined)
+      throw invalidWorld(`client ${client} has something else than a call`, {
+        remedy: 'Make calls with call<Bank>("bank/bank").balance("ann"); a program yields them.',
+      });
+    if (!(this.nodes.get(node)?.app.has(service) ?? false))
+      throw invalidWorld(`client ${client} calls ${node}/${service}, which is no service of this world`);
+  }
+
+  /** The call that a client makes after these answers; undefined if it makes no more. */
+  nextCall(client: string, answers: readonly Outcome<unknown>[]): ClientCall | undefined {
+    const program = this.programs.get(client);
+    if (program === undefined) return this.clients.get(client)?.[answers.length];
+    const next = runDeclared(`the client ${client}`, () => {
+      const run = program();
+      let made = run.next();
+      for (const answer of answers) made = run.next(answer);
+      return made;
+    });
+    if (next.done === true) return undefined;
+    this.#demandCall(client, next.value);
+    return next.value;
+  }
+
+  /** The possible outcomes of an outside effect: one at least. Errors: MK_WORLD_INVALID. */
+  outcomesOf(effect: string, args: readonly unknown[]): readonly Outcome<unknown>[] {
+    const outcomes: unknown = runDeclared(`the effect ${effect}`, () =>
+      this.effects[effect]?.(...(ownCopy(args) as never[])),
+    );
+    if (outcomes === undefined) return [{ ok: true, value: undefined }];
+    const isOutcome = (each: unknown): boolean => typeof each === "object" && each !== null && "ok" in each;
+    if (Array.isArray(outcomes) && outcomes.length > 0 && outcomes.every(isOutcome)) return outcomes;
+    throw invalidWorld(`the effect ${effect} does not return a list of possible outcomes`, {
+      remedy: `Write effects: { ${effect}: () => [{ ok: true, value: … }] }.`,
+    });
+  }
+}
+
+/**
+ * Checks that the names in properties exist: a mistyped name could make a property true for ever. Each name is looked
+ * up only once.
+ */
+export class WorldNames {
+  readonly #definition: WorldDefinition;
+  readonly #known = new Set<string>();
+  readonly #knownServices = new Set<string>();
+
+  constructor(definition: WorldDefinition) {
+    this.#definition = definition;
+  }
+
+  demandAddress(address: Address): void {
+    if (this.#known.has(address)) return;
+    const app = this.#definition.nodes.get(nodeOfAddress(address))?.app;
+    if (app === undefined)
+      throw invalidWorld(
+        `a property asks for ${address}, and there is no node ${JSON.stringify(nodeOfAddress(address))}`,
+      );
+    if (!app.has(serviceOfAddress(address)))
+      throw invalidWorld(
+        `a property asks for ${address}, and the node has no service ${JSON.stringify(serviceOfAddress(address))}`,
+      );
+    this.#known.add(address);
+  }
+
+  demandService(name: string): void {
+    if (this.#knownServices.has(name)) return;
+    if (![...this.#definition.nodes.values()].some(({ app }) => app.has(name)))
+      throw invalidWorld(`a property asks for the services ${JSON.stringify(name)}, and no node has one`);
+    this.#knownServices.add(name);
+  }
+
+  demandClient(name: string): void {
+    if (!this.#definition.clients.has(name))
+      throw invalidWorld(
+        `a property asks for the answers of client ${JSON.stringify(name)}, which the world does not have`,
+      );
+  }
+}
+
+/**
+ * Declares a world, to simulate, check or test it. Throws MK_WORLD_INVALID if a name is wrong or missing.
+ * @example
+ * export default world({
+ *   nodes: { bank },
+ *   clients: { ann: [call<Bank>("bank/bank").balance("ann")] },
+ *   properties: [always("nobody owes", (view) => view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0))],
+ * });
+ */
+export function world(options: WorldOptions): WorldDefinition {
+  return new WorldDefinition(options);
+}
+
+/**
+ * A call of a client to a service: `call<Bank>("bank/bank").transfer("ann", "bob", 5)`. This only describes the call;
+ * the client makes it later, in its order.
+ * @example
+ * const there = call<Bank>("bank/bank");
+ * world({ nodes: { bank }, clients: { ann: [there.balance("ann"), there.balance("bob")] } });
+ */
+export function call<T>(address: Address): Calls<T> {
+  const [node, service] = [nodeOfAddress(address), serviceOfAddress(address)];
+  const make =
+    (method: string) =>
+    (...args: readonly unknown[]): ClientCall => ({ node, service, method, args });
+  return new Proxy({}, { get: (_, name) => (typeof name === "string" ? make(name) : undefined) }) as Calls<T>;
+}

@@ -1,0 +1,122 @@
+/**
+ * Mistakes in a declared world. The functions of a world run in the middle of the simulator and the model checker: what
+ * one of them throws is reported with its name, and with the reason if that is a service that is not there yet.
+ */
+import type { Address } from "../../base/address.ts";
+import { AssertionFailure } from "../../base/assert.ts";
+import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import type { SequentialModel } from "./linearizability.ts";
+import type { AnyProperty, WorldView } from "./world-definition.ts";
+
+export function invalidWorld(
+  what: string,
+  options: { readonly remedy?: string; readonly cause?: unknown } = {},
+): MaceKenError {
+  return new MaceKenError("MK_WORLD_INVALID", `the world is invalid: ${what}`, options);
+}
+
+/**
+ * Runs a function of a world, which messages call `what`. Errors: MK_WORLD_INVALID when it throws; MaceKen's own errors
+ * stay as they are.
+ */
+export function runDeclared<T>(what: string, run: () => T, why?: () => Reason | undefined): T {
+  try {
+    return run();
+  } catch (error) {
+    if (error instanceof MaceKenError || error instanceof AssertionFailure) throw error;
+    const { because, remedy } = (error instanceof TypeError ? why?.() : undefined) ?? {};
+    throw invalidWorld(`${what} threw ${nameAndMessageOf(error)}${because === undefined ? "" : `; ${because}`}`, {
+      cause: error,
+      remedy: remedy ?? "Correct the function: the error is its own.",
+    });
+  }
+}
+
+interface Reason {
+  readonly because: string;
+  readonly remedy: string;
+}
+
+/** The same function of a view, which says who it is when it throws. */
+export function namedReader<T>(what: string, read: (view: WorldView) => T): (view: WorldView) => T {
+  return (view) =>
+    runDeclared(
+      what,
+      () => read(view),
+      () => absentIn(view, read),
+    );
+}
+
+/** Reads again, to see whether the service that it asked for last is there. */
+function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason | undefined {
+  let absent: Reason | undefined;
+  const watched: WorldView = {
+    nodes: view.nodes,
+    service<T>(address: Address): T | undefined {
+      const found = view.service<T>(address);
+      const node = address.slice(0, address.indexOf("/"));
+      absent =
+        found === undefined
+          ? {
+              because: `there is no ${address} at this time, because ${node} has not started yet or has departed`,
+              remedy: `Write \`?.\` instead of \`!.\` after service("${address}"), and say what holds without it.`,
+            }
+          : undefined;
+      return found;
+    },
+    services<T>(name: string): readonly T[] {
+      const found = view.services<T>(name);
+      absent =
+        found.length === 0
+          ? {
+              because: `services("${name}") is empty at this time, because no node that has one has started yet`,
+              remedy: `Say what holds while services("${name}") is empty.`,
+            }
+          : undefined;
+      return found;
+    },
+    get messages() {
+      return view.messages;
+    },
+    answers: (client) => view.answers(client),
+    get isQuiet() {
+      return view.isQuiet;
+    },
+  };
+  try {
+    read(watched);
+  } catch {
+    // As before.
+  }
+  return absent;
+}
+
+/** The same property, whose functions say who they are when they throw. */
+export function namedProperty(property: AnyProperty): AnyProperty {
+  const what = `the property ${JSON.stringify(property.name)}`;
+  switch (property.kind) {
+    case "linearizable":
+      return { ...property, model: namedModel(what, property.model) };
+    case "step":
+      return {
+        ...property,
+        read: namedReader(what, property.read),
+        holds: (before, after) => runDeclared(what, () => property.holds(before, after)),
+      };
+    case "leadsTo":
+      return { ...property, from: namedReader(what, property.from), holds: namedReader(what, property.holds) };
+    default:
+      return { ...property, holds: namedReader(what, property.holds) };
+  }
+}
+
+/** What its calls throw is compared with what the services throw. */
+function namedModel(what: string, model: SequentialModel): SequentialModel {
+  const { calls, part, service } = model;
+  return {
+    calls,
+    start: () => runDeclared(what, () => model.start()),
+    ...(part === undefined ? {} : { part: (...args) => runDeclared(what, () => part.apply(model, args)) }),
+    ...(service === undefined ? {} : { service }),
+  };
+}
