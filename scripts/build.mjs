@@ -171,7 +171,7 @@ async function buildDashboard() {
     .replace("(policy)", () => policy)
     .replace("/*style*/", () => style)
     .replace("/*script*/", () => script);
-  for (const folder of ["node", "bundle"]) writeFileSync(join(dist, folder, "dashboard.html"), page);
+  for (const folder of ["node/http", "bundle"]) writeFileSync(join(dist, folder, "dashboard.html"), page);
 }
 
 /** Flat, so that files which are found by their place (the loader's hooks, package.json two folders up) are found in both builds. */

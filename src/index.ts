@@ -38,7 +38,7 @@ export type {
   TurnLogger as TurnLog,
 } from "./service/turn-context.ts";
 export { startNode } from "./node/start-node.ts";
-export type { MaceNode } from "./node/mace-node.ts";
-export type { NodeOptions } from "./node/node-options.ts";
-export { client, type ClientOptions } from "./node/client.ts";
-export type { CallOptions } from "./node/local-client.ts";
+export type { MaceNode } from "./node/clients/mace-node.ts";
+export type { NodeOptions } from "./node/running/node-options.ts";
+export { client, type ClientOptions } from "./node/clients/client.ts";
+export type { CallOptions } from "./node/clients/local-client.ts";

@@ -9,7 +9,7 @@ import { commands } from "#maceken/cli/commands.js";
 import { exitCode, exitCodeOf } from "#maceken/cli/common/exit-codes.js";
 import { optionHelp, optionUsage, usageOf } from "#maceken/cli/common/help.js";
 import { withLogOption } from "#maceken/cli/common/log-option.js";
-import { statusOf } from "#maceken/node/http-errors.js";
+import { statusOf } from "#maceken/node/http/http-errors.js";
 import { metricsPage, standbyPage } from "./metrics-page.ts";
 import { publicEntries, type Entry, type PublicName } from "./public-names.ts";
 

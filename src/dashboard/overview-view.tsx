@@ -1,5 +1,5 @@
 /** The first page: what needs somebody, how much the node does now, and which handlers take its time. */
-import type { Attention, Overview, TimesOf } from "../node/dashboard-data.ts";
+import type { Attention, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { Table } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { Plot } from "./plot.tsx";

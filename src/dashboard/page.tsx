@@ -4,7 +4,7 @@
  */
 import { render, type ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Overview } from "../node/dashboard-data.ts";
+import type { Overview } from "../node/operators/dashboard-data.ts";
 import { AnsweredError, rememberToken } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./hear.ts";
 import { levels, OverviewView } from "./overview-view.tsx";

@@ -1,6 +1,6 @@
 /** The node's peers, those in trouble first, with what passes between them now. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { PeersFound } from "../node/dashboard-data.ts";
+import type { PeersFound } from "../node/operators/dashboard-data.ts";
 import type { PeerReport } from "../observe/state/peers.ts";
 import { announce, useKeptFocus } from "./hear.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";

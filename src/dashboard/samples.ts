@@ -1,6 +1,6 @@
 /** Live rates: what has changed between two looks at a node's counters and histograms. The node itself keeps no history. */
 import { histogramBounds } from "../base/histogram.ts";
-import type { Overview, TimesOf } from "../node/dashboard-data.ts";
+import type { Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 
 const mostSamples = 300;
 /** Live figures are of this time. */

@@ -1,6 +1,6 @@
 /** The timeline: what each turn consumed, changed and sent, the latest first. The node's log is read for it beside the node. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { TurnsFound } from "../node/dashboard-data.ts";
+import type { TurnsFound } from "../node/operators/dashboard-data.ts";
 import type { TurnInWords } from "../observe/log/turn-words.ts";
 import { announce, useKeptFocus } from "./hear.ts";
 import { Button, Trouble } from "./parts.tsx";

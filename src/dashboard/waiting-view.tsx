@@ -1,7 +1,7 @@
 /** What waits: suspended calls with their lines, effects, dead letters and timers, each with what an operator can do about it. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { DeadLetterReports } from "../node/dead-letters.ts";
+import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
 import { letterText } from "../observe/words/letter-text.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";

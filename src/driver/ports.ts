@@ -1,6 +1,6 @@
 /**
  * The ports through which a driver gets the time and schedules actions, and the node that it drives. In production
- * these ports belong to Node (node/node-time.ts), in a simulation to the simulated world. Disk and Transport are ports
+ * these ports belong to Node (node/process/node-time.ts), in a simulation to the simulated world. Disk and Transport are ports
  * of their own rooms.
  */
 import type { Outcome } from "../base/rejection.ts";

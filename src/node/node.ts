@@ -17,31 +17,31 @@ import { TcpTransport } from "../transport/tcp-transport.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { Wire } from "../transport/wire.ts";
 import { effectsAbove } from "../turn/effects-above.ts";
-import { watchAbsentPeers } from "./absent-peers.ts";
-import { callsArriveAt } from "./asking-effects.ts";
-import type { CheckedOptions } from "./checked-options.ts";
-import { ConnectionNotes } from "./connection-notes.ts";
-import { CrashNoteFile } from "./crash-note-file.ts";
-import { circleNotes, effectNotes } from "./effect-notes.ts";
-import { EffectWatch } from "./effect-watch.ts";
-import { showHostPort } from "./host-port.ts";
-import { loadedSoon } from "./loaded-soon.ts";
-import { LockedLog } from "./locked-log.ts";
-import { localClient } from "./local-client.ts";
-import type { MaceNode } from "./mace-node.ts";
-import { MemoryWatch } from "./memory-watch.ts";
-import type { HttpAddresses, HttpPort } from "./node-http.ts";
-import { machineTime, nodeScheduler } from "./node-time.ts";
-import type { OpenedParts } from "./opened-parts.ts";
-import { openWire } from "./open-wire.ts";
-import { OutsideEffects } from "./outside-effects.ts";
-import { randomName } from "./random-name.ts";
-import { RunningNode } from "./running-node.ts";
-import { openStorage } from "./storage.ts";
-import { withSettingsNoted } from "./stored-settings.ts";
-import { Tracer } from "./tracer.ts";
-import { TurnStopwatch } from "./turn-stopwatch.ts";
-import { Watchdog } from "./watchdog.ts";
+import { watchAbsentPeers } from "./process/absent-peers.ts";
+import { callsArriveAt } from "./effects/asking-effects.ts";
+import type { CheckedOptions } from "./running/checked-options.ts";
+import { ConnectionNotes } from "./process/connection-notes.ts";
+import { CrashNoteFile } from "./process/crash-note-file.ts";
+import { circleNotes, effectNotes } from "./effects/effect-notes.ts";
+import { EffectWatch } from "./effects/effect-watch.ts";
+import { showHostPort } from "./process/host-port.ts";
+import { loadedSoon } from "./process/loaded-soon.ts";
+import { LockedLog } from "./running/locked-log.ts";
+import { localClient } from "./clients/local-client.ts";
+import type { MaceNode } from "./clients/mace-node.ts";
+import { MemoryWatch } from "./process/memory-watch.ts";
+import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
+import { machineTime, nodeScheduler } from "./process/node-time.ts";
+import type { OpenedParts } from "./process/opened-parts.ts";
+import { openWire } from "./running/open-wire.ts";
+import { OutsideEffects } from "./effects/outside-effects.ts";
+import { randomName } from "./process/random-name.ts";
+import { RunningNode } from "./running/running-node.ts";
+import { openStorage } from "./running/storage.ts";
+import { withSettingsNoted } from "./process/stored-settings.ts";
+import { Tracer } from "./process/tracer.ts";
+import { TurnStopwatch } from "./process/turn-stopwatch.ts";
+import { Watchdog } from "./process/watchdog.ts";
 
 const watchdogAfterReadyMs = 50;
 
@@ -211,7 +211,7 @@ export async function start<S>(options: CheckedOptions, opened: OpenedParts): Pr
   const elsewhere =
     storage.log &&
     loadedSoon(
-      () => import("./new-process-elsewhere.ts"),
+      () => import("./moving/new-process-elsewhere.ts"),
       () => node.isReady,
     );
   storage.log?.whenAsked(async (by, at) => {

@@ -2,13 +2,13 @@
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { AppDefinition, notAnApp } from "../service/app.ts";
-import { checkedOptions } from "./checked-options.ts";
-import type { MaceNode } from "./mace-node.ts";
+import { checkedOptions } from "./running/checked-options.ts";
+import type { MaceNode } from "./clients/mace-node.ts";
 import { start } from "./node.ts";
-import type { NodeOptions } from "./node-options.ts";
-import { OpenedParts } from "./opened-parts.ts";
-import { StartAgain } from "./predecessor.ts";
-import { loadRetired } from "./retired-modules.ts";
+import type { NodeOptions } from "./running/node-options.ts";
+import { OpenedParts } from "./process/opened-parts.ts";
+import { StartAgain } from "./moving/predecessor.ts";
+import { loadRetired } from "./process/retired-modules.ts";
 
 /**
  * Starts a node in this process: with the state in its data directory, or a new one if the directory is empty. Resolves when the node accepts

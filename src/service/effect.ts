@@ -1,6 +1,6 @@
 /**
  * Outside effects with ordinary parameters and a policy: how often each is tried, how long a try may take, how many run at
- * once. What `effect` returns has the same form as a plain effect; the policy is kept beside it. node/outside-effects.ts
+ * once. What `effect` returns has the same form as a plain effect; the policy is kept beside it. node/effects/outside-effects.ts
  * acts on it.
  */
 import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";

@@ -5,7 +5,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { clearTimeout } from "../base/timers-node.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { type EffectTimers, OutsideEffects } from "../node/outside-effects.ts";
+import { type EffectTimers, OutsideEffects } from "../node/effects/outside-effects.ts";
 import type { EffectProgress } from "../observe/state/effects.ts";
 import { withPolicyOf } from "../service/effect.ts";
 import type { AppDefinition } from "../service/app.ts";

@@ -1,11 +1,11 @@
 /**
- * Calls from outside to one node of a system under test. Like node/client.ts, they are numbered, and repeated when the
+ * Calls from outside to one node of a system under test. Like node/clients/client.ts, they are numbered, and repeated when the
  * node's process ends before it has answered (K10).
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { CallNumbers } from "../node/call-numbers.ts";
-import type { SubmittedRequest } from "../node/http-edge.ts";
+import { CallNumbers } from "../node/clients/call-numbers.ts";
+import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import { bytesOf, copyOfOutcome, valuesOf } from "../sim/world/message-copies.ts";
 import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";

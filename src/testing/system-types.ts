@@ -1,7 +1,7 @@
 /** The types of `maceken/testing`: a system of nodes, typed by their apps. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Duration } from "../base/duration.ts";
-import type { CallOptions } from "../node/local-client.ts";
+import type { CallOptions } from "../node/clients/local-client.ts";
 import type { App, OutsideOf, UserOf } from "../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../service/http-options.ts";
 import type { Client, MethodName } from "../service/messages.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listText } from "#maceken/cli/operate/dead.js";
 import { exitCode } from "#maceken/cli/common/exit-codes.js";
-import type { DeadLetterReport } from "#maceken/node/dead-letters.js";
+import type { DeadLetterReport } from "#maceken/node/operators/dead-letters.js";
 import { call, Folder, type Started } from "./harness.ts";
 
 const shop = `import { app, ref, Service, type Messages, type Outcome } from "maceken";

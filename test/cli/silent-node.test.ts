@@ -13,7 +13,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ask, operate } from "#maceken/cli/operate/ask.js";
 import { exitCode } from "#maceken/cli/common/exit-codes.js";
 import { lockDirectory, lockHolder } from "#maceken/log/disk/directory-lock-node.js";
-import { startControlSocket } from "#maceken/node/control-socket.js";
+import { startControlSocket } from "#maceken/node/operators/control-socket.js";
 import { call, Folder, type Ended } from "./harness.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { writeArguments } from "#maceken/codec/message-writer.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { decodeArgumentValues, decodeOutcome } from "#maceken/node/http-protocol.js";
+import { decodeArgumentValues, decodeOutcome } from "#maceken/node/http/http-protocol.js";
 import { readPayload, requestPayload, type Payload } from "#maceken/turn/state/payload.js";
 import { exactText } from "../lib/exact.ts";
 import type { Random } from "../lib/generator.ts";

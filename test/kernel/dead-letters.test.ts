@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
-import { controlHandler } from "#maceken/node/control-commands.js";
+import { controlHandler } from "#maceken/node/operators/control-commands.js";
 import { TestWorld, type TestNode } from "../lib/lone-node.ts";
 
 const labels = { label: ([item]: [item: string]) => item };

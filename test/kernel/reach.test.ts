@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
-import { controlHandler } from "#maceken/node/control-commands.js";
+import { controlHandler } from "#maceken/node/operators/control-commands.js";
 import { metricsText } from "#maceken/observe/state/metrics.js";
 import type { PeerReport } from "#maceken/observe/state/peers.js";
 import { TestWorld, type TestNode } from "../lib/lone-node.ts";

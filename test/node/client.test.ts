@@ -12,7 +12,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { MaceKenError } from "#maceken/base/error.js";
 import { Rejection } from "#maceken/base/rejection.js";
-import { client } from "#maceken/node/client.js";
+import { client } from "#maceken/node/clients/client.js";
 import { json, post, startEdge } from "./http-harness.ts";
 
 const valueType = { "content-type": "application/vnd.maceken.value" };
@@ -298,7 +298,7 @@ test("what is not a node is told at once: nonsense, other servers, cut answers",
 
 test("an idle client does not keep its process alive", async () => {
   const edge = await startEdge(() => ({ ok: true, value: "done" }));
-  const module = fileURLToPath(import.meta.resolve("#maceken/node/client.js"));
+  const module = fileURLToPath(import.meta.resolve("#maceken/node/clients/client.js"));
   const program = `import { client } from ${JSON.stringify(module)}; console.log(await client(${JSON.stringify(`${edge.url}/bank`)}).count());`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
     stdio: ["ignore", "pipe", "inherit"],

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
-import { controlHandler } from "#maceken/node/control-commands.js";
+import { controlHandler } from "#maceken/node/operators/control-commands.js";
 import { TestWorld } from "../lib/lone-node.ts";
 
 class Teller extends Service {

@@ -21,8 +21,8 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { MaceKenError } from "#maceken/base/error.js";
-import { controlFileName } from "#maceken/node/control-file.js";
-import { callControl, startControlSocket } from "#maceken/node/control-socket.js";
+import { controlFileName } from "#maceken/node/process/control-file.js";
+import { callControl, startControlSocket } from "#maceken/node/operators/control-socket.js";
 
 function newDirectory(...deeper: string[]): string {
   const root = mkdtempSync(join(tmpdir(), "control-"));
@@ -98,7 +98,7 @@ test("a copy of the directory is not spoken for, another path to it is", async (
 
 test("what a killed process left behind does not hinder the next one", async () => {
   const directory = newDirectory();
-  const module = fileURLToPath(import.meta.resolve("#maceken/node/control-socket.js"));
+  const module = fileURLToPath(import.meta.resolve("#maceken/node/operators/control-socket.js"));
   const program = `import { startControlSocket } from ${JSON.stringify(module)}; await startControlSocket(${JSON.stringify(directory)}, async () => "first"); console.log("up"); setInterval(() => {}, 1000);`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
     stdio: ["ignore", "pipe", "inherit"],

@@ -8,10 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { app, ref, Rejection, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
-import { accessOn, refusalOf } from "#maceken/node/admin-access.js";
+import { accessOn, refusalOf } from "#maceken/node/http/admin-access.js";
 import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
-import { attentionOf, lateArchive, shortDisk } from "#maceken/node/attention.js";
-import { FailingHandlers } from "#maceken/node/failing-handlers.js";
+import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/attention.js";
+import { FailingHandlers } from "#maceken/node/process/failing-handlers.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { TestWorld } from "../lib/lone-node.ts";
 
@@ -273,7 +273,7 @@ test("long lists come in parts, in the order of their IDs", async () => {
 
 test("ten thousand peers come in parts, those in trouble first, and turns run meanwhile", async () => {
   const { kernel } = new TestWorld().node("hub", app({ version: 1 }));
-  const { Dashboard } = await import("#maceken/node/dashboard.js");
+  const { Dashboard } = await import("#maceken/node/operators/dashboard.js");
   for (let i = 0; i < 10_000; i++) kernel.channels.demand(`peer-${i}`);
   const dashboard = new Dashboard({
     kernel,

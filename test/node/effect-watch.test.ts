@@ -7,7 +7,7 @@ import { AsyncResource } from "node:async_hooks";
 import { test } from "node:test";
 import { setImmediate as round, setTimeout as delay } from "node:timers/promises";
 import type { Ending } from "#maceken/kernel/contract/crash-note.js";
-import { EffectWatch } from "#maceken/node/effect-watch.js";
+import { EffectWatch } from "#maceken/node/effects/effect-watch.js";
 
 function watched() {
   let running: Ending | undefined;

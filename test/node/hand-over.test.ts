@@ -11,10 +11,10 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, type MaceNode, type Messages, type NodeOptions, Service, startNode } from "#maceken/index.js";
-import { controlLine, controlPaths } from "#maceken/node/control-socket.js";
-import { HandOver, reserve } from "#maceken/node/hand-over.js";
+import { controlLine, controlPaths } from "#maceken/node/operators/control-socket.js";
+import { HandOver, reserve } from "#maceken/node/moving/hand-over.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import type { RunningNode } from "#maceken/node/running-node.js";
+import type { RunningNode } from "#maceken/node/running/running-node.js";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-hand-over-"));
 after(() => rmSync(root, { recursive: true, force: true }));

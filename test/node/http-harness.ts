@@ -4,9 +4,9 @@
 import { connect, type Socket } from "node:net";
 import { after } from "node:test";
 import type { Outcome } from "#maceken/base/rejection.js";
-import { AdminPages, type AdminOptions } from "#maceken/node/http-admin.js";
-import { HttpEdge, type EdgeOptions, type SubmittedRequest } from "#maceken/node/http-edge.js";
-import { startHttpServer, type HttpServer } from "#maceken/node/http-server.js";
+import { AdminPages, type AdminOptions } from "#maceken/node/http/http-admin.js";
+import { HttpEdge, type EdgeOptions, type SubmittedRequest } from "#maceken/node/http/http-edge.js";
+import { startHttpServer, type HttpServer } from "#maceken/node/server/http-server.js";
 
 export interface Edge {
   readonly server: HttpServer;

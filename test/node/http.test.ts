@@ -8,10 +8,15 @@ import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { Rejection, type Outcome } from "#maceken/base/rejection.js";
 import { ref } from "#maceken/index.js";
-import { BodyMemory } from "#maceken/node/http-body.js";
-import { defaultHttpLimits } from "#maceken/node/http-limits.js";
-import { startHttpServer } from "#maceken/node/http-server.js";
-import { decodeOutcome, encodeArgumentValues, sessionHeader, valueMediaType } from "#maceken/node/http-protocol.js";
+import { BodyMemory } from "#maceken/node/http/http-body.js";
+import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
+import { startHttpServer } from "#maceken/node/server/http-server.js";
+import {
+  decodeOutcome,
+  encodeArgumentValues,
+  sessionHeader,
+  valueMediaType,
+} from "#maceken/node/http/http-protocol.js";
 import { json, post, startEdge } from "./http-harness.ts";
 
 test("a message: service, method and arguments arrive, the bare value comes back", async () => {

@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, Service, startNode, type EffectContext, type Messages, type Outcome } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { OutsideEffects } from "#maceken/node/outside-effects.js";
+import { OutsideEffects } from "#maceken/node/effects/outside-effects.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
 import { type EffectOptions, policyOf } from "#maceken/service/effect.js";
 import type { Outside } from "#maceken/service/turn-context.js";

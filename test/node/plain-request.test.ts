@@ -7,7 +7,7 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { createServer, Server, type IncomingMessage } from "node:http";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
-import { readPlainRequest } from "#maceken/node/plain-request.js";
+import { readPlainRequest } from "#maceken/node/server/plain-request.js";
 import { Random } from "../lib/random.ts";
 import { post, Raw, startEdge } from "./http-harness.ts";
 

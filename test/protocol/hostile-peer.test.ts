@@ -9,7 +9,7 @@ import { writeArguments, writeMessageValue } from "#maceken/codec/message-writer
 import { app, Service, type Messages } from "#maceken/index.js";
 import { firstOptionalFrame, frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
 import { encodeArguments, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
-import { decodeArgumentValues } from "#maceken/node/http-protocol.js";
+import { decodeArgumentValues } from "#maceken/node/http/http-protocol.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { TestWorld, type TestNode } from "../lib/lone-node.ts";
 import { written } from "../lib/written.ts";

@@ -10,9 +10,9 @@ import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, Service, startNode, type Messages } from "#maceken/index.js";
-import { BodyMemory } from "#maceken/node/http-body.js";
-import { defaultHttpLimits } from "#maceken/node/http-limits.js";
-import { startHttpServer, type HttpServer } from "#maceken/node/http-server.js";
+import { BodyMemory } from "#maceken/node/http/http-body.js";
+import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
+import { startHttpServer, type HttpServer } from "#maceken/node/server/http-server.js";
 
 /** Two addresses of this machine, where there is no IPv6 as well. */
 const two = ["127.0.0.1", "127.0.0.2"];

@@ -13,7 +13,7 @@ import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
-import { callControl } from "../../node/control-socket.ts";
+import { callControl } from "../../node/operators/control-socket.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandInput, CommandSpec } from "../common/command.ts";

@@ -14,7 +14,7 @@ import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { damaged, withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
-import { randomName } from "../../node/random-name.ts";
+import { randomName } from "../../node/process/random-name.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";

@@ -4,7 +4,7 @@
  */
 import { ensureDirectory, DataDirectory, readManifest } from "../../log/disk/data-directory.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
-import { randomName } from "../../node/random-name.ts";
+import { randomName } from "../../node/process/random-name.ts";
 
 /** Returns the names of the nodes. Errors: MK_DIRECTORY_LOCKED if one of them runs, and those of a start. */
 export async function renewAll(log: string): Promise<string[]> {

@@ -43,7 +43,7 @@ async function run(input: CommandInput): Promise<number> {
   const directory = input.arguments["DIR"]!;
   const { tryUpgrade } = await import("./try-upgrade.ts");
   const app = await loadApp(input.arguments["APP"]!);
-  await (await import("../../node/retired-modules.ts")).loadRetired(app);
+  await (await import("../../node/process/retired-modules.ts")).loadRetired(app);
   const trial = await whileRunning(directory, () => tryUpgrade(directory, app, input.flags["take-back"] === true));
   const { error } = trial;
   if (input.flags["json"] === true) {

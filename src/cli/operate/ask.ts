@@ -6,14 +6,14 @@ import { resolve } from "node:path";
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
-import { callControl } from "../../node/control-socket.ts";
-import { answerFromState, type ControlRequest } from "../../node/control-commands.ts";
+import { callControl } from "../../node/operators/control-socket.ts";
+import { answerFromState, type ControlRequest } from "../../node/operators/control-commands.ts";
 import { lockHolder, nameOfHolder } from "../../log/disk/directory-lock-node.ts";
 import type { Holder } from "../../log/disk/shared-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import type { LogPlace, StoppedNode } from "../../node/stopped-node.ts";
-import { foreignOwner } from "../../node/directory-owner.ts";
+import { foreignOwner } from "../../node/process/directory-owner.ts";
 import { loadApp } from "../common/load-app.ts";
 
 /** By directory: the logs in databases of which it has only a copy (log-option.ts). */

@@ -3,7 +3,12 @@
  * messages that may not have reached a peer that was lost.
  */
 import { visibleLine } from "../../base/visible-text.ts";
-import type { DeadAnswer, DeadLetterReport, DeadLetterReports, DeadRequest } from "../../node/dead-letters.ts";
+import type {
+  DeadAnswer,
+  DeadLetterReport,
+  DeadLetterReports,
+  DeadRequest,
+} from "../../node/operators/dead-letters.ts";
 import { letterText } from "../../observe/words/letter-text.ts";
 import { printView } from "../../observe/words/print-view.ts";
 import { ask, operate, type Order, whether } from "./ask.ts";

@@ -1,5 +1,5 @@
 /** `maceken effects`: lists outside effects that have not succeeded, tries them again or gives them up. */
-import type { EffectAnswer, PauseAnswer } from "../../node/effect-commands.ts";
+import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-commands.ts";
 import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { ask, operate, whether } from "./ask.ts";

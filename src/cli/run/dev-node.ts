@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { Declarations } from "../../compile/loader/declarations.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
-import type { MaceNode } from "../../node/mace-node.ts";
+import type { MaceNode } from "../../node/clients/mace-node.ts";
 import { nodeInternals } from "../../node/node.ts";
 import { exampleCalls } from "./example-calls.ts";
 import { exitCodeOf } from "../common/exit-codes.ts";

@@ -64,7 +64,7 @@ export interface ExternalRequest {
   readonly trace?: string | undefined;
   /** That of the caller, if it is in this process: the request's handler runs there. */
   readonly context?: AsyncContext | undefined;
-  /** The keys of the outside effects that wait for the answer (node/asking-effects.ts). */
+  /** The keys of the outside effects that wait for the answer (node/effects/asking-effects.ts). */
   readonly effects?: string | undefined;
   /** Called when the request's first turn gives the answer. An error undoes the turn, and becomes the answer. */
   readonly accepts?: AcceptsAnswer | undefined;

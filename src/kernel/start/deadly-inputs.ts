@@ -2,7 +2,7 @@
  * Finds inputs that end the process, so that none can do it again and again. After an unclean stop, each input is
  * written down before its turn runs (crash-note.ts). What the next process finds there is counted, in the log, and an
  * input that has ended the process too often is parked instead of run. Effects are counted in the same way
- * (node/effect-watch.ts).
+ * (node/effects/effect-watch.ts).
  *
  * How many inputs are written down grows with each unclean stop in a row: somebody who kills the process at random slows
  * the node down for a moment, and what comes late after each start is still found.

@@ -1,5 +1,5 @@
 /**
- * A client of the world. It makes its calls one after the other, in one session. Like node/client.ts, it repeats a call
+ * A client of the world. It makes its calls one after the other, in one session. Like node/clients/client.ts, it repeats a call
  * with the same number if the node died or was not ready, or if the answer was lost on the way (K10).
  */
 import type { Outcome } from "../../base/rejection.ts";

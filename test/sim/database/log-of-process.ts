@@ -1,5 +1,5 @@
 /**
- * The log of one simulated process, found as a start in production does (src/node/storage.ts): the process owns it at once, or is a standby until it
+ * The log of one simulated process, found as a start in production does (src/node/running/storage.ts): the process owns it at once, or is a standby until it
  * can take over.
  */
 import { findLogId, withSession } from "#maceken/database/claim.js";
@@ -8,8 +8,8 @@ import { parseLogUrl } from "#maceken/database/log-url.js";
 import { OwnedLog } from "#maceken/database/owned-log.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
-import { StartAgain } from "#maceken/node/predecessor.js";
-import { Standby } from "#maceken/node/standby.js";
+import { StartAgain } from "#maceken/node/moving/predecessor.js";
+import { Standby } from "#maceken/node/moving/standby.js";
 import type { FollowedNode, LoadingProcess, ReplicatedLog } from "#maceken/sim/machines/replicated-logs.js";
 import { dataPath } from "#maceken/sim/machines/restored-disk.js";
 import type { ProcessPorts } from "./process-ports.ts";

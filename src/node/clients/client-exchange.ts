@@ -1,0 +1,193 @@
+/**
+ * Sends one call of a client over HTTP until it is answered or its time is over. Sending it again is harmless, because
+ * the call has a number (client.ts). Uses node:http, whose idle connections do not keep the process alive; according to
+ * measurements, a call takes a quarter of the processor time that it takes with fetch.
+ */
+import { performance } from "node:perf_hooks";
+import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
+import type { ClientSettings } from "./client.ts";
+import { decodeOutcome, valueMediaType } from "../http/http-protocol.ts";
+
+/** Longer answers are cut off: 64 MiB is four of the largest messages. */
+const maxAnswerBytes = 64 * 1024 * 1024;
+
+/**
+ * If the host's name was never found, give up after this long: most such names are typing errors. If it was found
+ * before, the node is probably restarting.
+ */
+const unknownNameMs = 2_000;
+/** If there is no connection after this long, try again: the host may have another address by now. */
+const connectMs = 5_000;
+
+type Try =
+  | { readonly kind: "outcome"; readonly outcome: Outcome<unknown> }
+  /** The failure may pass: the node is away or not ready. `afterMs`: the server asks not to come back earlier. */
+  | {
+      readonly kind: "again";
+      readonly reason: string;
+      readonly error?: unknown;
+      readonly isNameMissing?: boolean;
+      readonly afterMs?: number;
+    }
+  /** The failure will not pass by itself. */
+  | { readonly kind: "never"; readonly reason: string; readonly error?: unknown };
+
+type SendRequest = (options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest;
+
+export class Exchange {
+  readonly #origin: URL;
+  readonly #options: ClientSettings;
+  readonly #address: RequestOptions;
+  readonly #send: SendRequest;
+  readonly #noAnswer: string;
+  #wasNameFound = false;
+
+  constructor(origin: URL, options: ClientSettings) {
+    this.#origin = origin;
+    this.#options = options;
+    this.#noAnswer = `no answer within ${options.deadlineMs} ms`;
+    const host = origin.hostname.replace(/^\[(.*)\]$/, "$1");
+    const connections = {
+      keepAlive: true,
+      maxSockets: options.maxConnections,
+      maxFreeSockets: options.maxConnections,
+      lookup: rememberingLookup(),
+    };
+    this.#address = {
+      host,
+      port: origin.port === "" ? (origin.protocol === "https:" ? 443 : 80) : Number(origin.port),
+      method: "POST",
+    };
+    this.#send = senderOver(origin.protocol === "https:" ? "node:https" : "node:http", connections);
+  }
+
+  /** `head`: the headers for each try, beside those for the body. */
+  async ask(path: string, body: Buffer, head: () => Readonly<Record<string, string>>): Promise<Outcome<unknown>> {
+    const { deadlineMs, retryDelayMs } = this.#options;
+    const begunMs = performance.now();
+    const until = begunMs + deadlineMs;
+    let last = "";
+    let cause: unknown;
+    for (;;) {
+      const result = await this.#try(path, body, head(), until - performance.now());
+      const isNameMissing = result.kind === "again" && result.isNameMissing === true;
+      this.#wasNameFound ||= !isNameMissing;
+      if (result.kind === "outcome") return result.outcome;
+      // The deadline may end an attempt that has only just begun. The reason why the previous one failed then says
+      // more.
+      last = result.reason === this.#noAnswer && last !== "" ? `${result.reason}; before that: ${last}` : result.reason;
+      cause = result.error ?? cause;
+      if (result.kind === "never") break;
+      const pauseMs = Math.max(retryDelayMs, result.afterMs ?? 0);
+      if (performance.now() + pauseMs >= until) break;
+      if (!this.#wasNameFound && performance.now() - begunMs > unknownNameMs) break;
+      await new Promise((next) => setTimeout(next, pauseMs));
+    }
+    throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${this.#origin.origin}${path}: ${last}`, {
+      cause,
+      details: { url: `${this.#origin.origin}${path}`, reason: last },
+    });
+  }
+
+  #try(path: string, body: Buffer, head: Readonly<Record<string, string>>, timeoutMs: number): Promise<Try> {
+    return new Promise((resolve) => {
+      const headers = {
+        ...head,
+        "content-type": valueMediaType,
+        "content-length": body.length,
+        accept: valueMediaType,
+      };
+      const request = this.#send({ ...this.#address, path, headers }, (response) => readAnswer(response, settle));
+      const timer = setTimeout(
+        () => {
+          settle({ kind: "again", reason: this.#noAnswer });
+          request.destroy();
+        },
+        Math.max(1, timeoutMs),
+      );
+      function settle(result: Try): void {
+        clearTimeout(timer);
+        resolve(result);
+      }
+      request.on("error", (error: NodeJS.ErrnoException) =>
+        settle({ kind: "again", reason: failureText(error), error, isNameMissing: error.code === "ENOTFOUND" }),
+      );
+      request.on("socket", (socket) => {
+        if (!socket.connecting) return;
+        const late = setTimeout(
+          () => request.destroy(new Error(`no connection within ${connectMs / 1000} s`)),
+          connectMs,
+        );
+        for (const event of ["connect", "close"]) socket.once(event, () => clearTimeout(late));
+      });
+      request.end(body);
+    });
+  }
+}
+
+/**
+ * Not with `import`: that reads all exports of node:http, which also loads a browser's web client (40 ms on Node 22).
+ */
+function senderOver(protocol: "node:http" | "node:https", connections: object): SendRequest {
+  const { Agent, request } = process.getBuiltinModule(protocol) as typeof import("node:http");
+  const agent = new Agent(connections);
+  return (options, onResponse) => request({ ...options, agent }, onResponse);
+}
+
+function readAnswer(response: IncomingMessage, settle: (result: Try) => void): void {
+  const pieces: Buffer[] = [];
+  let length = 0;
+  response.on("data", (piece: Buffer) => {
+    length += piece.length;
+    if (length <= maxAnswerBytes) pieces.push(piece);
+    else {
+      settle({ kind: "never", reason: `the answer is longer than ${maxAnswerBytes} bytes` });
+      response.destroy();
+    }
+  });
+  response.on("end", () => settle(judge(response, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces))));
+  response.on("error", (error) => settle({ kind: "again", reason: error.message, error }));
+}
+
+function judge(response: IncomingMessage, body: Buffer): Try {
+  const status = response.statusCode!;
+  const isOurs = response.headers["content-type"] === valueMediaType;
+  // A proxy answers 502 or 504 if the node is away; 408 asks for the same request again.
+  if (status === 408 || status === 502 || status === 504 || (status === 503 && !isOurs))
+    return { kind: "again", reason: `HTTP status ${status}` };
+  if (!isOurs && status === 429) {
+    const seconds = Number(response.headers["retry-after"]);
+    return {
+      kind: "again",
+      reason: `HTTP status 429: ${beginningOf(body)}`,
+      afterMs: seconds > 0 ? seconds * 1_000 : 0,
+    };
+  }
+  if (!isOurs && (status === 401 || status === 403)) {
+    const error = new MaceKenError("MK_UNAUTHENTICATED", `HTTP status ${status}: ${beginningOf(body)}`);
+    return { kind: "outcome", outcome: { ok: false, error } };
+  }
+  if (!isOurs)
+    return {
+      kind: "never",
+      reason: `this is no answer of a MaceKen node: HTTP status ${status}, ${beginningOf(body)}`,
+    };
+  let outcome: Outcome<unknown>;
+  try {
+    outcome = decodeOutcome(body);
+  } catch (error) {
+    return { kind: "never", reason: `the answer cannot be read: ${(error as Error).message}`, error };
+  }
+  if (status === 503)
+    return { kind: "again", reason: outcome.ok ? "HTTP status 503" : outcome.error.message, error: outcome.error };
+  return { kind: "outcome", outcome };
+}
+
+/** What a server says that is no node, or that answers in the program's own words. */
+function beginningOf(body: Buffer): string {
+  return body.toString("utf8", 0, 200).replaceAll(/\s+/g, " ").trim();
+}

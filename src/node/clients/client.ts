@@ -1,0 +1,173 @@
+/**
+ * `client<Bank>("http://host:port/bank")`: calls a service of a running node over HTTP, from outside of the node. Each
+ * call has a number in a session of this process, so it can be sent again until it is answered and still runs only once
+ * (K10). The node keeps only the answers that this session has not yet acknowledged. Loads node:http at the first call.
+ */
+import { performance } from "node:perf_hooks";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import type { Client } from "../../service/messages.ts";
+import { askingEffects, effectsHeader } from "../effects/asking-effects.ts";
+import { CallNumbers } from "./call-numbers.ts";
+import type { Exchange } from "./client-exchange.ts";
+import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
+import { demandKey, keyHeader } from "../http/idempotency-key.ts";
+import { methodProxy } from "../process/method-proxy.ts";
+import { randomName } from "../process/random-name.ts";
+
+/**
+ * Limits and headers of a client: the second argument of `client`.
+ * @example
+ * client<Bank>("http://127.0.0.1:8080/bank", { deadlineMs: 5_000, idempotencyKey: "order 17" });
+ */
+export interface ClientOptions {
+  /**
+   * Time limit for a call in ms, including the time that the handler takes; then the call throws MK_CLIENT_UNREACHABLE. Default 30,000. If the name of
+   * the host was never found, the limit is 2,000.
+   */
+  readonly deadlineMs?: number;
+  /** Pause in ms before a call is sent again. Default 50. */
+  readonly retryDelayMs?: number;
+  /** Limit for simultaneous connections; further calls wait for a free one. Default 256. */
+  readonly maxConnections?: number;
+  /**
+   * Headers for each request, such as a token for `authenticate`. A function is called before each call, so that the token may change.
+   * @example
+   * const token = async () => "secret";
+   * client<Bank>("http://127.0.0.1:8080/bank", { headers: async () => ({ authorization: `Bearer ${await token()}` }) });
+   */
+  readonly headers?: HeaderValues | (() => HeaderValues | Promise<HeaderValues>);
+  /**
+   * A key of your own, such as the id of an event. For one call: the same call with this key gets the same answer and does not run again, also from another
+   * process, and a different one throws MK_KEY_REUSED. At most 255 printable ASCII characters.
+   */
+  readonly idempotencyKey?: string;
+}
+
+type HeaderValues = Readonly<Record<string, string>>;
+export type ClientSettings = ClientOptions & typeof defaults;
+
+const defaults = { deadlineMs: 30_000, retryDelayMs: 50, maxConnections: 256 };
+
+/**
+ * A typed client for the service at `http://HOST:PORT/SERVICE`, for programs outside of the node. Each method returns a promise that resolves with
+ * the answer once the call is on disk. Calls are sent again until they are answered, and run at most once.
+ *
+ * Calls throw the handler's Rejection, or a MaceKenError: after MK_CLIENT_UNREACHABLE the call may or may not have run. `client` itself throws
+ * MK_ADDRESS_INVALID if the URL is invalid, and MK_USAGE if the key is. It keeps the process alive only while a call is in progress.
+ * @example
+ * const bank = client<Bank>("http://127.0.0.1:8080/bank");
+ * console.log(await bank.balance("ann"));
+ */
+export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
+  const target = parseTarget(url);
+  if (options.idempotencyKey !== undefined) demandKey(options.idempotencyKey);
+  const calls = new Calls(target, { ...defaults, ...options });
+  return methodProxy((method, args) => calls.call(method, args)) as Client<T>;
+}
+
+interface ServiceTarget {
+  readonly origin: URL;
+  /** Ends with the service's name. */
+  readonly path: string;
+}
+
+function parseTarget(url: string): ServiceTarget {
+  let parsed: URL | undefined;
+  try {
+    parsed = new URL(url);
+  } catch {
+    // Reported below, like other invalid addresses.
+  }
+  const path = parsed?.pathname.replace(/\/$/, "") ?? "";
+  if (parsed === undefined || (parsed.protocol !== "http:" && parsed.protocol !== "https:") || path === "") {
+    throw new MaceKenError("MK_ADDRESS_INVALID", `${JSON.stringify(url)} is not the address of a service`, {
+      remedy: 'Write it as client("http://HOST:PORT/SERVICE").',
+    });
+  }
+  return { origin: parsed, path };
+}
+
+/**
+ * After this many calls, or this long without one, a new session begins: before the node forgets the old one, and so
+ * that it can.
+ */
+const callsPerSession = 50_000;
+const sessionIdleMs = 3_600_000;
+
+class Calls {
+  readonly #target: ServiceTarget;
+  readonly #options: ClientSettings;
+  #exchange: Promise<Exchange> | undefined;
+
+  constructor(target: ServiceTarget, options: ClientSettings) {
+    this.#target = target;
+    this.#options = options;
+  }
+
+  async call(method: string, args: readonly unknown[]): Promise<unknown> {
+    const { origin, path } = this.#target;
+    // Encode the arguments now, so that later changes by the caller do not matter.
+    const body = encodeArgumentValues(args, `${path}.${method}`);
+    this.#exchange ??= import("./client-exchange.ts").then(({ Exchange }) => new Exchange(origin, this.#options));
+    const { headers, idempotencyKey } = this.#options;
+    const effects = askingEffects();
+    const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
+    const given = typeof headers === "function" ? await headers() : headers;
+    const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
+      (await this.#exchange!).ask(`${path}/${encodeURIComponent(method)}`, body, () => ({
+        ...given,
+        ...asking,
+        ...head(),
+      }));
+    const outcome =
+      idempotencyKey === undefined
+        ? await inSession(origin.origin, ask)
+        : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
+    if (outcome.ok) return outcome.value;
+    throw outcome.error;
+  }
+}
+
+/** Numbers the call, so that the node recognises it when it is sent again. */
+async function inSession(
+  address: string,
+  ask: (head: () => HeaderValues) => Promise<Outcome<unknown>>,
+): Promise<Outcome<unknown>> {
+  const session = sessionWith(address);
+  const number = session.begin();
+  try {
+    return await ask(() => ({ [sessionHeader]: formatSession(session.calls.head(number)) }));
+  } finally {
+    session.calls.end(number);
+  }
+}
+
+/**
+ * Sessions by address, shared by all clients in this process. So a client that is made for a single call also
+ * acknowledges the answers to earlier calls, and the node need not keep them.
+ */
+const sessions = new Map<string, Session>();
+
+function sessionWith(address: string): Session {
+  const known = sessions.get(address);
+  if (known?.isSpent() === false) return known;
+  for (const [each, session] of sessions) if (session.isSpent()) sessions.delete(each);
+  const session = new Session();
+  sessions.set(address, session);
+  return session;
+}
+
+class Session {
+  readonly calls = new CallNumbers(randomName("base64url"));
+  #usedAt = performance.now();
+
+  isSpent(): boolean {
+    return this.calls.last >= callsPerSession || performance.now() - this.#usedAt > sessionIdleMs;
+  }
+
+  begin(): number {
+    this.#usedAt = performance.now();
+    return this.calls.begin();
+  }
+}

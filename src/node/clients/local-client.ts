@@ -1,0 +1,62 @@
+/**
+ * `node.client("bank")`: calls a service of a node in this process from outside its turns. Each call runs at most once
+ * and returns an ordinary promise, which resolves when the turn is durable. Arguments and results are copied, as in any
+ * message.
+ */
+import "../../base/async-context-node.ts";
+import { callInContext } from "../../base/async-context.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { readMessageValue } from "../../codec/message-reader.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
+import { askingEffects } from "../effects/asking-effects.ts";
+import { demandKey } from "../http/idempotency-key.ts";
+import { methodProxy } from "../process/method-proxy.ts";
+import { callerOf } from "../process/user.ts";
+
+const scratch = new Writer(1024);
+
+/**
+ * For whom, and with which key, `node.client(…)` calls.
+ * @example
+ * const options: CallOptions = { idempotencyKey: "event 17", user: "ann" };
+ */
+export interface CallOptions<U = unknown> {
+  /**
+   * A key of your own, such as the id of a webhook's event. For one call: the same call with this key gets the same answer and does not run again, and
+   * a different one throws MK_KEY_REUSED. At most 255 printable ASCII characters.
+   */
+  readonly idempotencyKey?: string;
+  /** The user for whom the program calls: the handler's `this.turn.sender.user`. The key belongs to this user. */
+  readonly user?: U;
+}
+
+/** Errors: MK_USAGE if an option is invalid. */
+export function localClient(
+  service: string,
+  submit: (request: Omit<ExternalRequest, "kind" | "request">) => Promise<Outcome<unknown>>,
+  { idempotencyKey, user }: CallOptions = {},
+  activeTrace?: () => string | undefined,
+): object {
+  const key = idempotencyKey === undefined ? undefined : demandKey(idempotencyKey);
+  const known = user === undefined ? undefined : callerOf(user);
+  return methodProxy(async (method, args) => {
+    scratch.reset();
+    writeMessageValue(scratch, args, `${service}.${method}: arguments`);
+    const copy = readMessageValue(new Reader(scratch.view())) as unknown[];
+    // The state of the node may keep both the user, with the call, and the answer to a key.
+    const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
+    const trace = activeTrace?.();
+    const effects = askingEffects();
+    const outcome = await callInContext((context) =>
+      submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }),
+    );
+    const answer = outcome.ok ? outcome.value : outcome.error;
+    const own = key === undefined ? answer : ownCopy(answer);
+    if (outcome.ok) return own;
+    throw own;
+  });
+}

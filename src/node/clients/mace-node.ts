@@ -1,0 +1,46 @@
+/** The node as the program that has started it sees it: calls, HTTP for frameworks, and the end. */
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { UserOf } from "../../service/app.ts";
+import type { PlatformRequest, PlatformResponse } from "../../service/http-options.ts";
+import type { Client } from "../../service/messages.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import type { CallOptions } from "./local-client.ts";
+
+/** What `node:http` and frameworks built on it pass to a middleware. Programs may be compiled without the types of Node. */
+export interface NodeRequest {
+  readonly method?: string | undefined;
+  readonly url?: string | undefined;
+  readonly headers: object;
+}
+export interface NodeResponse {
+  readonly headersSent: boolean;
+  end(): unknown;
+}
+
+/**
+ * A running node.
+ * @example await using node = await startNode({ app, name: "shop", data: "./data" });
+ */
+export interface MaceNode<S> extends AsyncDisposable {
+  /** The node's name. */
+  readonly name: string;
+  /** Where it listens, with the ports that it took for port 0. */
+  readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
+  /** The fingerprint of the node's key, by which peers recognise it. */
+  readonly key: string;
+  /** The number of the last durable turn. */
+  readonly turn: number;
+  /**
+   * A typed client for one of the node's services: `await node.client("counter").add(5)` resolves when the result is durable. Throws MK_USAGE if an
+   * option is invalid.
+   */
+  client<K extends keyof S & string>(service: K, options?: CallOptions<UserOf<S[K]>>): Client<S[K]>;
+  /** The services over HTTP without a port of their own, for Hono, Next and others that use the Web's Request: `hono.mount("/api", node.fetch)`. */
+  readonly fetch: (request: PlatformRequest) => Promise<PlatformResponse>;
+  /** The same for Express, Connect, Fastify, Nest and node:http: `express().use("/api", node.middleware)`. Other requests are passed on to `next`. */
+  readonly middleware: (request: NodeRequest, response: NodeResponse, next?: () => void) => void;
+  /** The dashboard and the other pages for operators, to be mounted behind a login of your own: `hono.mount("/admin", node.admin)`. */
+  readonly admin: (request: PlatformRequest) => Promise<PlatformResponse>;
+  /** Accepts no more requests, sends the answers that are ready, and closes everything. Durable state is safe with or without it. */
+  stop(): Promise<void>;
+}

@@ -1,0 +1,47 @@
+/**
+ * Notes about outside effects that fail. Each failed try has one. An effect that cannot begin, because a database is
+ * down for instance, is tried again without end, and so are all that come after it: their notes are limited.
+ */
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { EffectPorts, FailedTry } from "./outside-effects.ts";
+
+export function effectNotes(onNote: (note: Note) => void): FailedTry {
+  /** By effect and cause, so that a new cause is noted at once. */
+  const outages = new Map<string, (note: Note) => void>();
+  return (effect, attempt, error, stack) => {
+    if (attempt > 0)
+      return onNote({
+        level: "warn",
+        message: `effect ${effect} failed (try ${attempt}): ${messageOf(error)}`,
+        ...(stack === undefined ? {} : { fields: { stack } }),
+      });
+    const { code, remedy } = error instanceof MaceKenError ? error : {};
+    const kind = `${effect} ${code}`;
+    let rare = outages.get(kind);
+    if (rare === undefined) outages.set(kind, (rare = rareNotes(onNote, { longestPauseMs: 10 * 60_000 })));
+    rare({
+      level: "warn",
+      ...(code === undefined ? {} : { code }),
+      message: `effect ${effect} waits: ${messageOf(error)}`,
+      ...(remedy === undefined ? {} : { fields: { remedy } }),
+    });
+  };
+}
+
+/** An effect calls the node, which needs the effect again: with a limit of the program, they may all wait for each other. */
+export function circleNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["circle"]> {
+  const rare = new Map<string, (note: Note) => void>();
+  return (names, concurrency) => {
+    const circle = names.join(" → ");
+    let note = rare.get(circle);
+    if (note === undefined) rare.set(circle, (note = rareNotes(onNote, { longestPauseMs: 10 * 60_000 })));
+    const which = concurrency === 1 ? "its only place is" : `all its ${concurrency} places are`;
+    note({
+      level: "warn",
+      message: `effect ${names[0]} waits for itself: ${which} taken by tries that have called a node and need it again (${circle})`,
+      fields: { remedy: "Remove its `concurrency`: then a try lends its place to the one that it waits for." },
+    });
+  };
+}

@@ -1,0 +1,351 @@
+/**
+ * Runs outside effects: each at least once, in no particular order, and with the same idempotency key for each try
+ * (K10). Each effect of the app has places of its own, so one that hangs holds up no other. An effect that throws, or
+ * takes too long, is tried again, up to a limit; then its outcome is an error. Results must be values that a message can
+ * carry.
+ */
+import { performance } from "node:perf_hooks";
+import { type AsyncContext, currentContext, enterContext } from "../../base/async-context.ts";
+import { callsIn, MaceKenError, messageOf } from "../../base/error.ts";
+import { Histograms } from "../../base/histogram.ts";
+import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import type { EffectProgress } from "../../observe/state/effects.ts";
+import { programStack } from "../../observe/words/program-frames.ts";
+import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts";
+import type { Outside } from "../../service/turn-context.ts";
+import { copyValue } from "../../turn/state/payload.ts";
+import { whileAsking } from "./asking-effects.ts";
+import { EffectPlaces } from "./effect-places.ts";
+import type { EffectWatch } from "./effect-watch.ts";
+import type { Watchdog } from "../process/watchdog.ts";
+
+/** Time, as effects and the pauses between their tries need it. */
+export interface EffectTimers {
+  /** `keepsAlive`: the process does not end before. */
+  after(ms: number, action: () => void, keepsAlive?: boolean): object;
+  cancel(timer: object | undefined): void;
+  /** Milliseconds since 1970. */
+  now(): number;
+}
+
+/** Runs an effect as a part of a trace (TurnTracer). `cause`: the trace of the turn that asked for it. */
+export interface EffectTracer {
+  effect<T>(name: string, cause: string | undefined, call: () => Promise<T>): Promise<T>;
+}
+
+export interface EffectPorts {
+  readonly timers?: EffectTimers;
+  readonly tracer?: EffectTracer | undefined;
+  readonly watch?: Pick<EffectWatch, "call"> | undefined;
+  readonly watchdog?: Pick<Watchdog, "effectBegins" | "effectEnds"> | undefined;
+  /** The keys of the effects that wait for this one, the latest first (turn/effects-above.ts). */
+  above?(key: string): readonly string[];
+  /** An operator has paused the effect of this name. */
+  isPaused?(name: string): boolean;
+  /** All places of an effect are taken by tries that wait for each other, over these effects. */
+  circle?(names: readonly string[], concurrency: number): void;
+}
+
+const nodeTimers: EffectTimers = {
+  after(ms, action, keepsAlive = false) {
+    const timer = setTimeout(action, ms);
+    return keepsAlive ? timer : timer.unref();
+  },
+  cancel: (timer) => clearTimeout(timer as NodeJS.Timeout | undefined),
+  now: wallMs,
+};
+
+/** Only as many effects try as have a place, so they may do it often. */
+const longestOutagePauseMs = 1_000;
+
+/** `attempt`: 0 if the effect could not begin. `stack`: the program's own lines, if any are known. */
+export type FailedTry = (name: string, attempt: number, error: unknown, stack: string | undefined) => void;
+
+interface Run {
+  readonly key: string;
+  readonly name: string;
+  readonly args: readonly unknown[];
+  /** What the effect gets as its idempotency key. */
+  readonly idempotencyKey: string;
+  readonly trace: string | undefined;
+  readonly context: AsyncContext | undefined;
+  tries: number;
+  /** Why the last try failed, and where in the program. */
+  error: string | undefined;
+  stack: string | undefined;
+  /** Ends the try that is under way; undefined between two tries. */
+  end: AbortController | undefined;
+  /** The pause before the next try, and when it is over. */
+  pause: { readonly timer: object; readonly until: number } | undefined;
+  isAbandoned: boolean;
+  isQueued: boolean;
+}
+
+/** One effect of the app. */
+interface Kind {
+  readonly places: EffectPlaces<Run>;
+  /** So many of its next tries are looked at: do they call a node? */
+  observed: number;
+}
+
+const observedTries = 1_000;
+
+export class OutsideEffects {
+  readonly #effects: Outside;
+  /** How long tries took that succeeded, and others, by effect. */
+  readonly times = { ok: new Histograms(), failed: new Histograms() };
+  readonly #done: (key: string, outcome: Outcome<unknown>) => void;
+  readonly #failedTry: FailedTry;
+  readonly #kinds = new Map<string, Kind>();
+  /** Keys of unfinished effects: recovery may request an effect again that is already running. */
+  readonly #known = new Map<string, Run>();
+  /** What to call once the outcome is durable, by key. Only for effects that ask for it. */
+  readonly #forget = new Map<string, () => void>();
+  readonly #timers: EffectTimers;
+  readonly #ports: EffectPorts;
+  /** The signal of plain effects: programs may use it after the effect has ended. */
+  readonly #stopped = new AbortController();
+
+  constructor(
+    effects: Outside,
+    done: (key: string, outcome: Outcome<unknown>) => void,
+    failedTry: FailedTry,
+    ports: EffectPorts = {},
+  ) {
+    this.#ports = ports;
+    this.#timers = ports.timers ?? nodeTimers;
+    this.#effects = effects;
+    this.#done = done;
+    this.#failedTry = failedTry;
+  }
+
+  run(key: string, name: string, args: readonly unknown[], givenKey = key, trace?: string): void {
+    if (this.#known.has(key)) return;
+    const run: Run = {
+      key,
+      name,
+      args,
+      idempotencyKey: givenKey,
+      trace,
+      context: currentContext(),
+      tries: 0,
+      error: undefined,
+      stack: undefined,
+      end: undefined,
+      pause: undefined,
+      isAbandoned: false,
+      isQueued: false,
+    };
+    this.#known.set(key, run);
+    this.#queue(run);
+  }
+
+  /** The outcome is durable, or nobody waits for it any more. */
+  abandon(key: string): void {
+    this.#forget.get(key)?.();
+    this.#forget.delete(key);
+    const run = this.#known.get(key);
+    if (run === undefined) return;
+    this.#known.delete(key);
+    run.isAbandoned = true;
+    this.#timers.cancel(run.pause?.timer);
+    const why = new MaceKenError("MK_CANCELLED", `nobody waits for the effect ${run.name} any more`);
+    enterContext(run.context, () => run.end?.abort(why));
+  }
+
+  /** Undefined for an effect that is not under way. */
+  progressOf(key: string): EffectProgress | undefined {
+    const run = this.#known.get(key);
+    if (run === undefined) return undefined;
+    const { end, tries, error, stack, pause } = run;
+    return {
+      isRunning: end !== undefined,
+      tries,
+      ...(error === undefined ? {} : { error }),
+      ...(stack === undefined ? {} : { stack }),
+      ...(pause === undefined ? {} : { nextTryAt: pause.until }),
+    };
+  }
+
+  /** Ends the pause of an effect whose last try failed, and gives it all its tries again. Returns whether there was one. */
+  hurry(key: string): boolean {
+    const run = this.#known.get(key);
+    if (run?.pause === undefined) return false;
+    this.#timers.cancel(run.pause.timer);
+    run.tries = 0;
+    this.#queue(run);
+    return true;
+  }
+
+  /** Effects of this name may start again. */
+  resume(name: string): void {
+    this.#kinds.get(name)?.places.next();
+  }
+
+  #isPaused(name: string): boolean {
+    return this.#ports.isPaused?.(name) === true;
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    for (const { end, pause, context } of this.#known.values()) {
+      this.#timers.cancel(pause?.timer);
+      enterContext(context, () => end?.abort());
+    }
+    for (const { places } of this.#kinds.values()) {
+      places.clear();
+      this.#timers.cancel(places.spacing);
+    }
+  }
+
+  #queue(run: Run): void {
+    run.pause = undefined;
+    const { places } = this.#kindOf(run.name);
+    places.add(run, () => this.#above(run).filter(({ name }) => name === run.name));
+  }
+
+  #kindOf(name: string): Kind {
+    let kind = this.#kinds.get(name);
+    if (kind === undefined) {
+      const places: EffectPlaces<Run> = new EffectPlaces(policyOf(this.#effects[name]), {
+        start: (run) => enterContext(run.context, () => this.#runInPlace(run, places.policy)),
+        isStopped: () => this.#stopped.signal.aborted || this.#isPaused(name),
+        after: (ms, action) => this.#timers.after(ms, action),
+        stuck: (run) => this.#ports.circle?.(this.#circleOf(run), places.policy.concurrency),
+      });
+      this.#kinds.set(name, (kind = { places, observed: this.#ports.above === undefined ? 0 : observedTries }));
+    }
+    return kind;
+  }
+
+  /** Those that wait for this one, the latest first. */
+  #above(run: Run): Run[] {
+    return (this.#ports.above?.(run.key) ?? []).flatMap((key) => this.#known.get(key) ?? []);
+  }
+
+  #circleOf(run: Run): string[] {
+    const names = this.#above(run).map(({ name }) => name);
+    return [...names.slice(0, names.indexOf(run.name) + 1).reverse(), run.name];
+  }
+
+  /** One try. An effect that cannot begin keeps its place until it can: those behind it could not begin either. */
+  async #runInPlace(run: Run, policy: EffectPolicy): Promise<void> {
+    for (let outages = 1; (await this.#try(run, policy)) === "outage"; outages++) {
+      await new Promise<void>((next) =>
+        this.#timers.after(Math.min(policy.pauseAfter(outages), longestOutagePauseMs), next),
+      );
+      if (this.#isPaused(run.name)) return this.#queue(run);
+    }
+  }
+
+  async #try(run: Run, policy: EffectPolicy): Promise<"outage" | void> {
+    if (run.isAbandoned || this.#stopped.signal.aborted) return;
+    run.tries++;
+    const startedMs = performance.now();
+    const took = (how: "ok" | "failed"): void => this.times[how].of(run.name).add(performance.now() - startedMs);
+    let hasEnded = false;
+    try {
+      const value = await this.#call(run, policy.timeoutMs);
+      hasEnded = true;
+      const outcome = { ok: true, value: copyValue(value, `the result of ${run.name}`) } as const;
+      took("ok");
+      if (this.#stopped.signal.aborted || run.isAbandoned) return;
+      if (policy.forget !== undefined && run.idempotencyKey === run.key)
+        this.#forget.set(run.key, () => policy.forget!(run.name, run.key));
+      this.#settle(run, outcome);
+    } catch (error) {
+      if (this.#stopped.signal.aborted || run.isAbandoned) return;
+      took("failed");
+      if (error instanceof Rejection) return this.#settle(run, { ok: false, error: ownRejection(error) });
+      const verdict = policy.judge?.(error);
+      run.error = messageOf(error);
+      run.stack = programStack(error, policy.defined?.stack);
+      if (verdict === "outage") {
+        run.tries--;
+        this.#failedTry(run.name, 0, error, run.stack);
+        return "outage";
+      }
+      this.#failedTry(run.name, run.tries, error, run.stack);
+      // Its work is done: another try would do it again.
+      const isFinal =
+        hasEnded ||
+        verdict === "final" ||
+        run.tries >= policy.tries ||
+        (error instanceof MaceKenError && error.code === "MK_VALUE_NOT_SENDABLE");
+      if (isFinal) this.#settle(run, { ok: false, error: failed(run, error) });
+      else this.#pause(run, policy.pauseAfter(run.tries));
+    }
+  }
+
+  #pause(run: Run, ms: number): void {
+    run.pause = { timer: this.#timers.after(ms, () => this.#queue(run)), until: this.#timers.now() + ms };
+  }
+
+  /**
+   * One try, with arguments of its own, which the function may change. If it is to end early, it does not wait for a
+   * function that ignores its signal.
+   */
+  async #call(of: Run, timeoutMs: number): Promise<unknown> {
+    const { name, args, idempotencyKey, trace } = of;
+    const { tracer, watch, watchdog } = this.#ports;
+    const effect = this.#effects[name];
+    if (effect === undefined) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
+    const end = new AbortController();
+    of.end = end;
+    const isEnded = new Promise<never>((_, reject) =>
+      end.signal.addEventListener("abort", () => reject(end.signal.reason as Error)),
+    );
+    const isLate = (): void =>
+      end.abort(new MaceKenError("MK_TIMED_OUT", `the effect ${name} took longer than ${timeoutMs} ms`));
+    const timer = timeoutMs === Infinity ? undefined : this.#timers.after(timeoutMs, isLate, true);
+    const { signal } = hasPolicy(effect) ? end : this.#stopped;
+    watchdog?.effectBegins();
+    try {
+      const run = (): unknown => effect(ownCopy(args), { idempotencyKey, signal, effect: name });
+      const call = async (): Promise<unknown> =>
+        Promise.race([watch === undefined ? run() : watch.call(of, run), isEnded]);
+      const traced = (): Promise<unknown> => (tracer === undefined ? call() : tracer.effect(name, trace, call));
+      const kind = this.#kindOf(name);
+      if (kind.observed === 0) return await traced();
+      kind.observed--;
+      return await whileAsking(of.key, this.#ports.above!(of.key), traced, () => (kind.observed = Infinity));
+    } finally {
+      watchdog?.effectEnds();
+      this.#timers.cancel(timer);
+      of.end = undefined;
+    }
+  }
+
+  /** The names of those that are being tried. */
+  get underWay(): Iterable<string> {
+    return [...this.#known.values()].filter(({ end }) => end !== undefined).map(({ name }) => name);
+  }
+
+  #settle(run: Run, outcome: Outcome<unknown>): void {
+    this.#known.delete(run.key);
+    this.#done(run.key, outcome);
+  }
+}
+
+/** Its stack is that of the last try: where the node noticed it is of no interest. */
+function failed({ name, tries, stack = "" }: Run, error: unknown): MaceKenError {
+  const message = messageOf(error);
+  const made = new MaceKenError(
+    "MK_OUTSIDE_FAILED",
+    `the effect ${name} failed ${tries} ${tries === 1 ? "time" : "times"}: ${message}`,
+    { details: { message, tries } },
+  );
+  made.stack = `${made.name}: ${made.message}${callsIn(stack)}`;
+  return made;
+}
+
+/** The program may throw the same object again, or go on changing its details. */
+function ownRejection(error: Rejection): Rejection {
+  try {
+    return ownCopy(error);
+  } catch {
+    return error;
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * Who may see and do everything through the dashboard: whoever has the token, or, without one, whoever uses this machine. Other
+ * pages in a browser on this machine may not, whatever address they give to their own name.
+ */
+import type { IncomingHttpHeaders } from "node:http";
+import { MaceKenError } from "../../base/error.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import { isLoopback } from "../process/host-port.ts";
+
+/** "mounted": the program has a login of its own. "local": the port is on loopback. "closed": it is not, and there is no token. */
+export type AdminAccess = "mounted" | "local" | "closed" | { readonly token: string };
+
+const leastToken = 16;
+
+/** Errors: MK_USAGE for a token that is easily guessed. */
+export function accessOn({ host }: HostPort, token: string | undefined): AdminAccess {
+  if (token === undefined) return isLoopback(host) ? "local" : "closed";
+  if (/^[\x21-\x7e]+$/.test(token) && token.length >= leastToken) return { token };
+  throw new MaceKenError(
+    "MK_USAGE",
+    `the token for the dashboard needs at least ${leastToken} characters, without blanks and accents`,
+    { remedy: "Make one with `openssl rand -hex 16`." },
+  );
+}
+
+/** The reason why a question is not answered; undefined if it is. */
+export function refusalOf(headers: IncomingHttpHeaders, access: AdminAccess): MaceKenError | undefined {
+  if (isFromElsewhere(headers))
+    return refused("a page of another site may not use the dashboard", "Open the dashboard itself.");
+  if (access === "mounted") return undefined;
+  if (access === "closed")
+    return refused(
+      "this port can be reached from other machines, so the dashboard needs a token, and the node has none",
+      "Start the node with MACEKEN_ADMIN_TOKEN in its environment, or with --admin on loopback, and use `ssh -L`.",
+    );
+  if (access === "local") {
+    // A page of another site can give its own name the address of this machine. Its browser then still sends that name.
+    if (isLoopback(hostIn(headers.host))) return undefined;
+    return refused(
+      `without a token the dashboard is only for this machine, and not for ${hostIn(headers.host) || "a request without Host"}`,
+      "Open it at http://localhost, or start the node with MACEKEN_ADMIN_TOKEN in its environment.",
+    );
+  }
+  if (isSame(headers.authorization ?? "", `Bearer ${access.token}`)) return undefined;
+  return refused("the dashboard needs its token", "It is what the node has as MACEKEN_ADMIN_TOKEN.");
+}
+
+/** Browsers say where a request comes from, and pages cannot change it. Other programs say nothing. */
+function isFromElsewhere(headers: IncomingHttpHeaders): boolean {
+  const site = headers["sec-fetch-site"];
+  if (site !== undefined) return site !== "same-origin";
+  const { origin, host } = headers;
+  return origin !== undefined && (!URL.canParse(origin) || new URL(origin).host !== host);
+}
+
+function hostIn(header = ""): string {
+  return header
+    .replace(/:\d+$/, "")
+    .replace(/^\[(.*)\]$/, "$1")
+    .toLowerCase();
+}
+
+/** Takes equally long whatever is wrong. */
+function isSame(given: string, expected: string): boolean {
+  const { createHash, timingSafeEqual } = process.getBuiltinModule("node:crypto");
+  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+  return timingSafeEqual(digest(given), digest(expected));
+}
+
+function refused(message: string, remedy: string): MaceKenError {
+  return new MaceKenError("MK_UNAUTHENTICATED", message, { remedy });
+}

@@ -1,0 +1,123 @@
+/**
+ * The pages for operators and their tools. GET /livez, /readyz and /metrics are on the port of the services, unless the node
+ * has a port of its own for them (`--admin`). That port, and `node.admin`, also have the dashboard: its page, which holds no
+ * data, and POST /ask, which answers the page's questions to those who may see and do everything (admin-access.ts).
+ */
+import { readFileSync } from "node:fs";
+import { MaceKenError } from "../../base/error.ts";
+import { refusalOf, type AdminAccess } from "./admin-access.ts";
+import { errorAnswer, textAnswer } from "./http-answer.ts";
+import { BodyMemory } from "./http-body.ts";
+import { ParsedBody, type HttpAnswer, type HttpExchange, type HttpHandler } from "./http-exchange.ts";
+import { bodyFormat, pathOf } from "./http-request.ts";
+
+export interface AdminOptions {
+  /** The reason why the node is not ready for requests; undefined when it is. */
+  notReady(): string | undefined;
+  /** Whether this process is a standby that could take over at once. */
+  isStandby?(): boolean;
+  metrics(): { readonly contentType: string; readonly body: string };
+  /** Answers a question of the dashboard's page with JSON. Errors: those that the page shows. */
+  ask(question: unknown): Promise<string>;
+}
+
+/** The page has a policy of its own; this is the part that a page cannot say of itself. */
+const pageHeaders = [
+  ...["content-type", "text/html; charset=utf-8", "cache-control", "no-cache"],
+  ...["content-security-policy", "frame-ancestors 'none'", "x-content-type-options", "nosniff"],
+  ...["referrer-policy", "no-referrer"],
+];
+const answerHeaders = ["content-type", "application/json", "cache-control", "no-store"];
+const errorFormat = { format: "json", maxDepth: 0 } as const;
+const maxQuestionBytes = 64 * 1024;
+
+export class AdminPages implements HttpHandler {
+  readonly #options: AdminOptions;
+  readonly #memory = new BodyMemory(64 * maxQuestionBytes);
+  #page: string | undefined;
+
+  constructor(options: AdminOptions) {
+    this.#options = options;
+  }
+
+  has(path: string): boolean {
+    return path === "/livez" || path === "/readyz" || path === "/metrics";
+  }
+
+  /** A framework may have mounted the pages below any path, so only its last part counts. Then `access` is "mounted". */
+  handle(exchange: HttpExchange, access: AdminAccess = "mounted"): void {
+    const path = pathOf(exchange.url);
+    const page = path.slice(path.lastIndexOf("/"));
+    if (page === "/ask" && exchange.method === "POST") this.#ask(exchange, access);
+    else if (page === "/ask") exchange.answer(wrongMethod(exchange, "POST"));
+    else exchange.answer(page === "/" || this.has(page) ? this.answer(page, exchange) : nothingAt(path));
+  }
+
+  answer(page: string, { method, url }: Pick<HttpExchange, "method" | "url">): HttpAnswer {
+    if (method !== "GET" && method !== "HEAD") return wrongMethod({ url: page, method }, "GET, HEAD");
+    if (page === "/") return { status: 200, headers: pageHeaders, body: (this.#page ??= readPage()) };
+    if (page === "/livez") return textAnswer("text/plain", "ok\n");
+    if (page === "/readyz") {
+      const why = this.#options.notReady();
+      if (why !== undefined && url.endsWith("?standby") && this.#options.isStandby?.() === true)
+        return textAnswer("text/plain", "standby\n");
+      if (why !== undefined) return errorAnswer(new MaceKenError("MK_HELD_BACK", why), errorFormat);
+      return textAnswer("text/plain", "ready\n");
+    }
+    const { contentType, body } = this.#options.metrics();
+    return textAnswer(contentType, body);
+  }
+
+  #ask(exchange: HttpExchange, access: AdminAccess): void {
+    const refuse = (error: unknown): void => {
+      // Any other error is a bug in MaceKen, and must end the node and not only this request.
+      if (!(error instanceof MaceKenError)) throw error;
+      exchange.answer(errorAnswer(error, errorFormat));
+    };
+    try {
+      const refusal = refusalOf(exchange.allHeaders(), access);
+      if (refusal !== undefined) throw refusal;
+      bodyFormat(exchange.headers);
+    } catch (error) {
+      return refuse(error);
+    }
+    exchange.readBody(
+      { maxBytes: maxQuestionBytes, memory: this.#memory },
+      (body) => {
+        const answered = async (): Promise<void> => {
+          const question = body instanceof ParsedBody ? body.value : parse(body);
+          exchange.answer({ status: 200, headers: answerHeaders, body: await this.#options.ask(question) });
+        };
+        void answered().catch(refuse);
+      },
+      (why) =>
+        refuse(new MaceKenError(why === "tooLarge" ? "MK_TOO_LARGE" : "MK_HTTP_BAD_REQUEST", `the body is ${why}`)),
+    );
+  }
+}
+
+function parse(body: Buffer | string): unknown {
+  try {
+    return JSON.parse(body.toString()) as unknown;
+  } catch {
+    throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the body is not JSON");
+  }
+}
+
+/** The build puts the page beside this file. */
+function readPage(): string {
+  try {
+    return readFileSync(new URL("./dashboard.html", import.meta.url), "utf8");
+  } catch {
+    return "<!doctype html><title>MaceKen</title><p>The dashboard is a file of the package maceken. It is missing, because a bundler has packed the code without it: leave maceken out of the bundle.";
+  }
+}
+
+function wrongMethod({ url, method }: Pick<HttpExchange, "url" | "method">, allow: string): HttpAnswer {
+  const error = new MaceKenError("MK_HTTP_METHOD", `${pathOf(url)} does not support ${method}`);
+  return errorAnswer(error, { ...errorFormat, allow });
+}
+
+export function nothingAt(path: string): HttpAnswer {
+  return errorAnswer(new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), errorFormat);
+}

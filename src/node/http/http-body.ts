@@ -1,0 +1,147 @@
+/**
+ * Reads a request's body, with a limit for each body and one for all bodies together. A longer body is not kept: the
+ * bytes after the limit are dropped as they arrive.
+ */
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+
+/**
+ * Counts the memory of request bodies, from their first byte until the request is answered, and of answers until the
+ * client has read them. Limits their sum.
+ */
+export class BodyMemory {
+  readonly #maxBytes: number;
+  #usedBytes = 0;
+  readonly #shares = new WeakMap<Socket, ConnectionShare>();
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /** Reserves memory for more of a body; returns false if there is not enough left. */
+  take(bytes: number): boolean {
+    if (this.#usedBytes + bytes > this.#maxBytes) return false;
+    this.#usedBytes += bytes;
+    return true;
+  }
+
+  /** Counts memory that is already in use, even beyond the limit. */
+  hold(bytes: number): void {
+    this.#usedBytes += bytes;
+  }
+
+  give(bytes: number): void {
+    this.#usedBytes -= bytes;
+  }
+
+  /** The part that belongs to a connection: it is free at the latest when the connection closes. */
+  shareOf(socket: Socket): ConnectionShare {
+    let share = this.#shares.get(socket);
+    if (share === undefined) {
+      const made = (share = new ConnectionShare(this));
+      this.#shares.set(socket, made);
+      socket.once("close", () => made.close());
+    }
+    return share;
+  }
+}
+
+export class ConnectionShare {
+  readonly #memory: BodyMemory;
+  #usedBytes = 0;
+  #isClosed = false;
+
+  constructor(memory: BodyMemory) {
+    this.#memory = memory;
+  }
+
+  take(bytes: number): boolean {
+    if (this.#isClosed) return true;
+    const isTaken = this.#memory.take(bytes);
+    if (isTaken) this.#usedBytes += bytes;
+    return isTaken;
+  }
+
+  hold(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#memory.hold(bytes);
+    this.#usedBytes += bytes;
+  }
+
+  give(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#memory.give(bytes);
+    this.#usedBytes -= bytes;
+  }
+
+  close(): void {
+    this.#memory.give(this.#usedBytes);
+    this.#isClosed = true;
+  }
+}
+
+export interface BodyLimits {
+  readonly maxBytes: number;
+  readonly memory: BodyMemory;
+}
+
+/**
+ * Calls either `done` with the whole body or `refuse`, once; neither if the client disconnects before the end. The
+ * caller gives the memory of the whole body back.
+ */
+export function readBody(
+  request: IncomingMessage,
+  maxBytes: number,
+  share: ConnectionShare,
+  done: (body: Buffer) => void,
+  refuse: (why: "tooLarge" | "noMemory") => void,
+): void {
+  // Most bodies come in one piece; the list is only made for the others.
+  let first: Buffer | undefined;
+  let pieces: Buffer[] | undefined;
+  let length = 0;
+  let refused = false;
+  const stop = (why: "tooLarge" | "noMemory"): void => {
+    refused = true;
+    first = pieces = undefined;
+    share.give(length);
+    refuse(why);
+  };
+  request.on("data", (piece: Buffer) => {
+    if (refused) return;
+    if (length + piece.length > maxBytes) return stop("tooLarge");
+    if (!share.take(piece.length)) return stop("noMemory");
+    length += piece.length;
+    if (first === undefined) first = piece;
+    else (pieces ??= [first]).push(piece);
+  });
+  request.on("end", () => {
+    if (refused) return;
+    const body = pieces !== undefined ? Buffer.concat(pieces, length) : (first ?? emptyBody);
+    // Node keeps the request, and with it these listeners, until the next one on its connection.
+    first = pieces = undefined;
+    done(body);
+  });
+}
+
+const emptyBody = Buffer.alloc(0);
+
+/**
+ * Drops the rest of the body, and calls `then` when the request has ended, its client has disconnected, or `afterMs`
+ * have passed. If a server answers early and closes at once, the connection is reset, and many clients then lose the
+ * answer.
+ */
+export function discardBody(request: IncomingMessage, afterMs: number, then: () => void): void {
+  let called = false;
+  const once = (): void => {
+    if (called) return;
+    called = true;
+    clearTimeout(timer);
+    then();
+  };
+  const timer = setTimeout(once, afterMs);
+  timer.unref();
+  if (request.readableEnded || request.destroyed) once();
+  else request.once("end", once).once("close", once).resume();
+}

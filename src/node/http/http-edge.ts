@@ -1,0 +1,319 @@
+/**
+ * What HTTP requests mean, however they arrive: POST /SERVICE/METHOD becomes an external request, and its outcome the
+ * answer; a message that only reads may also be asked with GET. Decides nothing about turns, keys or durability: as soon
+ * as `submit` calls back, the answer may be sent (the kernel ensures K2). A client that disconnects cancels nothing. Limits
+ * are in http-limits.ts, statuses in http-errors.ts, callers in http-caller.ts.
+ */
+import { boundTo } from "../../base/async-context.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { nameOfKey } from "../../base/service-key.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Caller, ExternalRequest } from "../../kernel/contract/kernel-input.ts";
+import { programStack } from "../../observe/words/program-frames.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
+import { effectsHeader, effectsIn } from "../effects/asking-effects.ts";
+import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
+import { nothingAt, type AdminPages } from "./http-admin.ts";
+import { BodyMemory } from "./http-body.ts";
+import { identify } from "./http-caller.ts";
+import {
+  ParsedBody,
+  type HttpAnswer,
+  type HttpExchange,
+  type HttpHandler,
+  type MessageHeaders,
+  type RefusedBody,
+} from "./http-exchange.ts";
+import { parseArguments, parsedArguments, parseText } from "./http-json.ts";
+import { defaultHttpLimits, type HttpLimits } from "./http-limits.ts";
+import { ageHeader, decodeArgumentValues } from "./http-protocol.ts";
+import {
+  answerFormat,
+  bodyFormat,
+  mayRepeat,
+  pathOf,
+  queriedArguments,
+  requestKeyOf,
+  targetOf,
+  withoutBase,
+  type BodyFormat,
+  type RequestKey,
+  type Target,
+} from "./http-request.ts";
+import { isTooHeavy, worstFactor } from "./json-weight.ts";
+import { webRequest } from "./web-request.ts";
+
+export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
+
+export interface EdgeOptions {
+  /** Calls back as soon as the caller may know the outcome. Not with a promise, which costs more in a program that is traced. */
+  submit(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void;
+  /** Whether an Idempotency-Key is remembered in this spelling. Not needed if all spellings mean the same. */
+  readonly isKeyKnown?: ((key: string) => boolean) | undefined;
+  /** The reason why requests are answered with 503 while the node starts, stops or holds them back; undefined otherwise. */
+  notReady(): string | undefined;
+  /** How old the state is from which messages that only read are answered though the node is not ready; undefined if they are not. */
+  ageMs?(): number | undefined;
+  /** Whether a service has such a message, and whether that only reads. Default: every message exists and writes. */
+  kindOf?(target: Target): MessageKind;
+  /** Why there is no such message for callers over HTTP; undefined if there is, or if nobody knows yet. */
+  missing?(target: Target): MaceKenError | undefined;
+  /** The trace of what asks. Absent unless the program is traced. */
+  readonly traceOf?: ((headers: MessageHeaders) => string | undefined) | undefined;
+  /** Whether the app has a service for each key, so that paths have keys in the place of services. */
+  readonly isKeyed?: boolean | undefined;
+  /** What the app says about HTTP. */
+  readonly http?: HttpOptions<unknown> | undefined;
+  /** The pages for operators, if they are on the port of the services. */
+  readonly admin?: AdminPages | undefined;
+  onNote?(note: Note): void;
+  readonly limits?: Partial<HttpLimits>;
+}
+
+export type MessageKind = "writes" | "reads" | "unknown";
+
+/** Given when a framework has passed the request on. `pass`: what to call if the request is not for a message. */
+export interface Mount {
+  readonly pass?: (() => void) | undefined;
+}
+
+/** A request whose head has been read. */
+interface Head {
+  readonly target: Target;
+  readonly format: BodyFormat;
+  readonly caller: Caller | undefined;
+  /** An answer that JSON cannot represent undoes the request. */
+  readonly isStrict: boolean;
+  /** Another process has the node, and this one only reads. */
+  readonly isBeside: boolean;
+  readonly trace: string | undefined;
+  /** The outside effects that wait for the answer. */
+  readonly effects: string | undefined;
+}
+
+const noKey: RequestKey = {};
+
+export class HttpEdge implements HttpHandler {
+  readonly limits: HttpLimits;
+  /** Of all bodies that are being read or handled, and of long answers. */
+  readonly memory: BodyMemory;
+  /** A shorter body cannot be nested too deep, nor take too much memory. */
+  readonly #shortText: number;
+  readonly #options: EdgeOptions;
+  readonly #http: HttpOptions<unknown>;
+  /** Report failures of the app's hooks. Strangers can cause as many as they like. */
+  readonly #notes: Readonly<Record<"authenticate" | "status", (note: Note) => void>>;
+
+  constructor(options: EdgeOptions) {
+    this.#options = options;
+    const { onNote = () => {} } = options;
+    this.#notes = { authenticate: rareNotes(onNote), status: rareNotes(onNote) };
+    this.#http = options.http ?? {};
+    this.limits = { ...defaultHttpLimits, ...options.limits };
+    this.#shortText = Math.min(this.limits.maxDepth, this.limits.maxParsedBytes / worstFactor);
+    this.memory = new BodyMemory(this.limits.maxHeldBytes);
+  }
+
+  handle(exchange: HttpExchange, mount?: Mount): void {
+    const { admin } = this.#options;
+    const path = pathOf(exchange.url);
+    if (mount === undefined && admin?.has(path) === true) return exchange.answer(admin.answer(path, exchange));
+    const target = this.#targetOf(path);
+    const format = answerFormat(exchange.headers);
+    if (exchange.method !== "POST" || mount?.pass !== undefined) {
+      const kind = target === undefined ? "unknown" : this.#kindOf(target);
+      const methods = kind === "reads" ? ["GET", "HEAD", "POST"] : ["POST"];
+      const isSupported = methods.includes(exchange.method);
+      // A framework may have a route of its own there.
+      if (mount?.pass !== undefined && (kind === "unknown" || !isSupported)) return mount.pass();
+      if (target === undefined) return exchange.answer(nothingAt(path));
+      if (!isSupported) {
+        const error = new MaceKenError("MK_HTTP_METHOD", `${path} does not support ${exchange.method}`);
+        return exchange.answer(errorAnswer(error, { ...this.#answerOptions("json"), allow: methods.join(", ") }));
+      }
+    }
+    const fault = mount && exchange.fault;
+    if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
+    const why = this.#options.notReady();
+    const isBeside = why !== undefined && this.#options.ageMs?.() !== undefined;
+    if (why !== undefined && !isBeside) return this.#refuse(exchange, new MaceKenError("MK_HELD_BACK", why), format);
+    if (target === undefined)
+      return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
+    const isStrict = format === "json" && (mount !== undefined || this.#options.http !== undefined);
+    const trace = this.#options.traceOf?.(exchange.headers);
+    const effects = effectsIn(exchange.headers[effectsHeader]);
+    const head: Head = { target, format, caller: undefined, isStrict, isBeside, trace, effects };
+    if (this.#http.authenticate === undefined) return this.#message(exchange, head);
+    const asked = askedMessage(target, this.#options.isKeyed);
+    if (asked === undefined)
+      return this.#refuse(exchange, new MaceKenError("MK_ADDRESS_INVALID", "the key of a service is too long"), format);
+    const makeRequest = (): Request => webRequest(exchange.head, target, this.#http.basePath);
+    void identify(makeRequest, asked, this.#http.authenticate, this.#notes.authenticate).then((found) => {
+      if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
+      else if (found.refusal !== undefined) exchange.answer(found.refusal);
+      else this.#refuse(exchange, found.error, format);
+    });
+  }
+
+  isOwn(url: string): boolean {
+    return this.#options.admin?.has(pathOf(url)) === true;
+  }
+
+  #targetOf(path: string): Target | undefined {
+    const { basePath } = this.#http;
+    const below = basePath === undefined ? undefined : withoutBase(path, basePath);
+    return (below === undefined ? undefined : targetOf(below)) ?? targetOf(path);
+  }
+
+  #kindOf(target: Target): MessageKind {
+    return this.#options.kindOf?.(target) ?? "writes";
+  }
+
+  #message(exchange: HttpExchange, head: Head): void {
+    const { format } = head;
+    try {
+      if (exchange.method !== "POST")
+        return this.#submit(exchange, head, noKey, queriedArguments(exchange.url, this.limits.maxDepth));
+      const bodyIs = bodyFormat(exchange.headers);
+      const key = requestKeyOf(exchange, head.caller === undefined ? this.#options.isKeyKnown : undefined);
+      // The headers are gone when the body has been read.
+      const isRepeated = key.key !== undefined || key.session !== undefined;
+      if (Number(exchange.headers["content-length"]) > this.limits.maxBodyBytes)
+        return this.#refuseBody(exchange, "tooLarge", format, isRepeated);
+      const missing = exchange.awaitsContinue === true ? this.#options.missing?.(head.target) : undefined;
+      if (missing !== undefined) return this.#refuse(exchange, missing, format, isRepeated);
+      exchange.readBody(
+        { maxBytes: this.limits.maxBodyBytes, memory: this.memory },
+        boundTo(exchange.context, (body) => {
+          let args: readonly unknown[];
+          try {
+            args = this.#argumentsIn(body, bodyIs);
+          } catch (error) {
+            return this.#refuse(exchange, error, format, isRepeated);
+          }
+          this.#submit(exchange, head, key, args);
+        }),
+        boundTo(exchange.context, (why) => this.#refuseBody(exchange, why, format, isRepeated)),
+      );
+    } catch (error) {
+      this.#refuse(exchange, error, format);
+    }
+  }
+
+  #argumentsIn(given: Buffer | string | ParsedBody, format: BodyFormat): readonly unknown[] {
+    const { maxDepth, maxParsedBytes } = this.limits;
+    const isText = typeof given === "string";
+    if (isText && format === "json" && given.length <= this.#shortText) return parseText(given);
+    const body = isText ? Buffer.from(given) : given;
+    if (body instanceof ParsedBody) return parsedArguments(body.value, maxDepth);
+    if (format === "value") return decodeArgumentValues(body);
+    if (isTooHeavy(body, maxParsedBytes)) throw tooHeavy();
+    return parseArguments(body, maxDepth);
+  }
+
+  #submit(
+    exchange: HttpExchange,
+    { target: { service, method }, format, caller, isStrict, isBeside, trace, effects }: Head,
+    { key, session }: RequestKey,
+    args: readonly unknown[],
+  ): void {
+    const via = session === undefined ? "http" : "client";
+    const accepts = isStrict ? this.#acceptsJson : undefined;
+    const mustRead = exchange.method !== "POST";
+    const { context } = exchange;
+    const from = { via, caller, trace, context, effects } as const;
+    const request = { service, method, args, key, session, accepts, mustRead, ...from } as const;
+    const answered = (outcome: Outcome<unknown>): void => {
+      const answer = outcomeAnswer(outcome, this.#optionsFor(outcome, format));
+      if (isBeside) return exchange.answer(withAge(answer, this.#options.ageMs!()));
+      exchange.answer(mustRead ? notKept(answer) : answer);
+    };
+    this.#options.submit(request, boundTo(context, answered));
+  }
+
+  readonly #acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, this.limits.maxDepth);
+
+  /**
+   * The app may choose the status of a Rejection. Its turn is over, so whatever the app says, the caller gets it. To
+   * `client()`, which asks for values, some statuses mean that it should try again.
+   */
+  #optionsFor(outcome: Outcome<unknown>, format: BodyFormat): AnswerOptions {
+    const options = this.#answerOptions(format);
+    if (outcome.ok || !(outcome.error instanceof Rejection)) return options;
+    if (this.#http.status === undefined || format === "value") return options;
+    let status: unknown;
+    let stack: string | undefined;
+    try {
+      // The state keeps the answer to a key.
+      status = this.#http.status(isPersistent(outcome.error) ? ownCopy(outcome.error) : outcome.error);
+    } catch (error) {
+      status = error;
+      stack = programStack(error);
+    }
+    if (Number.isInteger(status) && (status as number) >= 400 && (status as number) <= 599)
+      return { ...options, status: status as number };
+    this.#notes.status({
+      level: "error",
+      message: `\`status\` of app(…).http must return a number from 400 to 599 for a Rejection, not ${String(status)}; 409 was sent`,
+      ...(stack === undefined ? {} : { fields: { stack } }),
+    });
+    return options;
+  }
+
+  #answerOptions(format: BodyFormat): AnswerOptions {
+    return { format, maxDepth: this.limits.maxDepth };
+  }
+
+  #refuse(exchange: HttpExchange, error: unknown, format: BodyFormat, isRepeated = mayRepeat(exchange.headers)): void {
+    // Any other error is a bug in MaceKen, and must end the node and not only this request.
+    if (!(error instanceof MaceKenError)) throw error;
+    const status = error.code === "MK_TOO_LARGE" ? { status: 413 } : {};
+    exchange.answer(errorAnswer(error, { ...this.#answerOptions(format), ...status, isRepeated }));
+  }
+
+  #refuseBody(exchange: HttpExchange, why: RefusedBody, format: BodyFormat, isRepeated: boolean): void {
+    const { maxBodyBytes } = this.limits;
+    const options = { ...this.#answerOptions(format), isRepeated };
+    if (why === "tooLarge") {
+      const error = new MaceKenError("MK_TOO_LARGE", `the body is longer than ${maxBodyBytes} bytes`, {
+        remedy: "Send a smaller body.",
+      });
+      return exchange.answer(errorAnswer(error, { ...options, status: 413 }), true);
+    }
+    const error =
+      why === "noMemory"
+        ? new MaceKenError(
+            "MK_HELD_BACK",
+            "requests in progress, and answers that clients have not read, use all the memory that is reserved for them",
+          )
+        : new MaceKenError("MK_HTTP_BAD_REQUEST", "the body did not arrive completely");
+    exchange.answer(errorAnswer(error, options), true);
+  }
+}
+
+/** Undefined if no service can have this key. */
+function askedMessage({ service: asked, method: message }: Target, isKeyed = false): AskedMessage | undefined {
+  if (!isKeyed) return { service: asked, message };
+  const service = nameOfKey(asked);
+  return service === undefined ? undefined : { service, key: asked, message };
+}
+
+function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {
+  const headers = ageMs === undefined ? [] : [ageHeader, String(ageMs)];
+  return notKept({ ...answer, headers: [...answer.headers, ...headers] });
+}
+
+/** The answer to a GET. Caches may otherwise keep it for as long as they like. */
+function notKept({ headers, ...answer }: HttpAnswer): HttpAnswer {
+  return { ...answer, headers: [...headers, "cache-control", "no-store"] };
+}
+
+function tooHeavy(): MaceKenError {
+  return new MaceKenError("MK_TOO_LARGE", "the body has so many values that it would not fit into the node's memory", {
+    remedy: "Send it in several requests, or start the node with a larger --max-old-space-size.",
+  });
+}

@@ -1,0 +1,76 @@
+/**
+ * One HTTP request and its answer, independent of how they travel: through a server of `node:http`
+ * (node-exchange.ts) or as the Web's Request and Response (fetch-exchange.ts). What a request means is decided in
+ * http-edge.ts, for all of them.
+ */
+import type { IncomingHttpHeaders } from "node:http";
+import type { AsyncContext } from "../../base/async-context.ts";
+import type { effectsHeader } from "../effects/asking-effects.ts";
+import type { BodyLimits } from "./http-body.ts";
+import type { HeadFault } from "../server/http-head.ts";
+import type { RequestHead } from "./web-request.ts";
+
+export interface HttpAnswer {
+  readonly status: number;
+  /** Names and values in turn, without the length. */
+  readonly headers: readonly string[];
+  readonly body: string | Buffer;
+}
+
+/** A body that a framework has read and parsed before. */
+export class ParsedBody {
+  readonly value: unknown;
+
+  constructor(value: unknown) {
+    this.value = value;
+  }
+}
+
+/** "unreadable": the connection failed before the end of the body, and somebody still waits for an answer. */
+export type RefusedBody = "tooLarge" | "noMemory" | "unreadable";
+
+/** What decides how a message is read and answered. */
+export type MessageHeaders = Partial<
+  Pick<
+    IncomingHttpHeaders,
+    | "host"
+    | "content-type"
+    | "content-length"
+    | "content-encoding"
+    | "accept"
+    | "idempotency-key"
+    | "maceken-session"
+    | "traceparent"
+  >
+> & { readonly [effectsHeader]?: string | string[] | undefined };
+
+export interface HttpExchange {
+  /** That of the program's own server, which has passed the request on: what it does with the answer happens there, too. */
+  readonly context?: AsyncContext;
+  readonly method: string;
+  /** With the query; without the part that a framework has removed. */
+  readonly url: string;
+  readonly headers: MessageHeaders;
+  /** The client sends the body only when it is read. */
+  readonly awaitsContinue?: boolean;
+  allHeaders(): IncomingHttpHeaders;
+  /** The body is a string if it is ASCII and was read as text. Calls either `done` or `refuse`, once; neither if the client has disconnected and nobody waits for an answer. */
+  readBody(
+    limits: BodyLimits,
+    done: (body: Buffer | string | ParsedBody) => void,
+    refuse: (why: RefusedBody) => void,
+  ): void;
+  /** To be called once. `isEarly`: the client may still be sending a body that nobody will read. */
+  answer(answer: HttpAnswer, isEarly?: boolean): void;
+  /** Why nobody should understand this request, if a framework has passed it on: nobody has checked its head before. */
+  readonly fault?: HeadFault | undefined;
+  /** For the program. Only of a request without faults. */
+  readonly head: RequestHead;
+}
+
+/** What a server passes its requests to. */
+export interface HttpHandler {
+  handle(exchange: HttpExchange): void;
+  /** Whether the request is about this process, and not for the node, which may have moved to another one. */
+  isOwn?(url: string): boolean;
+}

@@ -1,0 +1,53 @@
+/**
+ * Limits of the HTTP server, with their defaults. Each comment says what happens at the limit. Contains no behaviour.
+ */
+import { connectionBounds } from "../../transport/connection-bounds.ts";
+import { memoryLimits } from "../process/memory-limits.ts";
+
+export interface HttpLimits {
+  /** A longer body is refused with 413, without being kept. */
+  readonly maxBodyBytes: number;
+  /** A body that would take more memory after parsing is refused with 413. */
+  readonly maxParsedBytes: number;
+  /**
+   * Memory for the bodies of all unanswered requests, and for long answers that clients have not read. Beyond it a
+   * request gets 503 with Retry-After.
+   */
+  readonly maxHeldBytes: number;
+  /** If a client reads nothing of a long answer for this long, its connection is closed. */
+  readonly unfetchedMs: number;
+  /**
+   * JSON that is nested deeper is refused with 400 before it is parsed. An answer that is nested deeper counts as one
+   * that JSON cannot represent.
+   */
+  readonly maxDepth: number;
+  /** Longer request heads are refused with 431. */
+  readonly maxHeaderBytes: number;
+  /**
+   * If the head of a request, or the whole request, has not arrived after this long, it is refused with 408 and the
+   * connection is closed.
+   */
+  readonly headTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+  /**
+   * Idle connections are closed after this long. If a load balancer sends a request at that moment, its client gets a
+   * 502. So this is longer than balancers keep their connections: up to 600 s. When all connections are taken, idle
+   * ones are closed at once.
+   */
+  readonly keepAliveMs: number;
+  /** Further connections are closed immediately. */
+  readonly maxConnections: number;
+}
+
+export const defaultHttpLimits: HttpLimits = {
+  maxBodyBytes: 16 * 1024 * 1024,
+  maxParsedBytes: memoryLimits().parsedBytes,
+  maxHeldBytes: memoryLimits().heldBytes,
+  unfetchedMs: 60_000,
+  maxDepth: 1000,
+  maxHeaderBytes: 16 * 1024,
+  headTimeoutMs: 10_000,
+  requestTimeoutMs: 30_000,
+  keepAliveMs: 620_000,
+  maxConnections: connectionBounds().http,
+};

@@ -1,0 +1,107 @@
+/**
+ * The parts of the protocol between MaceKen's HTTP server and its client that go beyond plain JSON: the media type that
+ * can carry every value, and the header of a client's session. Does no I/O.
+ *
+ * The body of a request in this media type is the argument array as a message value. An answer is an outcome as
+ * turn/state/outcome-bytes.ts writes it.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
+import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { byteOf, outcomeFrom } from "../../turn/state/outcome-bytes.ts";
+import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
+
+export const valueMediaType = "application/vnd.maceken.value";
+
+/** `maceken-session: ID NUMBER ACKNOWLEDGED`: this request is the session's NUMBER-th; answers up to ACKNOWLEDGED have arrived. */
+export const sessionHeader = "maceken-session";
+/** In answers that are errors: `true` or `false`, as `MaceKenError.certainlyDidNotRun`. */
+export const didNotRunHeader = "maceken-certainly-did-not-run";
+/** In answers of a standby: how old the state is that it has read, in ms. */
+export const ageHeader = "maceken-age-ms";
+/**
+ * The maximum length of a session's id. It is short, because the node keeps the id of every client session, and there
+ * may be many.
+ */
+const sessionIdMax = 64;
+
+export type ClientSession = NonNullable<ExternalRequest["session"]>;
+
+const scratch = new Writer(4096);
+
+export function encodeArgumentValues(args: readonly unknown[], what: string): Buffer {
+  scratch.reset();
+  writeMessageValue(scratch, args, `${what}: arguments`);
+  return Buffer.from(scratch.view());
+}
+
+/** Throws MK_HTTP_BAD_REQUEST. */
+export function decodeArgumentValues(body: Uint8Array): readonly unknown[] {
+  return decode(body, readArguments);
+}
+
+export function encodeOutcome(outcome: Outcome<unknown>): Buffer {
+  scratch.reset();
+  scratch.u8(byteOf(outcome));
+  writeMessageValue(scratch, outcome.ok ? outcome.value : outcome.error, "answer", true);
+  return Buffer.from(scratch.view());
+}
+
+/** Throws MK_HTTP_BAD_REQUEST. */
+export function decodeOutcome(body: Uint8Array): Outcome<unknown> {
+  return decode(body, (reader) => {
+    const byte = reader.u8();
+    return outcomeFrom(byte, readMessageValue(reader));
+  });
+}
+
+function decode<T>(body: Uint8Array, read: (reader: Reader) => T): T {
+  // Not as a Buffer: its slice() returns a view, and a value must not keep a view of a shared memory pool.
+  const reader = new Reader(new Uint8Array(body.buffer, body.byteOffset, body.byteLength));
+  try {
+    const value = read(reader);
+    reader.expectEnd();
+    return value;
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    const what = error instanceof ExcessError ? "the body holds" : `the body is not ${valueMediaType}:`;
+    throw new MaceKenError("MK_HTTP_BAD_REQUEST", `${what} ${error.message}`);
+  }
+}
+
+export function formatSession({ id, number, acknowledged }: ClientSession): string {
+  return `${id} ${number} ${acknowledged}`;
+}
+
+/** Throws MK_HTTP_BAD_REQUEST. */
+export function parseSession(text: string): ClientSession {
+  const [id, number, acknowledged, ...rest] = text.split(" ");
+  const session = { id: id ?? "", number: wholeNumber(number), acknowledged: wholeNumber(acknowledged) };
+  const fits =
+    session.id.length > 0 &&
+    session.id.length <= sessionIdMax &&
+    isPrintable(session.id) &&
+    session.number > session.acknowledged;
+  if (!fits || session.acknowledged < 0 || rest.length > 0) {
+    throw new MaceKenError("MK_HTTP_BAD_REQUEST", `the header ${sessionHeader} is not "ID NUMBER ACKNOWLEDGED"`);
+  }
+  return session;
+}
+
+/** -1 for anything that is not the shortest decimal form of a safe integer. */
+function wholeNumber(text: string | undefined): number {
+  const value = Number(text);
+  return Number.isSafeInteger(value) && value >= 0 && String(value) === text ? value : -1;
+}
+
+/** Whether the text is printable ASCII, which includes blanks. */
+export function isPrintable(text: string): boolean {
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit < 0x20 || unit > 0x7e) return false;
+  }
+  return true;
+}

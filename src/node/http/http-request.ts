@@ -1,0 +1,138 @@
+/**
+ * Reads the head of an HTTP request for a service: service and method, format, and idempotency key. Throws a
+ * MaceKenError to refuse the request. Does not read the body. Uses no regular expressions, because this runs for every
+ * request.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { MessageHeaders } from "./http-exchange.ts";
+import { parseArguments } from "./http-json.ts";
+import { parseSession, sessionHeader, valueMediaType, type ClientSession } from "./http-protocol.ts";
+import { idempotencyKeyOf } from "./idempotency-key.ts";
+
+/** The path without the query, and without the origin if a proxy has sent the absolute form. */
+export function pathOf(url: string): string {
+  const path = url.charCodeAt(0) === 0x2f ? url : withoutOrigin(url);
+  const query = path.indexOf("?");
+  return query < 0 ? path : path.slice(0, query);
+}
+
+/** `/path?query` of `http://host/path?query`. Another text stays as it is. */
+export function withoutOrigin(url: string): string {
+  const [origin] = /^[a-z][a-z\d+.-]*:\/\/[^/?]*/i.exec(url) ?? [];
+  if (origin === undefined) return url;
+  const rest = url.slice(origin.length);
+  return rest.startsWith("/") ? rest : `/${rest}`;
+}
+
+export interface Target {
+  readonly service: string;
+  readonly method: string;
+}
+
+/** What follows `base` in the path; undefined if the path does not begin with it. */
+export function withoutBase(path: string, base: string): string | undefined {
+  return path.startsWith(base) && path[base.length] === "/" ? path.slice(base.length) : undefined;
+}
+
+/**
+ * The arguments of a GET: a JSON array in `?args=`, or none. Errors: those of `parseArguments`.
+ */
+export function queriedArguments(url: string, maxDepth: number): readonly unknown[] {
+  const query = url.indexOf("?");
+  const args = query < 0 ? null : new URLSearchParams(url.slice(query)).get("args");
+  return args === null ? [] : parseArguments(Buffer.from(args), maxDepth, "`args`");
+}
+
+/**
+ * Reads `/SERVICE/METHOD`; undefined for any other path. The names `.` and `..` are steps between folders to proxies and
+ * browsers, however they are written.
+ */
+export function targetOf(path: string): Target | undefined {
+  const slash = path.indexOf("/", 1);
+  if (path.charCodeAt(0) !== 0x2f || slash < 2 || slash === path.length - 1 || path.indexOf("/", slash + 1) >= 0)
+    return undefined;
+  const service = path.slice(1, slash);
+  const method = path.slice(slash + 1);
+  const target = path.includes("%") ? decoded(service, method) : { service, method };
+  return target === undefined || isDots(target.service) || isDots(target.method) ? undefined : target;
+}
+
+function decoded(service: string, method: string): Target | undefined {
+  try {
+    return { service: decodeURIComponent(service), method: decodeURIComponent(method) };
+  } catch {
+    return undefined;
+  }
+}
+
+function isDots(name: string): boolean {
+  return name === "." || name === "..";
+}
+
+export type BodyFormat = "json" | "value";
+
+/**
+ * The format of the body. The request must name it, as a protection: a web page of another origin can post any body
+ * without a type or as text, but for a type like ours its browser has to ask the server first.
+ */
+export function bodyFormat(headers: MessageHeaders): BodyFormat {
+  const type = headers["content-type"];
+  const encoding = headers["content-encoding"];
+  if (encoding !== undefined && encoding.toLowerCase() !== "identity")
+    throw new MaceKenError("MK_HTTP_MEDIA_TYPE", `content-encoding ${encoding} is not supported`, {
+      remedy: "Send the body as it is, without compression.",
+      details: { acceptEncoding: "identity" },
+    });
+  if (type === "application/json") return "json";
+  if (type === valueMediaType) return "value";
+  const [name = "", ...parameters] = (type ?? "")
+    .toLowerCase()
+    .split(";")
+    .map((part) => part.trim());
+  const charset =
+    parameters
+      .find((parameter) => parameter.startsWith("charset="))
+      ?.slice("charset=".length)
+      .replaceAll('"', "") ?? "utf-8";
+  if (name === "application/json" && (charset === "utf-8" || charset === "utf8")) return "json";
+  if (name === valueMediaType) return "value";
+  throw new MaceKenError(
+    "MK_HTTP_MEDIA_TYPE",
+    type === undefined ? "the request has no content-type" : `a body of type ${type} is not supported`,
+  );
+}
+
+/**
+ * The format of the answer: plain JSON unless the caller accepts MaceKen's own media type. Other types in `accept` are
+ * ignored.
+ */
+export function answerFormat(headers: MessageHeaders): BodyFormat {
+  const accept = headers.accept;
+  return accept !== undefined && accept.includes(valueMediaType) ? "value" : "json";
+}
+
+export interface RequestKey {
+  readonly key?: string;
+  readonly session?: ClientSession;
+}
+
+const noKey: RequestKey = {};
+
+/** Whether the request may be the repetition of one that has run. */
+export function mayRepeat(headers: MessageHeaders): boolean {
+  return headers["idempotency-key"] !== undefined || headers[sessionHeader] !== undefined;
+}
+
+/** The key or the session of a request. For `isKnown` see `idempotencyKeyOf`. */
+export function requestKeyOf(
+  { headers }: { readonly headers: MessageHeaders },
+  isKnown?: (key: string) => boolean,
+): RequestKey {
+  const key = headers["idempotency-key"];
+  const session = headers[sessionHeader] as string | undefined;
+  if (key === undefined && session === undefined) return noKey;
+  if (key !== undefined && session !== undefined)
+    throw new MaceKenError("MK_HTTP_BAD_REQUEST", `a request has an Idempotency-Key or a ${sessionHeader}, not both`);
+  if (session !== undefined) return { session: parseSession(session) };
+  return { key: idempotencyKeyOf(headers, isKnown) };
+}

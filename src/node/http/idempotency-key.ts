@@ -1,0 +1,52 @@
+/**
+ * Reads the header Idempotency-Key. Clients write it in two ways: bare, or as a string in quotes (RFC 8941, section
+ * 3.3.3), as the IETF's draft for this header says. Both mean the same key. Does not remember keys.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { MessageHeaders } from "./http-exchange.ts";
+import { isPrintable } from "./http-protocol.ts";
+
+const header = "idempotency-key";
+const longest = 255;
+const quote = 0x22;
+
+/**
+ * The key of a request that has this header once (http-head.ts). Earlier versions stored keys as they were written. So if `isKnown` knows
+ * the key in some spelling, that spelling is returned, and the one in this request is tried first. Throws
+ * MK_HTTP_BAD_REQUEST.
+ */
+export function idempotencyKeyOf(headers: MessageHeaders, isKnown?: (key: string) => boolean): string {
+  const sent = headers[header] as string;
+  const key = sent.charCodeAt(0) === quote ? withoutQuotes(sent) : sent;
+  if (key.length === 0 || key.length > longest || !isPrintable(key))
+    throw bad(`an Idempotency-Key has 1 to ${longest} printable ASCII characters`);
+  return isKnown === undefined ? key : ([sent, key, withQuotes(key)].find(isKnown) ?? key);
+}
+
+/** Checks a key that a program gives. Errors: MK_USAGE. */
+export function demandKey(key: string): string {
+  if (typeof key === "string" && key.length > 0 && key.length <= longest && isPrintable(key)) return key;
+  throw new MaceKenError(
+    "MK_USAGE",
+    `an \`idempotencyKey\` has 1 to ${longest} printable ASCII characters, unlike ${JSON.stringify(key)}`,
+  );
+}
+
+/** The header that is read as this key: in quotes if it begins or ends with something that a bare key cannot keep. */
+export function keyHeader(key: string): string {
+  return /^[" ]| $/.test(key) ? withQuotes(key) : key;
+}
+
+/** The content of a string in quotes. Any other text, and an empty string in quotes, is a key as it stands. */
+function withoutQuotes(text: string): string {
+  const [, inner] = /^"((?:[^"\\]|\\["\\])+)"$/.exec(text) ?? [];
+  return inner === undefined ? text : inner.replace(/\\(.)/g, "$1");
+}
+
+function withQuotes(key: string): string {
+  return `"${key.replace(/["\\]/g, "\\$&")}"`;
+}
+
+function bad(message: string): MaceKenError {
+  return new MaceKenError("MK_HTTP_BAD_REQUEST", message);
+}

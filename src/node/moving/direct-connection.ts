@@ -1,0 +1,107 @@
+/**
+ * A connection between two processes of one node on different machines. The one that asks for the node listens, and its address travels through the
+ * database. Both prove with TLS that they have the node's key, and nobody else is heard. What they say is in take-over-messages.ts.
+ */
+import type { Socket } from "node:net";
+import { networkInterfaces } from "node:os";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { hostName, processOf } from "../../database/claim.ts";
+import { readManifest } from "../../log/disk/data-directory.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { openIdentity } from "../../transport/identity-node.ts";
+import type { Wire } from "../../transport/wire.ts";
+
+/** This process still serves clients meanwhile. */
+const connectMs = 3_000;
+const mostHosts = 8;
+const mostConnections = 16;
+
+/** Where the process can be reached that asks for the node: a port, and the addresses of its machine. */
+export interface MeetingPoint {
+  readonly port: number;
+  readonly hosts: readonly string[];
+}
+
+/** `directory`: has the node's files. */
+async function wireOf(directory: string): Promise<{ readonly wire: Wire; readonly key: string }> {
+  const { meta } = readManifest(new NodeDisk(), directory)!;
+  const key = String.fromCharCode(...meta);
+  const { tlsWire } = await import("../../transport/tls-wire-node.ts");
+  return { wire: tlsWire(await openIdentity(directory, key)), key };
+}
+
+export interface DirectServer {
+  readonly at: MeetingPoint;
+  close(): void;
+}
+
+/** Errors: those of the system if no port can be opened. */
+export async function listenDirectly(directory: string, opened: (socket: Socket) => void): Promise<DirectServer> {
+  const { wire, key } = await wireOf(directory);
+  const server = wire.server(
+    (socket, proved) => {
+      if (proved === key) return opened(socket);
+      socket.on("error", () => {});
+      socket.destroy();
+    },
+    () => {},
+  );
+  server.maxConnections = mostConnections;
+  await new Promise<void>((resolve, reject) => server.once("error", reject).listen(0, resolve));
+  server.on("error", () => {}).unref();
+  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  // An address that is only valid on one link needs the name of the interface.
+  const hosts = addresses.filter(({ internal, address }) => !internal && !address.startsWith("fe80:"));
+  const { port } = server.address() as { readonly port: number };
+  return {
+    at: { port, hosts: hosts.map(({ address }) => address).slice(0, mostHosts) },
+    close: () => server.close(),
+  };
+}
+
+/** Undefined if `by` cannot be reached `at` the meeting point that it has told, or has told none. */
+export async function connectDirectly(directory: string, by: string, at: unknown): Promise<Socket | undefined> {
+  const point = meetingPointIn(at);
+  if (point === undefined) return undefined;
+  const { wire, key } = await wireOf(directory);
+  const connect = (hosts: readonly string[]): Promise<Socket | undefined> => firstOf(wire, key, hosts, point.port);
+  const isHere = processOf(by).host === hostName;
+  return (isHere ? await connect(["127.0.0.1"]) : undefined) ?? connect(point.hosts);
+}
+
+/** Whoever may connect to the database can send anything. */
+function meetingPointIn(given: unknown): MeetingPoint | undefined {
+  const { port, hosts } = (given ?? {}) as Partial<Record<keyof MeetingPoint, unknown>>;
+  const { isIP } = process.getBuiltinModule("node:net");
+  const isValid =
+    Number.isInteger(port) &&
+    (port as number) > 0 &&
+    (port as number) < 2 ** 16 &&
+    Array.isArray(hosts) &&
+    hosts.length <= mostHosts &&
+    hosts.every((host) => typeof host === "string" && isIP(host) !== 0);
+  return isValid ? { port: port as number, hosts: hosts as string[] } : undefined;
+}
+
+/** Tries all at once, because the addresses that lead nowhere may not even refuse. */
+function firstOf(wire: Wire, key: string, hosts: readonly string[], port: number): Promise<Socket | undefined> {
+  const { lookup } = process.getBuiltinModule("node:dns");
+  return new Promise((resolve) => {
+    const trying = new Set<Socket>();
+    const end = (found?: Socket): void => {
+      clearTimeout(timer);
+      for (const socket of trying) if (socket !== found) socket.destroy();
+      resolve(found);
+    };
+    const timer = setTimeout(end, connectMs);
+    for (const host of hosts) {
+      const socket = wire.connect({ host, port, lookup }, (opened, proved) =>
+        proved === key ? end(opened) : opened.destroy(),
+      );
+      trying.add(socket);
+      socket.on("error", () => {});
+      socket.once("close", () => trying.delete(socket) && trying.size === 0 && end());
+    }
+    if (hosts.length === 0) end();
+  });
+}

@@ -1,0 +1,214 @@
+/**
+ * The old process of a node, while a new one takes over (decision 0040). It goes on with its work until the new process is ready. Then it ends as for a
+ * stop, but keeps its memory and its clients: if the new process fails before its first record is durable, this one goes on. How the two reach each other
+ * is in new-process-here.ts and new-process-elsewhere.ts; the other side is in take-over.ts and owner-line.ts.
+ */
+import { performance } from "node:perf_hooks";
+import { MaceKenError } from "../../base/error.ts";
+import {
+  clearInterval,
+  clearTimeout,
+  delay,
+  setImmediate,
+  setInterval,
+  setTimeout,
+  wallMs,
+} from "../../base/timers-node.ts";
+import { decodeAnswer } from "../../turn/state/kept-answers.ts";
+import type { RunningNode } from "../running/running-node.ts";
+import type { LineChannel } from "../process/line-channel.ts";
+import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
+import type { FromNew, FromOld } from "./take-over-messages.ts";
+
+const mostInAMinute = 10;
+const minuteMs = 60_000;
+const longestDrainMs = 5_000;
+const arrivalRounds = 5;
+/** How long the new process may take for its first record, beside the time that it needed in the rehearsal. */
+const patienceMs = 5_000;
+/** How long clients of this process may wait for answers of the new one. */
+const longestAnswerMs = 60_000;
+/**
+ * While the new process reads the log, this one takes no snapshots. By how much the log may grow meanwhile: this, or several times the size of the last
+ * snapshot.
+ */
+const leastGrowthBytes = 1024 * 1024 * 1024;
+const growthFactor = 4;
+const betweenLooksMs = 1_000;
+
+const underWay = new WeakSet<RunningNode>();
+
+/** The new process, as the old one reaches it. */
+export interface NewProcess {
+  readonly channel: LineChannel<FromOld, FromNew>;
+  /** Makes the log short enough to be read by it. */
+  prepare(): Promise<void>;
+  /** Why it could not answer the clients of this process at `http`; undefined if it can. */
+  lackOf(http: HttpAddresses | undefined): Promise<string | undefined>;
+  /** It hangs. Nothing that it has made durable is lost. */
+  end(): Promise<void>;
+  /** It has begun, and gets the clients. Resolves when this process is not needed for them any more. */
+  give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
+}
+
+/** From now until its channel closes there is one hand-over. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
+export function reserve(node: RunningNode): void {
+  const { length } = recentOf(node);
+  if (length >= mostInAMinute)
+    throw new MaceKenError(
+      "MK_TAKE_OVER_REFUSED",
+      `${length} processes took over this node in the last minute, or failed to do so at the end`,
+    );
+  if (underWay.has(node)) throw new MaceKenError("MK_TAKE_OVER_FAILED", "another process is taking over this node");
+  underWay.add(node);
+}
+
+function recentOf(node: RunningNode): readonly number[] {
+  return node.takenOver.filter((at) => wallMs() - at < minuteMs);
+}
+
+/** Call `reserve` first. `connect` gets what is to be done with each message. */
+export class HandOver {
+  readonly #node: RunningNode;
+  readonly #other: NewProcess;
+  readonly #channel: NewProcess["channel"];
+  #phase: "serving" | "ending" | "ended" | "returning" | "begun" = "serving";
+  #patience: NodeJS.Timeout | undefined;
+  #looking: NodeJS.Timeout | undefined;
+  /** It is certain which process has the node. */
+  #decided = (): void => {};
+
+  constructor(node: RunningNode, connect: (hear: (message: FromNew) => void) => NewProcess) {
+    this.#node = node;
+    const failed = (error: unknown): void => node.driver.fail(error);
+    this.#other = connect((message) => void this.#hear(message).catch(failed));
+    this.#channel = this.#other.channel;
+    this.#channel.onClose(() => void this.#isAlone().catch(failed));
+    void this.#prepare().catch(failed);
+  }
+
+  async #prepare(): Promise<void> {
+    const { driver, http } = this.#node;
+    await this.#other.prepare();
+    if (!this.#channel.isOpen) return;
+    driver.keepsSegments = true;
+    // One that is under way frees segments if it is complete, and else is given up.
+    await new Promise<void>((done) => driver.snapshot(done));
+    if (!this.#channel.isOpen) return;
+    const { snapshotBytes = 0 } = driver.log ?? {};
+    const mostBytes = driver.logBytes + Math.max(leastGrowthBytes, growthFactor * snapshotBytes);
+    this.#looking = setInterval(() => this.#look(mostBytes), betweenLooksMs).unref();
+    this.#channel.send({
+      say: "read",
+      bytes: driver.logBytes + snapshotBytes,
+      http: (await http.loaded)?.addresses ?? {},
+      takenOver: recentOf(this.#node),
+    });
+  }
+
+  /** The new process may be suspended, or slower than this one writes. */
+  #look(mostBytes: number): void {
+    const { driver, options } = this.#node;
+    if (this.#phase !== "serving" || driver.logBytes <= mostBytes) return;
+    const why = "the log has grown too much while the new process was reading it";
+    options.onNote({ level: "warn", message: `another process does not take over: ${why}` });
+    this.#channel.send({ say: "busy", why });
+    this.#channel.close();
+  }
+
+  async #hear(message: FromNew): Promise<void> {
+    switch (message.say) {
+      case "end": {
+        const lack = await this.#other.lackOf(message.http);
+        if (lack === undefined) return this.#end(message.rehearsedMs);
+        this.#channel.close();
+        return this.#node.giveWay(lack);
+      }
+      case "begun":
+        return this.#give(message.http);
+      case "answer":
+        return this.#node.driver.answer(message.request, decodeAnswer(Buffer.from(message.outcome, "base64")));
+    }
+  }
+
+  async #end(rehearsedMs: number): Promise<void> {
+    const { kernel, driver } = this.#node;
+    this.#phase = "ending";
+    const http = await this.#node.http.loaded;
+    const untilMs = performance.now() + longestDrainMs;
+    http?.hold();
+    // What has begun to arrive is usually there after some rounds of the event loop.
+    for (let round = 0; round < arrivalRounds || kernel.waitingRequests > 0; round++) {
+      if (performance.now() > untilMs) break;
+      await this.#nextRound(http);
+    }
+    if (kernel.waitingRequests > 0) {
+      this.#phase = "serving";
+      http?.resume();
+      if (!this.#channel.isOpen) return this.#isAlone();
+      return this.#channel.send({ say: "busy", why: `${kernel.waitingRequests} requests still wait for their turns` });
+    }
+    this.#node.postpone(
+      new Promise((resolve) => (this.#decided = () => void (this.#node.postpone(undefined), resolve()))),
+    );
+    driver.end();
+    while (kernel.durable < kernel.executed && driver.failure === undefined) await this.#nextRound(http);
+    // The node is ending, with this error.
+    if (driver.failure !== undefined) return this.#channel.close();
+    driver.rest();
+    await this.#node.letGo();
+    this.#phase = "ended";
+    if (!this.#channel.isOpen) return this.#isAlone();
+    this.#patience = setTimeout(() => void this.#endOther(), patienceMs + 4 * rehearsedMs);
+    this.#channel.send({ say: "ended", turn: kernel.executed });
+  }
+
+  /** Answers leave in the meantime, and their connections are then held as well. */
+  async #nextRound(http: NodeHttp | undefined): Promise<void> {
+    await new Promise((next) => setImmediate(next));
+    http?.hold();
+  }
+
+  async #endOther(): Promise<void> {
+    this.#node.options.onNote({ level: "error", message: "the process that is taking over does not begin" });
+    await this.#other.end();
+    this.#channel.close();
+  }
+
+  /** The new process is gone, or has given up. While this one is ending, it is too early to go on: `#end` does it. */
+  async #isAlone(): Promise<void> {
+    clearTimeout(this.#patience);
+    clearInterval(this.#looking);
+    if (this.#phase === "serving") this.#isOver();
+    if (this.#phase !== "ended") return;
+    this.#phase = "returning";
+    // A supervisor may start a version that dies in its first turn again and again.
+    this.#node.takenOver.push(wallMs());
+    await this.#node.takeBack();
+    this.#isOver();
+    this.#decided();
+    (await this.#node.http.loaded)?.resume();
+    this.#node.options.onNote({
+      level: "warn",
+      message: "the process that was taking over has ended before it began: this one goes on",
+    });
+  }
+
+  #isOver(): void {
+    this.#node.driver.keepsSegments = false;
+    underWay.delete(this.#node);
+  }
+
+  async #give(successor: HttpAddresses): Promise<void> {
+    const { driver } = this.#node;
+    clearTimeout(this.#patience);
+    this.#phase = "begun";
+    this.#node.moved();
+    this.#decided();
+    const given = this.#other.give(await this.#node.http.loaded, successor);
+    const untilMs = performance.now() + longestAnswerMs;
+    while (driver.unanswered > 0 && this.#channel.isOpen && performance.now() < untilMs) await delay(5);
+    await given;
+    await this.#node.leave();
+  }
+}

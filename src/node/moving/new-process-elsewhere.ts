@@ -1,0 +1,104 @@
+/**
+ * The new process of a node whose log is in a database, on another machine (decision 0049). It has asked for the node through the database, and this one
+ * has connected to it. Clients cannot be given to another machine, so this process passes their requests on until the load balancer has left it.
+ */
+import type { Socket } from "node:net";
+import { delay, setTimeout } from "../../base/timers-node.ts";
+import { nameOfProcess } from "../../database/claim.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import { connectDirectly } from "./direct-connection.ts";
+import { HandOver, type NewProcess, reserve } from "./hand-over.ts";
+import type { RunningNode } from "../running/running-node.ts";
+import { isLoopback, showHostPort } from "../process/host-port.ts";
+import { LineChannel } from "../process/line-channel.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
+import type { FromNew, FromOld } from "./take-over-messages.ts";
+
+/** This process still serves clients meanwhile. */
+const connectMs = 3_000;
+/** Load balancers look every few seconds, and leave a process that has refused two or three times. */
+const forwardingMs = 30_000;
+const lastRequestsMs = 5_000;
+
+/** The processes that have asked for a node lately and could not be reached. */
+const notReached = new Set<string>();
+const mostNotReached = 16;
+
+/**
+ * `by`: the word of the process that asks for the log; `at`: what it says about where it can be reached. If it cannot be, this process stops for it when
+ * it asks again: one that has ended meanwhile does not.
+ */
+export async function handOverElsewhere(node: RunningNode, by: string, at: unknown): Promise<void> {
+  const socket = await connectDirectly(node.directory, by, at);
+  if (socket === undefined && !notReached.has(by)) {
+    if (notReached.size === mostNotReached) notReached.clear();
+    notReached.add(by);
+    return;
+  }
+  try {
+    reserve(node);
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    const { code, message, remedy } = error;
+    return void socket?.end(`${JSON.stringify({ ok: false, error: { code, message, remedy } } satisfies FromOld)}\n`);
+  }
+  if (socket === undefined) await node.giveWay(`${nameOfProcess(by)} cannot be reached from here`);
+  else void new HandOver(node, (hear) => new NewProcessElsewhere(node, socket, hear));
+}
+
+const unspecified: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
+
+class NewProcessElsewhere implements NewProcess {
+  readonly channel: LineChannel<FromOld, FromNew>;
+  readonly #node: RunningNode;
+  readonly #host: string;
+
+  constructor(node: RunningNode, socket: Socket, hear: (message: FromNew) => void) {
+    this.#node = node;
+    // It may have gone already.
+    this.#host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    this.channel = new LineChannel(socket, hear);
+  }
+
+  /** It has read everything. */
+  async prepare(): Promise<void> {
+    this.#node.storage.log!.prepareToLetGo();
+  }
+
+  async lackOf(http: HttpAddresses = {}): Promise<string | undefined> {
+    const { services: ours } = (await this.#node.http.loaded)?.addresses ?? {};
+    if (ours === undefined) return undefined;
+    const { services } = this.#seenFromHere(http);
+    if (services === undefined) return "it answers no HTTP requests from here";
+    return (await isOpen(services)) ? undefined : `${showHostPort(services)} cannot be reached from here`;
+  }
+
+  /** An address that is only valid on the other machine is left out: here it may be this process's own. */
+  #seenFromHere({ services }: HttpAddresses): HttpAddresses {
+    if (services === undefined || (isLoopback(services.host) && !isLoopback(this.#host))) return {};
+    return { services: { ...services, host: unspecified.has(services.host) ? this.#host : services.host } };
+  }
+
+  /** This process claims the log again, and the other one cannot write any more. */
+  async end(): Promise<void> {}
+
+  async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
+    if (http === undefined) return;
+    http.forward(this.#seenFromHere(successor));
+    await delay(forwardingMs, undefined, { ref: false });
+    await http.close(lastRequestsMs);
+  }
+}
+
+function isOpen(at: HostPort): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = process.getBuiltinModule("node:net").connect(at);
+    const tell = (is: boolean): void => {
+      resolve(is);
+      socket.destroy();
+    };
+    setTimeout(() => tell(false), connectMs).unref();
+    socket.once("connect", () => tell(true)).on("error", () => tell(false));
+  });
+}

@@ -1,0 +1,91 @@
+/**
+ * The new process of a node on the machine of the old one (decision 0040): it reads the data directory, and gets the listeners and the connections of
+ * the old one through the control socket.
+ */
+import type { Socket } from "node:net";
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import { lockHolder } from "../../log/disk/directory-lock-node.ts";
+import { Conversation } from "../operators/control-socket.ts";
+import { HandOver, type NewProcess, reserve } from "./hand-over.ts";
+import type { RunningNode } from "../running/running-node.ts";
+import { HandleChannel } from "../process/handle-channel.ts";
+import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
+import type { FromNew, FromOld } from "./take-over-messages.ts";
+
+/** A log of this size is read in some milliseconds. */
+const shortLogBytes = 8 * 1024 * 1024;
+/** How long to wait for a snapshot. Without it, the new process has more to read. */
+const snapshotMs = 10_000;
+/** The system limits how many sockets may be on their way. */
+const mostOnTheirWay = 32;
+
+/** Answers the command of a process that wants to take over the node. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
+export function beginHandOver(node: RunningNode): Conversation {
+  if (!node.isFollowable)
+    throw new MaceKenError("MK_TAKE_OVER_FAILED", "this node does not keep its log in its data directory");
+  reserve(node);
+  return new Conversation(null, (socket) => void new HandOver(node, (hear) => new NewProcessHere(node, socket, hear)));
+}
+
+class NewProcessHere implements NewProcess {
+  readonly channel: HandleChannel<FromOld, FromNew>;
+  readonly #node: RunningNode;
+  #onTheirWay = 0;
+  /** Wait until a connection has arrived. */
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(node: RunningNode, socket: Socket, hear: (message: FromNew) => void) {
+    this.#node = node;
+    this.channel = new HandleChannel(socket, (message) => {
+      if (message.say !== "received") return hear(message);
+      this.#onTheirWay--;
+      this.#wake();
+    });
+    this.channel.onClose(() => this.#wake());
+  }
+
+  #wake(): void {
+    for (const goOn of this.#waiting.splice(0)) goOn();
+  }
+
+  /** Resolves when at most this many connections are on their way, or when the other process is gone. */
+  async #atMost(connections: number): Promise<void> {
+    while (this.#onTheirWay > connections && this.channel.isOpen)
+      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+  }
+
+  async prepare(): Promise<void> {
+    const { driver } = this.#node;
+    if (driver.logBytes <= shortLogBytes) return;
+    const taken = new Promise<void>((done) => driver.snapshot(done));
+    await Promise.race([taken, delay(snapshotMs, undefined, { ref: false })]);
+  }
+
+  /** It gets the connections. */
+  async lackOf(): Promise<undefined> {}
+
+  /** Nothing else frees the lock. */
+  async end(): Promise<void> {
+    const holder = await lockHolder(this.#node.directory);
+    if (typeof holder?.pid !== "number" || holder.pid === process.pid) return;
+    try {
+      process.kill(holder.pid, "SIGKILL");
+    } catch {
+      // It has just ended.
+    }
+  }
+
+  async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
+    for (const [port, listener] of http?.listeners() ?? [])
+      if (successor[port] !== undefined) await this.channel.sendHandle({ say: "listener", port }, listener);
+    this.channel.send({ say: "listen" });
+    await http?.give(successor, async (port, listener, connection) => {
+      await this.channel.sendHandle({ say: "connection", port, listener }, connection);
+      this.#onTheirWay++;
+      await this.#atMost(mostOnTheirWay - 1);
+    });
+    // What the other process has not read yet would be lost with this end of the channel.
+    await this.#atMost(0);
+  }
+}

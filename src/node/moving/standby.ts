@@ -1,0 +1,355 @@
+/**
+ * A process that follows a node whose log is in a database, with the state loaded, and takes it over when its owner has stopped or is lost. A
+ * other version of the app does not change the data because of a crash: it waits until the owner has stopped cleanly.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { DecodeError } from "../../codec/reader.ts";
+import { longAgo, msSince } from "../../database/both-clocks.ts";
+import { inUse, lookMs, nameOfProcess, oneCopy, type OwnerSeen } from "../../database/claim.ts";
+import { type FollowedLog, HistoryChanged } from "../../database/followed-log.ts";
+import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
+import type { DatabasePorts } from "../../database/ports.ts";
+import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
+import { demandVersion } from "../../kernel/start/check-app.ts";
+import { heldBackOutcome } from "../../kernel/requests/client-requests.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { StandbyReads } from "../../kernel/standby-reads.ts";
+import { readManifest } from "../../log/disk/data-directory.ts";
+import { KnownSegments } from "../../log/format/scan.ts";
+import type { HttpAddresses } from "../server/node-http.ts";
+import type { OwnerLine } from "./owner-line.ts";
+import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./predecessor.ts";
+
+/** After turns, volatile fields and the values of `persistent` are made again. If this takes long, the state is brought up to date less often. */
+const restFactor = 10;
+/** The owner is seen several times in this time. */
+const closeMs = 2_000;
+/** After this time without an answer from the database, the operator is told. */
+const awayMs = 2_000;
+/** An owner that has been asked needs some time to stop. */
+const betweenAsksMs = 5_000;
+
+export interface StandbyOptions {
+  readonly found: FoundDatabase;
+  readonly followed: FollowedLog;
+  readonly log: OwnedLog;
+  /** How long to wait for the owner once everything is loaded. */
+  readonly waitMs: number;
+  /** Whether to bring the data to this version of the app as soon as possible: the owner is asked to stop, and may also be lost. */
+  readonly asks: boolean;
+  /** Whether to answer messages that only read. */
+  readonly reads: boolean;
+  readonly signal: { readonly aborted: boolean } | undefined;
+  /** Answers operators' commands until it is closed. */
+  readonly startControl: (answer: (request: unknown) => Promise<unknown>) => Promise<{ close(): unknown }>;
+  readonly collectGarbage: () => void;
+  /** This start has begun again, and had seen an owner before. */
+  readonly hasSeenOwner?: boolean | undefined;
+  /** To the owner of the log, which can then hand over without a gap. Missing if it is never asked. */
+  readonly line?: OwnerLine | undefined;
+}
+
+export class Standby implements Predecessor {
+  readonly #options: StandbyOptions;
+  readonly #ports: DatabasePorts;
+  /** The last owner that was seen; undefined as long as none has shown that it lives. */
+  #owner: string | undefined;
+  /** Whether it is lost, and this process must not take over. */
+  #isAbandoned = false;
+  /** Whether an owner has done anything since this process began to look. */
+  #hasSeenOwner: boolean;
+  /** What is in the segments of the log that are not written any more. A new owner begins a segment, and leaves every whole frame of these as it is. */
+  readonly #known = new KnownSegments();
+  #troubleSinceMs = Infinity;
+  #wasAway = false;
+  #hasNotedUnreadable = false;
+  /** Answers messages that only read, if this process has been asked to and can. */
+  #reads: StandbyReads | undefined;
+  /** Whatever was durable at this time is in the state that it reads. */
+  #currentAt = longAgo;
+  /** Until when the state stays as it is, because it takes long to make it readable. */
+  #restUntilMs = 0;
+
+  constructor(options: StandbyOptions) {
+    this.#options = options;
+    this.#ports = options.found.url.ports;
+    this.#hasSeenOwner = options.hasSeenOwner === true;
+  }
+
+  /** It stays a standby, which does not upgrade the data because of a crash. */
+  #again(): StartAgain {
+    return new StartAgain({ hasSeenOwner: this.#hasSeenOwner });
+  }
+
+  /**
+   * False if the log belonged to nobody: then it is this process's. Errors: MK_LOG_ONE_COPY, MK_LOG_ROLLED_BACK, and those of the database.
+   * The database may also fail over at this moment: then the start begins again.
+   */
+  async begin(): Promise<boolean> {
+    return this.#begin().catch((error: unknown) => {
+      throw error instanceof HistoryChanged ? this.#again() : error;
+    });
+  }
+
+  async #begin(): Promise<boolean> {
+    const { found, followed, log, hasSeenOwner } = this.#options;
+    for (;;) {
+      const seen = await this.#look();
+      if (seen?.isCareful === false && this.#ports.nowMs() > found.untilMs) throw oneCopy(found.url);
+      if (seen?.free !== undefined && !(hasSeenOwner === true && seen.free === "silent" && this.#hasNode())) {
+        if (await followed.claim(seen, log)) return false;
+        continue;
+      }
+      // Its first owner has only begun.
+      if (seen !== undefined && this.#hasNode()) return true;
+      await this.#ports.delay(lookMs);
+    }
+  }
+
+  #hasNode(): boolean {
+    const manifest = readManifest(this.#ports.disk, this.#options.found.directory);
+    return manifest?.born === true && manifest.restoredAs === undefined;
+  }
+
+  get takenOver(): readonly number[] {
+    return this.#options.line?.takenOver ?? [];
+  }
+
+  /** Why this process refuses requests. */
+  get lack(): string {
+    if (this.#owner === undefined) return "the node is not ready";
+    return `this process is a standby: ${this.#options.found.node} ${this.#isAbandoned ? "ran" : "runs"} as ${nameOfProcess(this.#owner)}`;
+  }
+
+  /** How old the state is that this process knows, in ms. */
+  get ageMs(): number {
+    return Math.ceil(msSince(this.#currentAt, this.#ports));
+  }
+
+  get answersReads(): boolean {
+    return this.#reads !== undefined && this.ageMs < Infinity;
+  }
+
+  answerRead(request: Parameters<StandbyReads["answer"]>[0]): Outcome<unknown> {
+    const beginMs = this.#ports.nowMs();
+    const outcome = this.#reads?.answer(request, this.#ports.wallMs());
+    this.#restAfter(beginMs);
+    return outcome ?? heldBackOutcome(request, this.lack);
+  }
+
+  /** Call it when the state has been made readable, and with the time at which that began. */
+  #restAfter(beginMs: number): void {
+    const nowMs = this.#ports.nowMs();
+    this.#restUntilMs = Math.max(this.#restUntilMs, nowMs + restFactor * (nowMs - beginMs));
+  }
+
+  /** Whether its state is as new as can be expected. */
+  get isClose(): boolean {
+    return this.ageMs < closeMs;
+  }
+
+  /** Answers an operator's command. */
+  async #answer(request: unknown, { executed, options }: Kernel): Promise<unknown> {
+    if ((request as { command?: unknown } | null)?.command !== "status")
+      throw new MaceKenError("MK_HELD_BACK", this.lack, { remedy: "Run the command on the machine of that process." });
+    const { name, app } = options;
+    const owner = this.#owner === undefined ? "unknown" : nameOfProcess(this.#owner);
+    const ageMs = this.ageMs < Infinity ? this.ageMs : null;
+    return { name, standbyOf: owner, version: app.version, executed, ageMs, pid: process.pid, counters: {} };
+  }
+
+  /** Nobody else changes the copy of the files. */
+  async read<T>(action: () => T): Promise<T> {
+    return action();
+  }
+
+  async take({ kernel, makeCopy, atStart, openLog, listen, onNote }: Successor): Promise<TakenNode> {
+    const { found: database, followed, log } = this.#options;
+    const { directory } = database;
+    const { disk } = this.#ports;
+    const { salt } = readManifest(disk, directory)!;
+    const load = (into: Kernel): KernelFollower => new KernelFollower(into, disk, directory, salt);
+    const http = await listen();
+    const line = http === undefined ? undefined : this.#options.line;
+    // Early, because it takes some time.
+    if (line !== undefined) followed.prepare(log);
+    const control = await this.#options.startControl((request) => this.#answer(request, kernel)).catch(() => undefined);
+    const follower = load(kernel);
+    const isOther = this.#changesVersion(kernel, follower);
+    const rehearsedMs = isOther ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
+    // Otherwise the engine does this when clients wait.
+    this.#options.collectGarbage();
+    const caughtUp = (): void => {
+      if (line?.isOpen === true && followed.prepare(log)) line.isReady(rehearsedMs, http!);
+    };
+    await this.#wait(kernel, follower, { examine: () => void openLog(this.#known), line, caughtUp }, onNote)
+      .catch((error: unknown) => {
+        throw isOutdated(error) ? this.#again() : error;
+      })
+      .finally(() => control?.close());
+    this.#owner = this.#reads = undefined;
+    const found = openLog(this.#known);
+    follower.catchUp();
+    if (kernel.executed !== found.lastTurn) throw this.#again();
+    return { found, effects: follower.finish(found, atStart()) };
+  }
+
+  /** Resolves when the log belongs to this process. */
+  async #wait(
+    kernel: Kernel,
+    follower: KernelFollower,
+    { examine, line, caughtUp }: { examine(): void; caughtUp(): void; readonly line: OwnerLine | undefined },
+    onNote: (note: Note) => void,
+  ): Promise<void> {
+    const { found, followed, log, waitMs, collectGarbage } = this.#options;
+    const untilMs = this.#ports.nowMs() + waitMs;
+    let sweeping: Promise<void> | undefined;
+    let asked = { owner: "", atMs: 0 };
+    for (;;) {
+      // Also while objects are swept, because an owner must be seen for a second before it counts as lost.
+      let seen = await this.#look();
+      if (seen !== undefined && line?.hasEnded(seen.owner) === true) seen = { ...seen, free: "stopped" };
+      this.#noteTrouble(onNote);
+      // Otherwise only a part of what is new may be in the files.
+      const whole = sweeping === undefined ? seen : undefined;
+      if (whole !== undefined && (this.#ports.nowMs() > this.#restUntilMs || whole.free !== undefined)) {
+        follower.catchUp();
+        this.#currentAt = followed.currentAt;
+        const beginMs = this.#ports.nowMs();
+        follower.prepare();
+        if (this.#reads !== undefined) this.#restAfter(beginMs);
+        if (this.#options.reads) this.#openReads(kernel, follower, onNote);
+        if (follower.isBloated) {
+          // Reads go on meanwhile, but cannot go through all objects.
+          this.#reads?.renew(this.#ports.wallMs());
+          sweeping = follower.sweep(() => this.#ports.delay(0), collectGarbage).then(() => void (sweeping = undefined));
+        }
+        // What is not written any more need not be read when there is no time.
+        const open = follower.segment ?? 0;
+        if (open > this.#known.open) {
+          this.#known.open = open;
+          examine();
+        }
+        if (sweeping === undefined) caughtUp();
+      }
+      // Another standby may have upgraded the data.
+      demandVersion(follower.loader.state, kernel.options.app, kernel.options.takesBack === true);
+      const isOther = this.#changesVersion(kernel, follower);
+      if (seen !== undefined) this.#tell(seen, kernel, isOther, onNote);
+      if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
+        await sweeping;
+        if (await followed.claim(seen, log)) return;
+        continue;
+      }
+      // Before it asks, because an owner that has been asked may stop for it.
+      if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
+        throw inUse(found.node, found.url, this.#owner);
+      if (isOther && this.#options.asks && seen?.hasStirred === true) {
+        // A standby of the old version may have taken over.
+        const isNew = seen.owner !== asked.owner || this.#ports.nowMs() - asked.atMs > betweenAsksMs;
+        if (isNew && line?.isOpen !== true) {
+          await followed.askFor(seen, await line?.open(seen.owner));
+          asked = { owner: seen.owner, atMs: this.#ports.nowMs() };
+        }
+      }
+      await (line?.pause(lookMs) ?? this.#ports.delay(lookMs));
+    }
+  }
+
+  /** Lets the program read what was loaded, if it can. */
+  #openReads(kernel: Kernel, follower: KernelFollower, onNote: (note: Note) => void): void {
+    // The code of another version may expect other data.
+    const isOther = this.#changesVersion(kernel, follower);
+    if (!isOther && follower.loader.show()) {
+      this.#reads ??= new StandbyReads(kernel, follower.loader);
+      return;
+    }
+    this.#reads = undefined;
+    if (this.#hasNotedUnreadable) return;
+    this.#hasNotedUnreadable = true;
+    const why = isOther
+      ? "they are of another version of the app"
+      : "they contain values that `persistent(…)` cannot decode";
+    onNote({ level: "warn", message: `this standby answers no messages from the data, because ${why}` });
+  }
+
+  #noteTrouble(onNote: (note: Note) => void): void {
+    const { trouble } = this.#options.followed;
+    if (trouble === "") this.#troubleSinceMs = Infinity;
+    else if (this.#troubleSinceMs === Infinity) this.#troubleSinceMs = this.#ports.nowMs();
+    const isAway = this.#ports.nowMs() - this.#troubleSinceMs > awayMs;
+    if (isAway === this.#wasAway) return;
+    this.#wasAway = isAway;
+    onNote(
+      isAway
+        ? { level: "warn", message: `the database of the log does not answer this standby: ${trouble}` }
+        : { level: "info", message: "the database of the log answers this standby again" },
+    );
+  }
+
+  async #look(): Promise<OwnerSeen | undefined> {
+    const seen = await this.#options.followed.look();
+    this.#hasSeenOwner ||= seen?.hasStirred === true;
+    if (this.#options.signal?.aborted !== true) return seen;
+    throw new MaceKenError("MK_CLIENT_STOPPED", "the start was given up before this process had the node");
+  }
+
+  #changesVersion(kernel: Kernel, { loader }: KernelFollower): boolean {
+    return kernel.options.app.version !== loader.state.version;
+  }
+
+  /** A process that has seen no living owner is not a standby but an ordinary start. */
+  #mayTake(free: "stopped" | "silent", isOther: boolean): boolean {
+    return free === "stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks;
+  }
+
+  #tell(seen: OwnerSeen, { executed, options }: Kernel, isOther: boolean, onNote: (note: Note) => void): void {
+    const { node } = this.#options.found;
+    const { version } = options.app;
+    if (seen.hasStirred && (this.#owner !== seen.owner || this.#isAbandoned)) {
+      this.#owner = seen.owner;
+      this.#isAbandoned = false;
+      const when = !isOther
+        ? "stops or is lost"
+        : this.#options.asks
+          ? "stops, which it is asked to do now"
+          : `stops, but not after a crash, because version ${version} of the app changes the data`;
+      onNote({
+        level: "info",
+        message: `this process is a standby: ${node} runs as ${nameOfProcess(seen.owner)}. It knows everything up to turn ${executed}, and takes over when that process ${when}`,
+      });
+    } else if (seen.free === "silent" && !this.#isAbandoned && !this.#mayTake("silent", isOther)) {
+      this.#isAbandoned = true;
+      onNote({
+        level: "warn",
+        message: `${node} does not run: ${nameOfProcess(seen.owner)} is lost. This process does not take over, because version ${version} of the app would change the data`,
+        fields: { remedy: "Start the version that wrote the data, or start this one again." },
+      });
+    }
+  }
+
+  /** The other process keeps its ports. */
+  addressOf(): undefined {}
+
+  async begun(_: unknown, addresses: HttpAddresses): Promise<void> {
+    this.#options.line?.begun(addresses);
+  }
+
+  /** Its client is connected to another machine. */
+  answer(request: number, outcome: Outcome<unknown>): void {
+    this.#options.line?.answer(request, outcome);
+  }
+
+  async close(): Promise<void> {
+    this.#options.line?.close();
+    this.#options.followed.close();
+  }
+}
+
+/** What was read is not what the database has: the node is loaded again. */
+function isOutdated(error: unknown): boolean {
+  if (error instanceof HistoryChanged || error instanceof DecodeError) return true;
+  return error instanceof MaceKenError && (error.code === "MK_LOG_READ_FAILED" || error.code === "MK_LOG_DAMAGED");
+}

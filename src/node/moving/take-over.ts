@@ -1,0 +1,263 @@
+/**
+ * The new process of a node that takes over from a running one (decision 0040; new-process-here.ts is the other side). It loads the data beside the old
+ * process, tries the checks and the upgrade on a copy, and only then asks the old one to end. So the node answers nothing only while the last turns
+ * are read and the first one is made durable.
+ */
+import { performance } from "node:perf_hooks";
+import { assert } from "../../base/assert.ts";
+import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { clearTimeout, delay, setTimeout, wallMs } from "../../base/timers-node.ts";
+import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { readManifest } from "../../log/disk/data-directory.ts";
+import { lockHolder } from "../../log/disk/directory-lock-node.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { KnownSegments } from "../../log/format/scan.ts";
+import { whileRunning } from "../../observe/log/read-directory.ts";
+import { connectWithHandles, HandleChannel, type SocketHandle } from "../process/handle-channel.ts";
+import { controlLine, controlPaths } from "../operators/control-socket.ts";
+import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
+import { answerMessage, type FromNew, type FromOld } from "./take-over-messages.ts";
+import { collectGarbage } from "../process/memory-watch.ts";
+import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./predecessor.ts";
+import type { RenewableLock } from "../process/wait-for-directory.ts";
+
+/** The old process has released the lock when it says so; this is for what the system may need. */
+const lockWaitMs = 5_000;
+const noticeableMs = 500;
+/** Loading more than this may take seconds. */
+const noticeableBytes = 16 * 1024 * 1024;
+/** Reading less than this in one go, the new process has caught up. */
+const caughtUpMs = 20;
+/** How long to look for a process that uses the directory but cannot be reached. */
+const reachableMs = 5_000;
+/** How long the old process may take until the log can be read; it may be suspended. Usually it has the log ready, or needs some seconds for a snapshot. */
+const readableMs = 60_000;
+/** The same for it to end, and then to hand over its ports. */
+const answerMs = 15_000;
+/** If it writes faster than this one reads, the rest is read while clients wait. */
+const mostRounds = 50;
+const betweenTriesMs = 100;
+const betweenLooksMs = 5;
+/** How long to wait for the lock of a process that has ended. */
+const endedMs = 1_000;
+
+type Read = Extract<FromOld, { say: "read" }>;
+
+export class TakeOver implements Predecessor {
+  takenOver: readonly number[] = [];
+  readonly #disk = new NodeDisk();
+  readonly #directory: string;
+  readonly #channel: HandleChannel<FromNew, FromOld>;
+  readonly #heard: FromOld[] = [];
+  #wake: () => void = () => {};
+  readonly #lock: RenewableLock;
+  #old: Read | undefined;
+  /** Of the old process; undefined if it is in another container. */
+  #pid: number | null | undefined;
+  readonly #listeners: [HttpPort, SocketHandle][] = [];
+  #http: NodeHttp | undefined;
+  /** The old process has let go of the node, and this one does not have it yet. */
+  #hasEnded = false;
+  /** Connections that arrived before this process listens. */
+  readonly #early: ((http: NodeHttp) => void)[] = [];
+
+  /** `lock`: that of the directory, which is taken when the old process ends. Undefined if no process can be reached. Errors: those with which it refuses. */
+  static async begin(
+    directory: string,
+    lock: RenewableLock,
+    onNote: (note: Note) => void,
+  ): Promise<TakeOver | undefined> {
+    if (process.platform === "win32")
+      throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
+        remedy: "Start with `--wait`, and then stop the old process.",
+      });
+    const untilMs = performance.now() + reachableMs;
+    for (;;) {
+      const old = await TakeOver.#reach(directory, lock, onNote);
+      if (old !== undefined || performance.now() > untilMs) return old;
+      // A process that has just started can be reached in a moment.
+      if ((await lockHolder(directory)) === undefined) return undefined;
+      await delay(betweenTriesMs);
+    }
+  }
+
+  static async #reach(
+    directory: string,
+    lock: RenewableLock,
+    onNote: (note: Note) => void,
+  ): Promise<TakeOver | undefined> {
+    for (const path of controlPaths(directory)) {
+      const socket = await connectWithHandles(path);
+      if (socket === undefined) continue;
+      const old = new TakeOver(
+        directory,
+        lock,
+        new HandleChannel(socket, (message, handle) => old.#hear(message, handle)),
+      );
+      old.#channel.onClose(() => old.#wake());
+      socket.write(controlLine(directory, { command: "take over" }));
+      // Needed while the node answers nothing.
+      await import("../server/node-http.ts");
+      const slow = setTimeout(() => {
+        const message = "this process waits until the one that runs the node has written a snapshot for it";
+        onNote({ level: "info", message });
+      }, noticeableMs);
+      old.#old = await old.#next("read", readableMs).finally(() => clearTimeout(slow));
+      old.#pid = (await lockHolder(directory))?.pid;
+      return old;
+    }
+    return undefined;
+  }
+
+  private constructor(directory: string, lock: RenewableLock, channel: HandleChannel<FromNew, FromOld>) {
+    this.#directory = directory;
+    this.#lock = lock;
+    this.#channel = channel;
+  }
+
+  #hear(message: FromOld, handle: SocketHandle | undefined): void {
+    if ("say" in message && message.say === "connection") {
+      this.#channel.send({ say: "received" });
+      const accept = (http: NodeHttp): void => http.accept(message.port, message.listener, handle!);
+      if (this.#http === undefined) this.#early.push(accept);
+      else accept(this.#http);
+      return;
+    }
+    if ("say" in message && message.say === "listener") this.#listeners.push([message.port, handle!]);
+    else this.#heard.push(message);
+    this.#wake();
+  }
+
+  async #next<K extends "read" | "ended" | "listen">(say: K, mostMs: number): Promise<Extract<FromOld, { say: K }>> {
+    const untilMs = performance.now() + mostMs;
+    for (;;) {
+      const message = this.#heard.shift();
+      if (message === undefined) {
+        if (!this.#channel.isOpen) throw new StartAgain({ takeOver: false, waitForDirectoryMs: endedMs });
+        const leftMs = untilMs - performance.now();
+        if (leftMs <= 0) throw failed("the process that runs the node does not answer");
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+          setTimeout(resolve, leftMs).unref();
+        });
+      } else if ("say" in message) {
+        if (message.say === say) return message as Extract<FromOld, { say: K }>;
+        if (message.say === "busy") throw failed(message.why);
+      } else if (!message.ok) {
+        const { code, message: text, remedy } = message.error;
+        // 0.1.0 does not know the command.
+        if (code === "MK_USAGE")
+          throw new MaceKenError("MK_TAKE_OVER_FAILED", "the process that runs the node is too old to hand it over", {
+            remedy: "Start with `--wait` instead of `--take-over`, and then stop the old process.",
+          });
+        throw new MaceKenError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : "MK_TAKE_OVER_FAILED", text, {
+          remedy,
+        });
+      }
+    }
+  }
+
+  read<T>(action: () => T): Promise<T> {
+    return whileRunning(this.#directory, action, async () => true);
+  }
+
+  /** Errors: those of a start, MK_TAKE_OVER_FAILED. */
+  async take({ kernel, makeCopy, atStart, openLog, onNote }: Successor): Promise<TakenNode> {
+    const { salt } = readManifest(this.#disk, this.#directory)!;
+    const load = (into: Kernel): KernelFollower => new KernelFollower(into, this.#disk, this.#directory, salt);
+    const { bytes } = this.#old!;
+    if (bytes > noticeableBytes)
+      onNote({
+        level: "info",
+        message: `this process loads ${Math.round(bytes / 1e6)} MB, and tries its version on a copy: the node goes on meanwhile`,
+      });
+    const rehearsedMs = await this.read(() => rehearse(load(makeCopy()), atStart(), () => performance.now()));
+    if (rehearsedMs > noticeableMs)
+      onNote({
+        level: "info",
+        message: `the first turn of this version takes about ${(rehearsedMs / 1000).toFixed(1)} s: requests wait for it`,
+      });
+    const follower = load(kernel);
+    const known = new KnownSegments();
+    known.open = follower.segment ?? 0;
+    await this.read(() => openLog(known));
+    // Beside the copy, this would otherwise happen when clients wait.
+    collectGarbage();
+    for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < mostRounds; round++) {
+      follower.prepare();
+      await delay(0);
+      const beganMs = performance.now();
+      follower.catchUp();
+      tookMs = performance.now() - beganMs;
+    }
+    this.#channel.send({ say: "end", rehearsedMs });
+    const { turn } = await this.#next("ended", answerMs);
+    this.#hasEnded = true;
+    await this.#lock.take(lockWaitMs, () => {});
+    const found = openLog(known);
+    assert(found.lastTurn === turn, "the log ends with the last turn of the old process");
+    return { found, effects: follower.finish(found, atStart()) };
+  }
+
+  /** The address that the old process has for this port, if the new one wants the same. */
+  addressOf(port: HttpPort, wanted: { readonly host: string; readonly port: number }): HttpAddresses[HttpPort] {
+    const has = this.#old!.http[port];
+    return has !== undefined && (wanted.port === 0 || wanted.port === has.port) ? has : undefined;
+  }
+
+  /**
+   * The first record is durable: the old process gives its listeners and connections, and ends. `addresses`: where this process answers requests.
+   * Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
+   */
+  async begun(http: NodeHttp | undefined, addresses: HttpAddresses): Promise<void> {
+    this.#hasEnded = false;
+    this.takenOver = [...this.#old!.takenOver, wallMs()];
+    this.#channel.send({ say: "begun", http: addresses });
+    try {
+      await this.#next("listen", answerMs);
+    } catch (error) {
+      if (this.#channel.isOpen) await this.#endOld(error);
+      // It has died, and its ports are free.
+    }
+    if (http === undefined) return;
+    for (const port of ["services", "operators"] as const) {
+      const given = this.#listeners.filter(([each]) => each === port).map(([, listener]) => listener);
+      const address = addresses[port];
+      if (address === undefined || http.addresses[port] !== undefined) for (const listener of given) listener.close();
+      else if (given.length > 0) await http.continue(port, given);
+      else await http.listen(address, port);
+    }
+    this.#http = http;
+    for (const accept of this.#early.splice(0)) accept(http);
+  }
+
+  /** It is suspended, and would keep the ports. The node is here now, so nothing is lost. */
+  async #endOld(why: unknown): Promise<void> {
+    if (typeof this.#pid !== "number" || this.#pid === process.pid) throw why;
+    const closed = new Promise<void>((resolve) => this.#channel.onClose(resolve));
+    process.kill(this.#pid, "SIGKILL");
+    await closed;
+  }
+
+  /** For a request that came to the old process, where its client still waits. */
+  answer(request: number, outcome: Outcome<unknown>): void {
+    this.#channel.send(answerMessage(request, outcome));
+  }
+
+  /** If the node has not begun here, the old process goes on. */
+  async close(): Promise<void> {
+    const goesOn = this.#hasEnded && this.#channel.isOpen;
+    this.#channel.close();
+    const untilMs = performance.now() + lockWaitMs;
+    while (goesOn && performance.now() < untilMs && (await lockHolder(this.#directory)) === undefined)
+      await delay(betweenLooksMs);
+  }
+}
+
+function failed(why: string): MaceKenError {
+  return new MaceKenError("MK_TAKE_OVER_FAILED", `the node could not be taken over: ${why}`);
+}

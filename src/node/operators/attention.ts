@@ -1,0 +1,321 @@
+/**
+ * What an operator should know of a node and do about it, the worst first: requests that are refused, a full disk, peers that are
+ * away, slow handlers, calls that are stuck, effects that fail, dead letters. Looks in slices, and says how many there are where it
+ * names only some.
+ */
+import { statfsSync } from "node:fs";
+import { pending } from "../../async/durable-promise.ts";
+import { firstLine } from "../../base/error.ts";
+import { span } from "../../base/span.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { ArchiveProgress } from "../../log/disk/archive-hold.ts";
+import type { DriverFigures } from "../../observe/state/metrics.ts";
+import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
+import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import type { Attention } from "./dashboard-data.ts";
+import type { FailingHandlers } from "../process/failing-handlers.ts";
+import type { OutsideEffects } from "../effects/outside-effects.ts";
+import { inSlices } from "../process/slices.ts";
+import type { TurnStopwatch, SlowTurn } from "../process/turn-stopwatch.ts";
+
+export interface Watched {
+  readonly kernel: Kernel;
+  readonly effects: Pick<OutsideEffects, "progressOf">;
+  /** Why requests are refused. */
+  refuses(): string | undefined;
+  readonly watch: Pick<TurnStopwatch, "lately" | "failing">;
+  figures(): Pick<DriverFigures, "log">;
+  /** The data directory; undefined for a node without a log. */
+  readonly directory: string | undefined;
+}
+
+/** So many of a kind are named one by one. */
+const mostOfKind = 3;
+const slowForMs = 10 * 60_000;
+/** An answer that takes longer is worth a look. */
+const stuckAfterMs = 30_000;
+const mostCalls = 20_000;
+const mostArchiveLagMs = 60_000;
+/** So many turns may wait for the disk. */
+const mostBehind = 1_000;
+/** With less free space, the log soon finds no room for its next segments. */
+const leastFreeBytes = 100 * 2 ** 20;
+
+export async function attentionOf(watched: Watched, nowMs: number): Promise<Attention[]> {
+  const { kernel, effects, refuses, watch, directory } = watched;
+  const found: Attention[] = [];
+  const why = refuses();
+  if (why !== undefined)
+    found.push({
+      level: "bad",
+      what: "Requests are refused",
+      why,
+      remedy: "Nothing is lost. The node accepts requests again by itself as soon as the cause is gone.",
+    });
+  if (directory !== undefined)
+    found.push(...shortDisk(freeBytesOf(directory), watched.figures().log?.snapshotBytes ?? 0, directory));
+  const behind = kernel.executed - kernel.durable;
+  if (behind > mostBehind)
+    found.push({
+      level: "bad",
+      what: "The disk is slow",
+      why: `${behind} turns wait to be written`,
+      remedy: "Look for another program that keeps this disk busy.",
+    });
+  found.push(...lateArchive(watched.figures().log?.archive, nowMs));
+  found.push(...(await awayPeers(kernel)));
+  found.push(...failingHandlers(watch.failing, nowMs));
+  found.push(...slowHandlers(watch.lately, nowMs));
+  found.push(...(await stuckCalls(kernel, nowMs)));
+  found.push(...(await failingEffects(kernel, effects)));
+  found.push(...pausedEffects(kernel));
+  const { size: letters } = kernel.state.dead;
+  if (letters > 0)
+    found.push({
+      level: "warn",
+      what: letters === 1 ? "1 dead letter" : `${letters} dead letters`,
+      why: "messages that failed at every try. Callers may wait for them",
+      remedy: "Repair what their errors name, and then retry them.",
+      see: "dead",
+    });
+  const { untrackedWrites } = kernel.counters;
+  if (untrackedWrites > 0)
+    found.push({
+      level: "bad",
+      what: "Changes were lost",
+      why: `${untrackedWrites} objects were changed in a way that MaceKen cannot see: maceken explain MK_HEAP_UNTRACKED_WRITE`,
+    });
+  return found.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
+}
+
+function freeBytesOf(directory: string): number {
+  try {
+    const { bavail, bsize } = statfsSync(directory);
+    return bavail * bsize;
+  } catch {
+    // Not every file system tells.
+    return Infinity;
+  }
+}
+
+/** A log has segments in reserve, so requests may be accepted for minutes after the disk has become full. */
+export function shortDisk(freeBytes: number, snapshotBytes: number, directory: string): Attention[] {
+  if (freeBytes >= leastFreeBytes + snapshotBytes) return [];
+  const isFull = freeBytes < 2 ** 20;
+  return [
+    {
+      level: isFull ? "bad" : "warn",
+      what: isFull ? "The disk is full" : "The disk is almost full",
+      why: `${readableBytes(freeBytes)} are free for ${directory}`,
+      remedy:
+        "Delete other files on this disk, or make it larger. Never delete files of the node. It needs no restart.",
+    },
+  ];
+}
+
+/** Turns usually arrive there within some seconds. */
+export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number): Attention[] {
+  const { waitingSinceMs = null, trouble = null, turn = 0 } = archive ?? {};
+  if (waitingSinceMs === null || nowMs - waitingSinceMs < mostArchiveLagMs) return [];
+  return [
+    {
+      level: "warn",
+      what: "The archive is behind",
+      why: `it has no turn after ${turn}: ${trouble ?? "it is slower than the log grows"}`,
+      remedy: "The node goes on, and the archive catches up by itself. If this lasts too long, it gets a gap.",
+      sinceMs: waitingSinceMs,
+    },
+  ];
+}
+
+const kept = "Messages are kept, and delivered when it is back.";
+
+/** Those that have failed, and those for which something waits. Others may come and go. */
+async function awayPeers(kernel: Kernel): Promise<Attention[]> {
+  const found: Attention[] = [];
+  let more = 0;
+  const look = (peer: string): void => {
+    const reach = kernel.peers.reachOf(peer);
+    const waiting = kernel.channels.get(peer)?.outbox.length ?? 0;
+    const isListed = kernel.options.peering.listed.has(peer);
+    if (reach.state === "connected" || reach.state === "resting") return;
+    if (reach.state === "away" && waiting === 0 && !isListed) return;
+    if (found.length === mostOfKind) return void more++;
+    const messages = waiting === 0 ? "" : `; ${waiting} ${waiting === 1 ? "message waits" : "messages wait"} for it`;
+    if (reach.state === "refused")
+      found.push({
+        level: "bad",
+        what: `${peer} is refused`,
+        why: `${reach.code}${messages}`,
+        remedy: `"maceken explain ${reach.code}" says what to do.`,
+        see: "peers",
+      });
+    else if (reach.state === "unreachable")
+      found.push({
+        level: "bad",
+        what: `${peer} is away`,
+        why: `it cannot be reached: ${reach.reason}${messages}`,
+        remedy: `Start ${peer} if it does not run; otherwise check its address and the network. ${kept}`,
+        sinceMs: reach.sinceMs,
+        see: "peers",
+      });
+    else
+      found.push({
+        level: "bad",
+        what: `${peer} is away`,
+        why: `it has to connect and has not${messages}`,
+        remedy: `Start ${peer} if it does not run; otherwise check that it has this node's address. ${kept}`,
+        see: "peers",
+      });
+  };
+  await inSlices(peerNames(kernel), look);
+  for (const { peer } of kernel.outboxes.crowded) {
+    if (found.length === 2 * mostOfKind) break;
+    found.push({
+      level: "bad",
+      what: `Too many messages wait for ${peer}`,
+      why: "requests that send to it are refused",
+      remedy: "Look at that node's page: it is away, or slower than this one.",
+      see: "peers",
+      next: peer,
+    });
+  }
+  if (more > 0)
+    found.push({ level: "bad", what: `${more} more peers are away`, why: "the list has them all", see: "peers" });
+  return found;
+}
+
+/** All peers: those that the node has met, and those that it was told of. */
+export function* peerNames({ channels, options: { peering } }: Kernel): Iterable<string> {
+  for (const { peer } of channels.all()) yield peer;
+  for (const peer of new Set([...peering.listed, ...peering.dials])) if (channels.get(peer) === undefined) yield peer;
+}
+
+function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
+  const all = failing.lately(nowMs);
+  const found = all.slice(0, mostOfKind).map(
+    ({ handler, count, sinceMs, lastMs, error }): Attention => ({
+      level: "warn",
+      what: `${handler} fails`,
+      why: `${firstLine(error)}; ${count === 1 ? "once" : `${count} times in ${span(lastMs - sinceMs)}`}, last ${span(nowMs - lastMs)} ago`,
+      remedy: "Its changes were undone. The node's notes have the stack; repair the code, and deploy a new version.",
+    }),
+  );
+  const more = all.length - found.length;
+  if (more > 0)
+    found.push({
+      level: "warn",
+      what: more === 1 ? "1 more handler fails" : `${more} more handlers fail`,
+      why: "the node's notes name them",
+    });
+  return found;
+}
+
+function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[] {
+  const slow = new Map<string, { count: number; ms: number; atMs: number }>();
+  for (const { handler, ms, atMs } of slowTurns) {
+    if (atMs < nowMs - slowForMs) continue;
+    const known = slow.get(handler);
+    slow.set(handler, { count: (known?.count ?? 0) + 1, ms: Math.max(ms, known?.ms ?? 0), atMs });
+  }
+  return [...slow]
+    .sort(([, a], [, b]) => b.ms - a.ms)
+    .slice(0, mostOfKind)
+    .map(([handler, { count, ms, atMs }]) => ({
+      level: "warn",
+      what: `${handler} is slow`,
+      why: `it ran for ${span(ms)} and held up everything else; ${count === 1 ? "once" : `${count} times`} in the last 10 minutes, last ${span(nowMs - atMs)} ago`,
+      remedy: "Look in its code for loops over much data, and for files or programs that it waits for synchronously.",
+    }));
+}
+
+/** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
+async function stuckCalls({ state, options: { name } }: Kernel, nowMs: number): Promise<Attention[]> {
+  const byHandler = new Map<string, { oldest: SuspendedCall; count: number }>();
+  let seen = 0;
+  await inSlices(state.suspended ?? [], (call) => {
+    if (call.since > nowMs - stuckAfterMs) return true;
+    if (++seen > mostCalls) return false;
+    if (!waitsForOthers(call, state)) return true;
+    const known = byHandler.get(call.what);
+    if (known === undefined) byHandler.set(call.what, { oldest: call, count: 1 });
+    else {
+      known.count++;
+      if (call.since < known.oldest.since) known.oldest = call;
+    }
+    return true;
+  });
+  const all = [...byHandler.values()].sort((a, b) => a.oldest.since - b.oldest.since);
+  const stuck = all
+    .slice(0, mostOfKind)
+    .filter(({ oldest }) => oldest.promise.state === pending)
+    .map(({ oldest, count }): Attention => {
+      const { what, waitsFor, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
+      const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
+      const place = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
+      const next = peerAsked(waitsFor, name);
+      const others = count === 1 ? "" : `; ${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
+      return {
+        level: "warn",
+        what: `${what} waits`,
+        why: `for ${waitsFor.join(", ") || "nothing"}${place === "" ? "" : ` (${place})`}${others}`,
+        remedy: `${whereToLook(waitsFor, next)} Cancel a call only if no answer will ever come.`,
+        sinceMs: oldest.since,
+        see: "calls",
+        ...(next === undefined ? {} : { next }),
+      };
+    });
+  const more = all.slice(mostOfKind).reduce((sum, { count }) => sum + count, 0);
+  if (more > 0 || seen > mostCalls)
+    stuck.push({
+      level: "warn",
+      what: "Calls of other handlers wait",
+      why: `${seen > mostCalls ? "many" : more} for longer than ${span(stuckAfterMs)}`,
+      see: "calls",
+    });
+  return stuck;
+}
+
+const reply = "reply of ";
+
+/** The other node that should answer. `here`: the name of this one. */
+function peerAsked([first = ""]: readonly string[], here: string): string | undefined {
+  const [, node] = /^reply of (?!outside )([^/]+)\//.exec(first) ?? [];
+  return node === here ? undefined : node;
+}
+
+function whereToLook([first = ""]: readonly string[], next: string | undefined): string {
+  if (next !== undefined) return `Look at the dashboard of ${next} next.`;
+  if (first.startsWith(`${reply}outside `)) return "Look at the effects: one is slow or fails.";
+  if (first.startsWith(reply)) return "This node itself should answer: look at what its other calls wait for.";
+  return "Look in the code for what should end the wait.";
+}
+
+/** Somebody may have forgotten them. */
+function pausedEffects({ state }: Kernel): Attention[] {
+  return [...(state.paused ?? [])].slice(0, mostOfKind).map((name) => ({
+    level: "warn",
+    what: `${name} is paused`,
+    why: "an operator has paused this effect: what asks for it waits",
+    remedy: `Resume it as soon as it can work again: maceken effects resume DIR ${name}`,
+    see: "effects",
+  }));
+}
+
+async function failingEffects({ state }: Kernel, effects: Watched["effects"]): Promise<Attention[]> {
+  const failing = new Map<string, { count: number; error: string }>();
+  await inSlices(state.effects.values(), ({ key, name }) => {
+    const error = effects.progressOf(key)?.error;
+    if (error === undefined) return;
+    const known = failing.get(name);
+    failing.set(name, { count: (known?.count ?? 0) + 1, error: known?.error ?? error });
+  });
+  return [...failing].slice(0, mostOfKind).map(([name, { count, error }]) => ({
+    level: "warn",
+    what: `${name} fails`,
+    why: `${firstLine(error)}; ${count === 1 ? "1 effect is" : `${count} effects are`} tried again`,
+    remedy: "Repair what the error names. The next try then succeeds, without a restart.",
+    see: "effects",
+  }));
+}

@@ -1,0 +1,347 @@
+/**
+ * Connects the command line to a running node: a socket on this machine that takes one JSON request per line and
+ * answers each with one line. Knows nothing about the content of requests. Only the same user may use it.
+ *
+ * The path of a socket has a maximum length, and data directories may have longer paths. So the socket lies in a
+ * temporary directory, under a name made from the data directory's real path; a file in the data directory says where.
+ */
+import { chmodSync, lstatSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, connect, type Server, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { setImmediate } from "../../base/timers-node.ts";
+import { nameOfOwner, ownerOf } from "../../log/disk/directory-lock-node.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import type { ErrorCode } from "../../base/error-codes.ts";
+import { errorCodes } from "../../base/error-codes.ts";
+import { controlFileName } from "../process/control-file.ts";
+import { randomName } from "../process/random-name.ts";
+
+export interface ControlSocket {
+  close(): Promise<void>;
+}
+
+/** What `handle` returns if the connection serves another purpose from then on: `value` is the last answer. */
+export class Conversation {
+  readonly value: unknown;
+  readonly begin: (socket: Socket) => void;
+
+  constructor(value: unknown, begin: (socket: Socket) => void) {
+    this.value = value;
+    this.begin = begin;
+  }
+}
+
+const maxRequestBytes = 64 * 1024;
+const maxAnswerBytes = 256 * 1024 * 1024;
+const maxConnections = 16;
+const idleMs = 60_000;
+/** How long to wait for an answer: a suspended process accepts connections but never answers. */
+const answerMs = 10_000;
+const newline = 0x0a;
+/**
+ * The maximum length of a socket's path, without the zero that ends it. Some versions of Node cut off a longer one
+ * without an error.
+ */
+const mostPathBytes = process.platform === "linux" ? 107 : 103;
+
+/**
+ * Opens the socket. Only for the node that holds the directory's lock. `handle` returns a value that JSON can
+ * represent, or throws. Does not keep the process alive. Errors: MK_LISTEN_FAILED.
+ */
+export async function startControlSocket(
+  directory: string,
+  handle: (request: unknown) => Promise<unknown>,
+): Promise<ControlSocket> {
+  const note = join(directory, controlFileName);
+  const sockets = new Set<Socket>();
+  let server: Server;
+  try {
+    const real = realpathSync(directory);
+    const opened = await listenSomewhere(real, (socket) => serve(socket, real, handle, sockets));
+    server = opened.server;
+    try {
+      writeFileSync(`${note}.tmp`, `${opened.path}\n`, { mode: 0o600 });
+      renameSync(`${note}.tmp`, note);
+    } catch (error) {
+      server.close();
+      throw error;
+    }
+  } catch (error) {
+    throw new MaceKenError("MK_LISTEN_FAILED", `the control socket cannot be opened: ${(error as Error).message}`, {
+      cause: error,
+      remedy: "Make the temporary directory writable, or set TMPDIR to one that is.",
+    });
+  }
+  return {
+    close: () =>
+      new Promise((resolve) => {
+        try {
+          rmSync(note, { force: true });
+        } catch {
+          // The file then names a socket where nobody answers, as after a crash.
+        }
+        // Its callback would wait for conversations, which go on.
+        server.close();
+        for (const socket of sockets) socket.destroy();
+        setImmediate(resolve);
+      }),
+  };
+}
+
+/**
+ * Sends one request to the node that is running on the directory. Returns undefined if no node can be reached. Throws
+ * the MaceKenError that the node answers with, or MK_NODE_SILENT if the node accepts the request but does not answer.
+ */
+export async function callControl(directory: string, request: unknown, waitMs = answerMs): Promise<unknown> {
+  for (const path of controlPaths(directory)) {
+    const answer = await callAt(path, directory, request, waitMs);
+    if (answer !== undefined) return answer;
+  }
+  return undefined;
+}
+
+/** Where the node on the directory may listen. */
+export function controlPaths(directory: string): string[] {
+  const noted = notedPath(directory);
+  return noted === undefined ? [] : [noted, ...throughOwner(directory, noted)];
+}
+
+/** The request as the socket expects it. */
+export function controlLine(directory: string, request: unknown): string {
+  return `${JSON.stringify({ directory: realpathSync(directory), request })}\n`;
+}
+
+/**
+ * The same path as the node's process sees it, because a service may have a private temporary directory (systemd's
+ * PrivateTmp). Only the service's user and root can access it this way.
+ */
+function throughOwner(directory: string, path: string): string[] {
+  const pid = process.platform === "linux" ? ownerOf(directory) : null;
+  const there = `/proc/${pid}/root${path}`;
+  return pid === null || Buffer.byteLength(there) > mostPathBytes ? [] : [there];
+}
+
+/** Undefined if nobody listens there, or if it is the node of another directory. */
+function callAt(path: string, directory: string, request: unknown, waitMs: number): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const socket = connect(path);
+    const pieces: Buffer[] = [];
+    let length = 0;
+    let connected = false;
+    socket.on("connect", () => {
+      connected = true;
+      socket.write(controlLine(directory, request));
+      socket.setTimeout(waitMs, () => {
+        reject(silent(directory, waitMs));
+        socket.destroy();
+      });
+    });
+    socket.on("data", (piece: Buffer) => {
+      pieces.push(piece);
+      length += piece.length;
+      if (length > maxAnswerBytes)
+        socket.destroy(
+          new MaceKenError("MK_USAGE", `the answer is longer than ${maxAnswerBytes} bytes`, {
+            remedy: "Ask for less, or stop the node: the command then reads its directory.",
+          }),
+        );
+      else if (piece[piece.length - 1] === newline) {
+        socket.destroy();
+        settle(Buffer.concat(pieces).toString("utf8"), resolve, reject);
+      }
+    });
+    // If the node ends before we are connected, it counts as not running.
+    socket.on("error", (error) =>
+      !connected ? resolve(undefined) : reject(error instanceof MaceKenError ? error : ended(directory)),
+    );
+    socket.on("close", () => reject(ended(directory)));
+  });
+}
+
+function settle(text: string, resolve: (value: unknown) => void, reject: (error: unknown) => void): void {
+  const answer = JSON.parse(text) as {
+    ok: boolean;
+    elsewhere?: boolean;
+    value?: unknown;
+    error?: { code: string; message: string; remedy?: string; details?: unknown };
+  };
+  if (answer.elsewhere === true) return resolve(undefined);
+  if (answer.ok) return resolve(answer.value ?? null);
+  const { code, message, remedy, details } = answer.error!;
+  const known = Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : "MK_HANDLER_FAILED";
+  reject(new MaceKenError(known, message, { details, ...(remedy === undefined ? {} : { remedy }) }));
+}
+
+/** The error for a process that exists but does not answer, with advice for the operator. */
+function silent(directory: string, waitedMs: number): MaceKenError {
+  const pid = ownerOf(directory);
+  return new MaceKenError(
+    "MK_NODE_SILENT",
+    `${nameOfOwner(directory)} uses ${directory} but has not answered for ${waitedMs / 1000} s: it is suspended, or busy with a long turn`,
+    {
+      details: { pid, ended: false },
+      ...(pid === null
+        ? {}
+        : {
+            remedy: `\`ps -o stat= -p ${pid}\` shows T if it is suspended: \`kill -CONT ${pid}\` resumes it. If it is stuck, \`kill -9 ${pid}\` loses nothing durable.`,
+          }),
+    },
+  );
+}
+
+/** The error for a node that ended before it answered. It is not known whether it carried out the request. */
+function ended(directory: string): MaceKenError {
+  const pid = ownerOf(directory);
+  return new MaceKenError("MK_NODE_SILENT", `${nameOfOwner(directory)} on ${directory} ended before it answered`, {
+    details: { pid, ended: true },
+    remedy: "Start the node again and read its notes.",
+  });
+}
+
+function serve(
+  socket: Socket,
+  directory: string,
+  handle: (request: unknown) => Promise<unknown>,
+  sockets: Set<Socket>,
+): void {
+  sockets.add(socket);
+  socket.on("close", () => sockets.delete(socket));
+  let waiting: Buffer = Buffer.alloc(0);
+  let last: Promise<void> = Promise.resolve();
+  socket.setTimeout(idleMs, () => socket.destroy());
+  socket.unref();
+  socket.on("error", () => socket.destroy());
+  socket.on("data", (piece: Buffer) => {
+    waiting = waiting.length === 0 ? piece : Buffer.concat([waiting, piece]);
+    for (let end = waiting.indexOf(newline); end >= 0; end = waiting.indexOf(newline)) {
+      const line = waiting.toString("utf8", 0, end);
+      waiting = waiting.subarray(end + 1);
+      // Answer in the order of the requests.
+      last = last.then(async () => {
+        let conversation: Conversation | undefined;
+        const answered = await answer(line, directory, async (request) => {
+          const value = await handle(request);
+          if (!(value instanceof Conversation)) return value;
+          conversation = value;
+          return value.value;
+        });
+        socket.write(`${answered}\n`);
+        if (conversation === undefined) return;
+        sockets.delete(socket);
+        socket.removeAllListeners("data").setTimeout(0);
+        conversation.begin(socket);
+      });
+    }
+    if (waiting.length > maxRequestBytes) socket.destroy();
+  });
+}
+
+async function answer(
+  line: string,
+  directory: string,
+  handle: (request: unknown) => Promise<unknown>,
+): Promise<string> {
+  let asked: { directory?: unknown; request?: unknown } | null;
+  try {
+    asked = JSON.parse(line) as { directory?: unknown; request?: unknown } | null;
+  } catch {
+    return failure(new MaceKenError("MK_USAGE", "the request is not JSON"));
+  }
+  // A copy of a data directory names the socket of the original node, which must not answer for the copy.
+  if (asked?.directory !== directory) return JSON.stringify({ ok: false, elsewhere: true });
+  let value: unknown;
+  try {
+    value = (await handle(asked.request)) ?? null;
+  } catch (error) {
+    // Only mistakes of the operator are answered. Any other error is a bug in MaceKen and ends the node, as everywhere.
+    if (!(error instanceof MaceKenError)) throw error;
+    return failure(error);
+  }
+  try {
+    return JSON.stringify({ ok: true, value });
+  } catch {
+    return failure(
+      new MaceKenError("MK_TOO_LARGE", "the answer is longer than a text can be", {
+        remedy: "Ask for less, or stop the node: the command then reads its directory.",
+      }),
+    );
+  }
+}
+
+function failure({ code, message, remedy, details }: MaceKenError): string {
+  return JSON.stringify({ ok: false, error: { code, message, remedy, details: details ?? null } });
+}
+
+/**
+ * Listens in the first temporary directory where a socket can be created. If there is none, throws the error of the
+ * usual directory.
+ */
+async function listenSomewhere(
+  directory: string,
+  connected: (socket: Socket) => void,
+): Promise<{ readonly server: Server; readonly path: string }> {
+  let refusal: unknown;
+  for (const temporary of new Set(process.platform === "win32" ? [""] : [tmpdir(), "/tmp"])) {
+    try {
+      const path = socketPath(temporary, directory);
+      // The directory's lock is held, so a socket file here was left by a process that is gone.
+      rmSync(path, { force: true });
+      return { server: await listen(path, connected), path };
+    } catch (error) {
+      refusal ??= error;
+    }
+  }
+  throw refusal;
+}
+
+function listen(path: string, connected: (socket: Socket) => void): Promise<Server> {
+  return new Promise((resolve, reject) => {
+    const server = createServer(connected);
+    server.maxConnections = maxConnections;
+    server.on("error", reject);
+    server.listen(path, () => {
+      server.unref();
+      try {
+        if (process.platform !== "win32") chmodSync(path, 0o600);
+        resolve(server);
+      } catch (error) {
+        server.close();
+        reject(error as Error);
+      }
+    });
+  });
+}
+
+/**
+ * A path in a folder that only this user can enter. So no other user can connect between listen and chmod, or put their
+ * own socket there.
+ */
+function socketPath(temporary: string, directory: string): string {
+  const name = process
+    .getBuiltinModule("node:crypto")
+    .createHash("sha256")
+    .update(directory)
+    .digest("hex")
+    .slice(0, 24);
+  if (process.platform === "win32") return `\\\\.\\pipe\\maceken-control-${name}`;
+  const folder = join(temporary, `maceken-${process.getuid?.() ?? "user"}`);
+  // Check the length before anything is created there.
+  const bytes = Buffer.byteLength(join(folder, name));
+  if (bytes > mostPathBytes)
+    throw new Error(`its path in ${temporary} would have ${bytes} bytes, and ${mostPathBytes} is the most`);
+  new NodeDisk().makeDirectory(folder);
+  const found = lstatSync(folder);
+  const ours = found.isDirectory() && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;
+  // If another user created the folder first, a name that they cannot guess is just as good.
+  return ours ? join(folder, name) : join(temporary, `maceken-${randomName("hex")}`);
+}
+
+function notedPath(directory: string): string | undefined {
+  try {
+    return readFileSync(join(directory, controlFileName), "utf8").trim() || undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * Dead letters for an operator: lists them, a thousand at a time, and retries or drops some of them, those of a peer,
+ * or all. Each letter is handled in its own system turn and counts as done when that is durable; many share a sync. The
+ * kernel decides what a letter contains and whether it can run again.
+ */
+import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
+import type { Operation } from "../../kernel/contract/kernel-input.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { canRetry } from "../../kernel/operations.ts";
+import { sayAll } from "../../observe/state/patch-words.ts";
+import { payloadInWords } from "../../observe/state/payload-words.ts";
+import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/words/view.ts";
+import { isHeldLetter } from "../../turn/failures/held-calls.ts";
+import type { DeadLetter } from "../../turn/state/node-state.ts";
+import { readPayload, type Payload } from "../../turn/state/payload.ts";
+
+export interface DeadLetterReport {
+  readonly id: number;
+  readonly at: string;
+  /** `bank.open`; `auction/lot.bid` for a message that is not known to have reached its peer. */
+  readonly what: string;
+  /** What its handler was called with, shortened: `"anna", { sum: 3 }`. Absent if that is not known. */
+  readonly args?: string;
+  /** The node that sent the message, should have received it, or was asked. */
+  readonly peer?: string;
+  readonly error: string;
+  /** Where the error was thrown: the lines of its stack. */
+  readonly stack?: readonly string[];
+  readonly attempts: number;
+  /**
+   * "told": the caller got an error, and nothing more when the letter is retried. "waits": it gets the answer when the
+   * letter is retried, or an error when it is dropped. Absent if there is no caller.
+   */
+  readonly caller?: "told" | "waits";
+  readonly input: View;
+}
+
+/**
+ * Which letters to list: those in `ids`, all of a peer, or all; only those with an ID above `after`. `whole`: what a
+ * message brought is not shortened, unless it is very large.
+ */
+export interface DeadQuestion {
+  readonly command: "dead ls";
+  readonly whole?: boolean;
+  readonly ids?: readonly number[];
+  readonly peer?: string;
+  readonly after?: number;
+}
+
+export interface DeadLetterReports {
+  readonly letters: readonly DeadLetterReport[];
+  /** True if there are more letters after the last one. */
+  readonly more: boolean;
+}
+
+/**
+ * Which letters to retry or drop: those in `ids`, all, or all of a peer. `upTo` leaves out letters that were added
+ * after the first of several requests.
+ */
+export interface DeadRequest {
+  readonly command: "dead retry" | "dead drop";
+  readonly ids?: readonly number[];
+  readonly all?: boolean;
+  readonly peer?: string;
+  readonly upTo?: number;
+}
+
+export interface DeadAnswer {
+  readonly done: number;
+  /** Of so many of them the caller has got an error, and gets no second answer when they run again. Absent for none. */
+  readonly told?: number;
+  /** Number of requested letters that cannot run, because this node has no handler for them. */
+  readonly cannotRun: number;
+  /** More letters are left than one request handles: ask again with `upTo`. */
+  readonly more: boolean;
+  readonly upTo: number;
+}
+
+/** Few enough to be durable long before the caller gives up waiting. */
+const mostAtOnce = 10_000;
+
+/** Lists letters in the order of their IDs. Errors: MK_USAGE for an ID in `ids` that does not exist. */
+export function deadLetterReports(
+  { state }: Kernel,
+  { ids, peer, after = 0, whole = false }: DeadQuestion,
+  most: number,
+): DeadLetterReports {
+  const missing = ids?.find((id) => !state.dead.has(id));
+  if (missing !== undefined) throw noSuchLetter(missing);
+  const chosen = (ids === undefined ? [...state.dead.keys()] : [...new Set(ids)])
+    .filter((id) => id > after && (peer === undefined || peerOf(state.dead.get(id)!.input) === peer))
+    .sort((a, b) => a - b);
+  const letters = chosen.slice(0, most).map((id) => reportOf(id, state.dead.get(id)!, whole));
+  return { letters, more: chosen.length > most };
+}
+
+/**
+ * Errors: MK_USAGE for a letter in `ids` that does not exist or cannot run; then nothing is done. Also rejects with the
+ * errors of `operate`.
+ */
+export async function operateOnLetters(
+  kernel: Kernel,
+  request: DeadRequest,
+  operate: (operation: Operation) => Promise<void>,
+): Promise<DeadAnswer> {
+  const { state } = kernel;
+  const isRetry = request.command === "dead retry";
+  const upTo = request.upTo ?? kernel.lastId;
+  let chosen: number[] = [];
+  let cannotRun = 0;
+  if (request.ids === undefined) {
+    for (const [id, letter] of state.dead) {
+      if (id > upTo || (request.peer !== undefined && peerOf(letter.input) !== request.peer)) continue;
+      if (!isRetry || canRetry(state, letter)) chosen.push(id);
+      else cannotRun++;
+    }
+  } else {
+    chosen = [...new Set(request.ids)];
+    for (const id of chosen) {
+      const letter = state.dead.get(id);
+      if (letter === undefined) throw noSuchLetter(id);
+      if (isRetry && !canRetry(state, letter)) throw cannotRetry(id);
+    }
+  }
+  const now = chosen.slice(0, request.ids === undefined ? mostAtOnce : undefined);
+  const told = now.filter((id) => callerOf(state.dead.get(id)!.input) === "told").length;
+  await Promise.all(now.map((id) => operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id })));
+  return { done: now.length, ...(told === 0 ? {} : { told }), cannotRun, more: now.length < chosen.length, upTo };
+}
+
+function noSuchLetter(id: number): MaceKenError {
+  return new MaceKenError("MK_USAGE", `there is no dead letter ${id}`, {
+    remedy:
+      "`maceken dead ls DIR` shows the letters and their IDs; one that ran again or was dropped is no longer there.",
+  });
+}
+
+function cannotRetry(id: number): MaceKenError {
+  return new MaceKenError(
+    "MK_USAGE",
+    `dead letter ${id} cannot run again: this node has no handler for it, or no code in which it could go on, or the call was cancelled`,
+    {
+      remedy: "See `maceken dead ls DIR ID`; `dead drop` deletes it.",
+    },
+  );
+}
+
+/** Fields that a letter's input may have; its kind decides which ones. */
+interface SomeInput {
+  readonly kind: string;
+  readonly service?: string;
+  readonly method?: string;
+  readonly node?: string;
+  readonly sender?: { readonly kind: string; readonly name?: string };
+  readonly payload?: Uint8Array;
+  /** Of an async call: `bank.transfer`. */
+  readonly what?: string;
+  readonly args?: readonly unknown[];
+  readonly outcome?: unknown;
+  /** Of an outcome: what its handler gets after it. */
+  readonly context?: readonly unknown[];
+  readonly effect?: { readonly args: readonly unknown[] };
+}
+
+function reportOf(id: number, { at, input, error, attempts }: DeadLetter, whole: boolean): DeadLetterReport {
+  const peer = peerOf(input);
+  const { kind, service, method, node, payload, what: call } = input as SomeInput;
+  const caller = callerOf(input);
+  const report = {
+    id,
+    at: new Date(at).toISOString(),
+    ...(peer === undefined ? {} : { peer }),
+    attempts,
+    ...(caller === undefined ? {} : { caller }),
+  };
+  if (payload !== undefined && node !== undefined) {
+    const message = undelivered(kind, node, payload);
+    return {
+      ...report,
+      what: undeliveredWhat(node, payload),
+      ...argumentsOf(message),
+      error: `${firstLine(error)}: not known to have reached ${node}`,
+      input: inputView(message, whole),
+    };
+  }
+  const what =
+    service !== undefined ? `${service}.${method ?? "?"}` : (call ?? (node === undefined ? kind : `${kind} ${node}`));
+  const stack = callsOf(error);
+  return {
+    ...report,
+    what,
+    ...argumentsOf(input),
+    error: firstLine(error),
+    ...(stack.length === 0 ? {} : { stack }),
+    input: inputView(input, whole),
+  };
+}
+
+function argumentsOf(input: unknown): { readonly args?: string } {
+  const { kind, args, outcome, context, effect } = input as SomeInput;
+  const all = kind === "effect" ? effect?.args : context !== undefined ? [outcome, ...context] : args;
+  return all === undefined ? {} : { args: sayAll(all) };
+}
+
+const wholeBounds: ViewBounds = { depth: 20, items: 1_000, stringUnits: 100_000, total: 10_000 };
+/** The fields of an input that hold what a message brought. */
+const brought: ReadonlySet<string> = new Set(["args", "outcome", "context"] satisfies (keyof SomeInput)[]);
+
+function inputView(input: unknown, whole: boolean): View {
+  const view = viewOf(input) as ContainerView;
+  // What was given to a timer may lead to all of the program's state.
+  if (!whole || (input as SomeInput).kind === "timer") return view;
+  const fields = view.fields!.map(([name, short]): [string, View] => [
+    name,
+    brought.has(name) ? viewOf((input as SomeInput)[name as keyof SomeInput], wholeBounds, `(this).${name}`) : short,
+  ]);
+  return { ...view, fields };
+}
+
+function callerOf(input: unknown): "told" | "waits" | undefined {
+  if (isHeldLetter(input)) return "waits";
+  const { told, promise } = input as { readonly told?: true; readonly promise?: object };
+  // A held call that was cancelled since has ended, with an error for its caller.
+  return told === true || promise !== undefined ? "told" : undefined;
+}
+
+function peerOf(input: unknown): string | undefined {
+  const { node, sender } = input as SomeInput;
+  return (sender?.kind === "node" ? sender.name : node) || undefined;
+}
+
+function undeliveredWhat(node: string, payload: Uint8Array): string {
+  const { service, method, text } = payloadInWords(payload);
+  return service === undefined ? `to ${node}: ${text}` : `${node}/${service}.${method}`;
+}
+
+/** The input, with the decoded message instead of its bytes. */
+function undelivered(kind: string, node: string, payload: Uint8Array): object {
+  let message: Payload;
+  try {
+    message = readPayload(payload);
+  } catch {
+    return { kind, node, payload };
+  }
+  switch (message.kind) {
+    case "request":
+      return { kind, node, service: message.service, method: message.method, args: message.args };
+    case "outcome":
+      return { kind, node, answerOfCall: message.call, outcome: message.outcome };
+    case "failure":
+      return { kind, node, failed: message.what, error: message.error };
+  }
+}

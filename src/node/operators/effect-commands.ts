@@ -1,0 +1,112 @@
+/**
+ * Outside effects for an operator: tries some again, with the same keys, gives them up, or pauses all of a name. What changes the node's state
+ * goes through the kernel, each effect in its own system turn.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { nearestName } from "../../base/near-names.ts";
+import type { Operation } from "../../kernel/contract/kernel-input.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { canRetry } from "../../kernel/operations.ts";
+import { effectsOf, type FoundEffect } from "../../observe/state/effects.ts";
+import type { OutsideEffects } from "../effects/outside-effects.ts";
+
+export interface EffectRequest {
+  readonly command: "effects retry" | "effects drop";
+  readonly ids: readonly number[];
+  /** They were chosen from a list, so those that have ended since, or cannot run again, are left out. */
+  readonly all?: true;
+}
+
+/** All effects of these names: none starts until they are resumed. */
+export interface PauseRequest {
+  readonly command: "effects pause" | "effects resume";
+  /** Empty for all that are paused. */
+  readonly names: readonly string[];
+}
+
+/** The names of those that were not paused, or not running, before. */
+export interface PauseAnswer {
+  readonly changed: readonly string[];
+}
+
+export interface EffectAnswer {
+  readonly done: number;
+  /** So many run already, or wait for their first try. */
+  readonly underWay: number;
+  /** So many cannot run again, because the code that waits for them has changed. */
+  readonly cannotRun: number;
+}
+
+/**
+ * Errors: MK_USAGE for an effect that does not exist or cannot run again; then nothing is done. Also those of `operate`.
+ */
+export async function operateOnEffects(
+  { state }: Kernel,
+  { command, ids, all }: EffectRequest,
+  effects: Pick<OutsideEffects, "hurry">,
+  operate: (operation: Operation) => Promise<void>,
+): Promise<EffectAnswer> {
+  const known = effectsOf(state);
+  const isRetry = command === "effects retry";
+  const chosen: FoundEffect[] = [];
+  let cannotRun = 0;
+  for (const id of new Set(ids)) {
+    const found = known.get(id);
+    const isLost = isRetry && found?.letter !== undefined && !canRetry(state, state.dead.get(found.letter)!);
+    if (found !== undefined && !isLost) chosen.push(found);
+    else if (all !== true) throw found === undefined ? noSuchEffect(id) : cannotRetry(id);
+    else if (isLost) cannotRun++;
+  }
+  const done = await Promise.all(
+    chosen.map(async ({ effect: { key }, letter }) => {
+      if (letter !== undefined) await operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id: letter });
+      else if (isRetry) return effects.hurry(key);
+      else await operate({ kind: "dropEffect", key });
+      return true;
+    }),
+  );
+  const count = done.filter(Boolean).length;
+  return { done: count, underWay: done.length - count, cannotRun };
+}
+
+/** Tries under way go on. Errors: MK_USAGE for an effect that the app does not have; then nothing is done. */
+export async function pauseEffects(
+  { state, options }: Kernel,
+  { command, names }: PauseRequest,
+  effects: Pick<OutsideEffects, "resume">,
+  operate: (operation: Operation) => Promise<void>,
+): Promise<PauseAnswer> {
+  const isPause = command === "effects pause";
+  const known = Object.keys(options.app.effects);
+  const waiting = new Set(Array.from(state.effects.values(), ({ name }) => name));
+  const paused = state.paused ?? new Set<string>();
+  // A node that does not run has no app.
+  const unknown = names.find(
+    (name) => known.length > 0 && !known.includes(name) && !waiting.has(name) && !paused.has(name),
+  );
+  if (unknown !== undefined) throw unknownName(unknown, known);
+  const chosen = !isPause && names.length === 0 ? [...paused] : [...new Set(names)];
+  const changed = chosen.filter((name) => paused.has(name) !== isPause);
+  await Promise.all(changed.map((name) => operate({ kind: isPause ? "pauseEffect" : "resumeEffect", name })));
+  if (!isPause) for (const name of changed) effects.resume(name);
+  return { changed };
+}
+
+function unknownName(name: string, known: readonly string[]): MaceKenError {
+  const nearest = nearestName(name, known);
+  return new MaceKenError("MK_USAGE", `the app has no effect ${JSON.stringify(name)}`, {
+    remedy: nearest === undefined ? `It has ${known.join(", ")}.` : `Did you mean ${nearest}?`,
+  });
+}
+
+function noSuchEffect(id: number): MaceKenError {
+  return new MaceKenError("MK_USAGE", `there is no effect ${id}`, {
+    remedy: "`maceken effects ls DIR` shows the effects and their IDs; one that has succeeded is no longer there.",
+  });
+}
+
+function cannotRetry(id: number): MaceKenError {
+  return new MaceKenError("MK_USAGE", `effect ${id} cannot run again: the code that waits for it has changed`, {
+    remedy: "`maceken effects drop` gives it up, and the call that waits for it gets an error.",
+  });
+}

@@ -1,0 +1,84 @@
+/**
+ * The thread that answers what the dashboard asks about the past: it reads the node's log and applies it to a state of its
+ * own, so that the node's turns are not delayed. Changes nothing.
+ */
+import { parentPort, workerData } from "node:worker_threads";
+import { performance } from "node:perf_hooks";
+import { installRuntime } from "../../async/install.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { listLogFiles } from "../../log/disk/file-names.ts";
+import { SnapshotReader } from "../../log/reading/snapshot-reader.ts";
+import { demandDirectory, readDirectory, whileRunning, type DirectoryState } from "../../observe/log/read-directory.ts";
+import { turnsInWords } from "../../observe/log/read-turns.ts";
+import { searchState } from "../../observe/state/search-state.ts";
+import type { TurnInWords } from "../../observe/log/turn-words.ts";
+import { answerFromState } from "./control-commands.ts";
+import type { TurnsFound } from "./dashboard-data.ts";
+import type { PastQuestion } from "./past.ts";
+
+const { directory } = workerData as { readonly directory: string };
+const mostTurns = 50;
+const mostFound = 100;
+/** Of one turn. */
+const mostChanges = 200;
+/** The last state is read again when it is older than this, and than ten times what reading it takes. */
+const freshMs = 3_000;
+
+/** The state that was read last: whoever looks at one place of it looks at others. */
+let known: (DirectoryState & { readonly turn: number | undefined; readonly staleAtMs: number }) | undefined;
+
+installRuntime();
+parentPort!.on("message", ({ number, question }: { readonly number: number; readonly question: PastQuestion }) => {
+  const answer = whileRunning(
+    directory,
+    () => answerTo(question),
+    async () => true,
+  );
+  answer.then(
+    (value) => parentPort!.postMessage({ number, json: JSON.stringify(value) }),
+    (error: unknown) => {
+      if (!(error instanceof MaceKenError)) throw error;
+      const { code, message, remedy } = error;
+      parentPort!.postMessage({ number, error: { code, message, remedy } });
+    },
+  );
+});
+
+function answerTo(question: PastQuestion): unknown {
+  if (question.command === "turns") return turnsUpTo(question.upTo);
+  const { kernel } = stateAt(question.turn);
+  const answer =
+    question.command === "search"
+      ? searchState(kernel.state, question.text, mostFound)
+      : answerFromState(kernel, question);
+  return { ...(answer as object), turn: kernel.executed };
+}
+
+function stateAt(turn: number | undefined): DirectoryState {
+  if (known !== undefined && known.turn === turn && performance.now() < known.staleAtMs) return known;
+  // Two states may be more than there is memory for.
+  known = undefined;
+  const beginMs = performance.now();
+  const read = readDirectory(directory, turn);
+  const endMs = performance.now();
+  const staleAtMs = turn === undefined ? endMs + Math.max(freshMs, 10 * (endMs - beginMs)) : Infinity;
+  known = { ...read, turn, staleAtMs };
+  return known;
+}
+
+function turnsUpTo(upTo: number): TurnsFound {
+  const disk = new NodeDisk();
+  const { manifest } = demandDirectory(disk, directory);
+  const newest = listLogFiles(disk, directory).snapshots.at(-1);
+  const snapshotTurn = newest && new SnapshotReader(disk, directory, newest.number, manifest.salt).atTurn;
+  // Reading a large state for nothing would take long.
+  if (snapshotTurn !== undefined && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
+  const read = turnsInWords(disk, directory, manifest, Math.max(1, upTo - mostTurns + 1));
+  const turns: TurnInWords[] = [];
+  for (const turn of read.turns) {
+    if (turn.turn > upTo) break;
+    turns.push({ ...turn, changes: turn.changes.slice(0, mostChanges), kept: turn.kept.slice(0, mostChanges) });
+  }
+  return { turns: turns.reverse(), snapshotTurn: read.snapshotTurn };
+}

@@ -1,0 +1,93 @@
+/**
+ * Questions about the past of a running node, which a thread answers from its log (past-thread.ts). The thread starts with
+ * the first question, has a copy of the state in memory, and ends when nobody has asked for a while.
+ */
+import { Worker } from "node:worker_threads";
+import type { ErrorCode } from "../../base/error-codes.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import type { ControlRequest } from "./control-commands.ts";
+
+/** `turn`: the state after this turn, or the last durable one. */
+export type PastQuestion =
+  | { readonly command: "turns"; readonly upTo: number }
+  | { readonly command: "search"; readonly text: string; readonly turn?: number }
+  | (Extract<ControlRequest, { command: "inspect" }> & { readonly turn?: number });
+
+interface Answered {
+  readonly number: number;
+  readonly json?: string;
+  readonly error?: { readonly code: string; readonly message: string; readonly remedy: string };
+}
+
+const idleMs = 60_000;
+const mostWaiting = 20;
+
+export class Past {
+  readonly #directory: string;
+  readonly #waiting = new Map<number, { resolve(json: string): void; reject(error: MaceKenError): void }>();
+  #thread: Worker | undefined;
+  #idle: NodeJS.Timeout | undefined;
+  #last = 0;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** The answer as JSON. Errors: those of the question, MK_HELD_BACK if there is not enough memory for a copy of the state. */
+  ask(question: PastQuestion): Promise<string> {
+    if (this.#waiting.size >= mostWaiting)
+      return Promise.reject(new MaceKenError("MK_HELD_BACK", "too many questions about the past wait already"));
+    const thread = (this.#thread ??= this.#start());
+    clearTimeout(this.#idle);
+    const number = ++this.#last;
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(number, { resolve, reject });
+      thread.postMessage({ number, question });
+    });
+  }
+
+  async stop(): Promise<void> {
+    clearTimeout(this.#idle);
+    await this.#thread?.terminate();
+  }
+
+  #start(): Worker {
+    demandMemory();
+    const thread = new Worker(new URL("./past-thread.js", import.meta.url), {
+      workerData: { directory: this.#directory },
+      // The program's own modules are of no use there.
+      execArgv: [],
+    });
+    thread.unref();
+    thread.on("message", ({ number, json, error }: Answered) => {
+      const asked = this.#waiting.get(number);
+      this.#waiting.delete(number);
+      if (json !== undefined) asked?.resolve(json);
+      else asked?.reject(new MaceKenError(error!.code as ErrorCode, error!.message, { remedy: error!.remedy }));
+      if (this.#waiting.size === 0) this.#idle = setTimeout(() => void thread.terminate(), idleMs).unref();
+    });
+    let why = "";
+    thread.on("error", (error: Error) => (why = `: ${error.message}`));
+    thread.on("exit", () => {
+      this.#thread = undefined;
+      const error = new MaceKenError("MK_HELD_BACK", `the log could not be read beside the node${why}`, {
+        remedy: "Use `maceken log` and `maceken inspect` with a backup.",
+      });
+      for (const { reject } of this.#waiting.values()) reject(error);
+      this.#waiting.clear();
+    });
+    return thread;
+  }
+}
+
+/** A node must not be killed for its memory because somebody looked at it. */
+function demandMemory(): void {
+  const { heapUsed } = process.memoryUsage();
+  // Not in every Node that we support.
+  const { availableMemory } = process as { availableMemory?: () => number };
+  if (availableMemory === undefined || availableMemory() > 1.5 * heapUsed) return;
+  throw new MaceKenError("MK_HELD_BACK", "there is not enough memory for a second copy of the state", {
+    remedy: "Make a backup, and use `maceken log` and `maceken inspect` with it on another machine.",
+  });
+}

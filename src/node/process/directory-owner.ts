@@ -1,0 +1,60 @@
+/**
+ * The user to whom a data directory belongs: files that another user writes there could not be read by the node. Root does
+ * it in their name.
+ */
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { manifestName } from "../../log/disk/manifest.ts";
+
+/** The owner's number if this process can neither be nor become that user; undefined if it can. */
+export function foreignOwner(directory: string): number | undefined {
+  const own = process.geteuid?.();
+  const { uid } = statSync(join(directory, manifestName));
+  return own === undefined || own === 0 || own === uid ? undefined : uid;
+}
+
+export interface AsOwner {
+  /** The directory as this process can reach it from now on. */
+  readonly directory: string;
+  end(): void;
+}
+
+/**
+ * From now on, this process writes as the owner. Load all modules before: the owner may not be allowed to read them.
+ * Errors: MK_DIRECTORY_UNUSABLE.
+ */
+export function writeAsOwner(directory: string): AsOwner {
+  const foreign = foreignOwner(directory);
+  if (foreign !== undefined)
+    throw new MaceKenError(
+      "MK_DIRECTORY_UNUSABLE",
+      `${directory} belongs to the user ${foreign}, and this process runs as ${process.geteuid!()}`,
+      { remedy: "Run the command as the user who runs the node, or as root." },
+    );
+  const { uid, gid } = statSync(join(directory, manifestName));
+  const [user, group] = [process.geteuid?.(), process.getegid?.()];
+  if (user === undefined || user === uid) return { directory, end() {} };
+  // The owner may not be allowed to pass the folders above it, such as those of a container's volumes.
+  const before = process.cwd();
+  process.chdir(directory);
+  process.setegid!(gid);
+  process.seteuid!(uid);
+  return {
+    directory: isReachable(directory) ? directory : ".",
+    end() {
+      process.seteuid!(user);
+      process.setegid!(group!);
+      process.chdir(before);
+    },
+  };
+}
+
+function isReachable(path: string): boolean {
+  try {
+    statSync(path);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * The driver's ports for time, implemented with this machine's clocks (see driver/machine-clock.ts) and Node's event
+ * loop. Like all files for Node, it imports timers and `performance`: tests that replace the global ones do not stop a
+ * node that way.
+ */
+import { performance } from "node:perf_hooks";
+import { readFileSync } from "node:fs";
+import { uptime } from "node:os";
+import { clearTimeout, setImmediate, setTimeout, wallMs } from "../../base/timers-node.ts";
+import type { MachineTime } from "../../driver/machine-clock.ts";
+import type { Scheduled, Scheduler } from "../../driver/ports.ts";
+
+/**
+ * A name for the time since the machine last booted, which only Linux provides. Undefined elsewhere, and where Linux
+ * does not let the process read it.
+ */
+function bootName(): string | undefined {
+  try {
+    return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim() || undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+const boot = bootName();
+
+export const machineTime: MachineTime = {
+  monotonicMs: () => performance.now(),
+  wallMs,
+  uptimeMs: () => uptime() * 1000,
+  // On Linux the uptime comes from a file with hundredths of a second; elsewhere it is in whole seconds.
+  uptimeGrainMs: boot === undefined ? 1_000 : 10,
+  boot,
+};
+
+export const nodeScheduler: Scheduler = {
+  nowMs: () => performance.now(),
+  after: (delayMs, action): Scheduled => setTimeout(action, delayMs).unref(),
+  cancel: (scheduled) => clearTimeout(scheduled as NodeJS.Timeout | undefined),
+  nextRound: (action) => void setImmediate(action),
+  pause: (delayMs, action) => void setTimeout(action, delayMs),
+};

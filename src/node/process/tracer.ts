@@ -1,0 +1,134 @@
+/**
+ * Traces turns and effects with OpenTelemetry, if the program has registered a provider before its node starts. Each is a
+ * span below that of the turn which caused it, also on other nodes and after a restart. In the heap and in messages, a
+ * span is named as in the `traceparent` header of the W3C (https://www.w3.org/TR/trace-context/). `run` and `effect` make
+ * the span the active one, so that the program can add to it, and its own spans are below.
+ */
+import { createRequire } from "node:module";
+import type * as Otel from "@opentelemetry/api";
+import { messageOf } from "../../base/error.ts";
+import type { TurnTracer } from "../../turn/running/active-turn.ts";
+
+/** Every copy of the package keeps here what the program has registered. */
+const registry = Symbol.for("opentelemetry.js.api.1");
+
+/** Of the enumerations SpanKind and SpanStatusCode. */
+const internal: Otel.SpanOptions = { kind: 0 };
+const consumer: Otel.SpanOptions = { kind: 4 };
+const failed = 2;
+
+const traceparent = /^00-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})$/;
+
+/** As the package's own context, which copies a Map and makes three functions for each value: every turn needs one. */
+class Context implements Otel.Context {
+  readonly #key: symbol | undefined;
+  readonly #value: unknown;
+  readonly #rest: Context | undefined;
+
+  constructor(key?: symbol, value?: unknown, rest?: Context) {
+    this.#key = key;
+    this.#value = value;
+    this.#rest = rest;
+  }
+
+  getValue(key: symbol): unknown {
+    return key === this.#key ? this.#value : this.#rest?.getValue(key);
+  }
+
+  setValue(key: symbol, value: unknown): Context {
+    return new Context(key, value, this);
+  }
+
+  deleteValue(key: symbol): Context {
+    return new Context(key, undefined, this);
+  }
+}
+
+const root = new Context();
+
+export class Tracer implements TurnTracer {
+  readonly #context: Otel.ContextAPI;
+  readonly #trace: Otel.TraceAPI;
+  readonly #tracer: Otel.Tracer;
+  /** Of the turn that runs. */
+  #turn: Otel.Span | undefined;
+
+  private constructor({ context, trace }: typeof Otel) {
+    this.#context = context;
+    this.#trace = trace;
+    this.#tracer = trace.getTracer("maceken");
+  }
+
+  /** Undefined if the program is not traced. */
+  static find(): Tracer | undefined {
+    const registered = (globalThis as { [registry]?: { readonly trace?: unknown } })[registry];
+    if (registered?.trace === undefined) return undefined;
+    const require = createRequire(import.meta.url);
+    try {
+      return new Tracer(require("@opentelemetry/api") as typeof Otel);
+    } catch {
+      return undefined;
+    }
+  }
+
+  run<T extends object>(handler: string, cause: string | undefined, turn: () => T): T {
+    const span = this.#begin(handler, consumer, cause);
+    this.#turn = span;
+    try {
+      const result = this.#context.with(this.#trace.setSpan(root, span), turn);
+      if ("error" in result) this.#fail(span, result.error);
+      return result;
+    } finally {
+      this.#turn = undefined;
+      span.end();
+    }
+  }
+
+  get current(): string | undefined {
+    return this.#turn && nameOf(this.#turn);
+  }
+
+  /** Calls an effect. `cause`: the trace of the turn that asked for it. */
+  async effect<T>(name: string, cause: string | undefined, call: () => Promise<T>): Promise<T> {
+    const span = this.#begin(name, internal, cause);
+    try {
+      return await this.#context.with(this.#trace.setSpan(root, span), call);
+    } catch (error) {
+      this.#fail(span, error);
+      throw error;
+    } finally {
+      span.end();
+    }
+  }
+
+  /** The trace of a request that comes from outside: the active span, or what the caller says in its headers. */
+  incoming(header?: string | string[]): string | undefined {
+    const active = this.#trace.getActiveSpan();
+    if (active !== undefined) return nameOf(active);
+    return typeof header === "string" && traceparent.test(header) ? header : undefined;
+  }
+
+  #begin(name: string, options: Otel.SpanOptions, cause: string | undefined): Otel.Span {
+    const parts = cause === undefined ? null : traceparent.exec(cause);
+    const parent =
+      parts === null
+        ? root
+        : this.#trace.setSpanContext(root, {
+            traceId: parts[1]!,
+            spanId: parts[2]!,
+            traceFlags: Number.parseInt(parts[3]!, 16) & 1,
+            isRemote: true,
+          });
+    return this.#tracer.startSpan(name, options, parent);
+  }
+
+  #fail(span: Otel.Span, error: unknown): void {
+    span.recordException(error instanceof Error ? error : messageOf(error));
+    span.setStatus({ code: failed, message: messageOf(error) });
+  }
+}
+
+function nameOf(span: Otel.Span): string {
+  const { traceId, spanId, traceFlags } = span.spanContext();
+  return `00-${traceId}-${spanId}-0${traceFlags & 1}`;
+}

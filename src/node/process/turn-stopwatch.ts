@@ -1,0 +1,143 @@
+/**
+ * Measures how long turns take: warns of slow ones with the name of their handler (MK_TURN_SLOW), and tells the
+ * watchdog when a turn begins and ends. Reads the clock only once per turn: a turn counts from the end of the previous
+ * one or from the beginning of the step. Ends no turn itself: watchdog.ts does, from its own thread. Carries no
+ * invariant.
+ */
+import { performance } from "node:perf_hooks";
+import { Histograms, type Histogram } from "../../base/histogram.ts";
+import { setImmediate, wallMs } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { TurnWatch } from "../../turn/running/active-turn.ts";
+import { FailingHandlers } from "./failing-handlers.ts";
+import type { Watchdog } from "./watchdog.ts";
+
+const pauseMs = 1_000;
+/** After this much time, the network and other inputs are handled before the next turn. */
+const stepMs = 10;
+/** Stands for all keys where handlers are counted. */
+const anyKey = "*";
+/** The turns for messages that do not exist. */
+const unknown = "others";
+
+export interface SlowTurn {
+  readonly handler: string;
+  readonly ms: number;
+  /** When it ended, in ms since 1970. */
+  readonly atMs: number;
+}
+
+const mostLately = 100;
+
+export interface StopwatchOptions {
+  /** 0 means no warnings. */
+  readonly slowTurnMs: number;
+  /** Whether the app has a service for each key. Callers choose the keys, so there may be any number. */
+  readonly isKeyed?: boolean;
+  /** Undefined if turns have no time limit. */
+  readonly watchdog: Watchdog | undefined;
+  onNote(note: Note): void;
+}
+
+export class TurnStopwatch implements TurnWatch {
+  /** Turns that took longer than slowTurnMs. */
+  slowTurns = 0;
+  /** The latest of them, in order. */
+  readonly lately: SlowTurn[] = [];
+  /** By handler, such as `bank.open`. Only the program's own, so there is one for each. */
+  readonly times = new Histograms(Infinity);
+  readonly failing = new FailingHandlers();
+  readonly #options: StopwatchOptions;
+  readonly #slowTurnMs: number;
+  readonly #watchdog: Watchdog | undefined;
+  readonly #notes = new Map<string, (note: Note) => void>();
+  readonly #known = new Map<string, Map<string, Histogram>>();
+  #running = false;
+  #sinceMs = 0;
+  #stepSinceMs = 0;
+  #service = "";
+  #method = "";
+  /** What the handler is counted under instead of its service. */
+  #group = "";
+
+  constructor(options: StopwatchOptions) {
+    this.#options = options;
+    this.#slowTurnMs = options.slowTurnMs === 0 ? Infinity : options.slowTurnMs;
+    this.#watchdog = options.watchdog;
+  }
+
+  /** A step of the kernel begins, and with it its first turn. */
+  stepBegins(nowMs: number): void {
+    this.#sinceMs = this.#stepSinceMs = nowMs;
+  }
+
+  get isStepLong(): boolean {
+    return this.#sinceMs - this.#stepSinceMs > stepMs;
+  }
+
+  begins(service: string, method: string): void {
+    this.#running = true;
+    this.#service = service;
+    this.#method = method;
+    this.#group = this.#options.isKeyed === true && service !== "" ? anyKey : service;
+    // Turns of recovery come before the first step.
+    if (this.#sinceMs === 0) this.#sinceMs = performance.now();
+    this.#watchdog?.begins(service, method);
+  }
+
+  unknown(): void {
+    this.#service = this.#group = "";
+    this.#method = unknown;
+  }
+
+  ends(): void {
+    if (!this.#running) return;
+    this.#running = false;
+    this.#watchdog?.ends();
+    const nowMs = performance.now();
+    const tookMs = nowMs - this.#sinceMs;
+    this.#sinceMs = nowMs;
+    this.#timesOfHandler().add(tookMs);
+    if (tookMs > this.#slowTurnMs) this.#wasSlow(tookMs);
+  }
+
+  failed(handler: string, error: unknown): void {
+    const method = handler.slice(handler.lastIndexOf(".") + 1);
+    this.failing.add(handler, error, wallMs(), this.#options.isKeyed === true ? nameOf(anyKey, method) : handler);
+  }
+
+  /** Joining the names for each turn would cost more than all the rest. */
+  #timesOfHandler(): Histogram {
+    let methods = this.#known.get(this.#group);
+    if (methods === undefined) this.#known.set(this.#group, (methods = new Map()));
+    let times = methods.get(this.#method);
+    if (times === undefined) methods.set(this.#method, (times = this.times.of(nameOf(this.#group, this.#method))));
+    return times;
+  }
+
+  #wasSlow(tookMs: number): void {
+    this.slowTurns++;
+    const handler = nameOf(this.#service, this.#method);
+    const group = nameOf(this.#group, this.#method);
+    let note = this.#notes.get(group);
+    if (note === undefined) {
+      note = rareNotes((rare) => this.#options.onNote(rare), { pauseMs });
+      this.#notes.set(group, note);
+    }
+    // Call `onNote` later: a turn is still on the stack, and the callback may do anything.
+    const ms = Math.round(tookMs);
+    if (this.lately.length === mostLately) this.lately.shift();
+    this.lately.push({ handler, ms, atMs: wallMs() });
+    setImmediate(note, {
+      level: "warn",
+      code: "MK_TURN_SLOW",
+      message: `${handler} ran for ${ms} ms and blocked everything else`,
+      fields: { handler, ms },
+    });
+  }
+}
+
+function nameOf(service: string, method: string): string {
+  return service === "" ? method : `${service}.${method}`;
+}

@@ -1,0 +1,60 @@
+/**
+ * Locks a node's data directory, and waits for the process that still uses it: supervisors that replace a process often
+ * start the next one before the last one has ended.
+ */
+import { performance } from "node:perf_hooks";
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+
+const firstPauseMs = 20;
+const longestPauseMs = 250;
+
+/** Errors: MK_DIRECTORY_LOCKED if the directory is still in use after `waitMs`. */
+async function lockWhenFree(directory: string, waitMs: number, onNote: (note: Note) => void): Promise<DirectoryLock> {
+  const untilMs = performance.now() + waitMs;
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
+    try {
+      return await lockDirectory(directory, "node");
+    } catch (error) {
+      const leftMs = untilMs - performance.now();
+      if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED" || leftMs <= 0) throw error;
+      if (pauseMs === firstPauseMs)
+        onNote({
+          level: "info",
+          message: `${error.message}: the start waits for it to end, at most ${Math.ceil(waitMs / 1000)} seconds`,
+        });
+      await delay(Math.min(pauseMs, leftMs));
+    }
+  }
+}
+
+/** The lock of a directory that is taken when the node can have it, and again after a release. */
+export class RenewableLock implements DirectoryLock {
+  readonly #directory: string;
+  #lock: DirectoryLock | undefined;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Errors: MK_DIRECTORY_LOCKED if the directory is still in use after `waitMs`. */
+  async take(waitMs: number, onNote: (note: Note) => void): Promise<void> {
+    this.#lock = await lockWhenFree(this.#directory, waitMs, onNote);
+  }
+
+  get gap(): string | undefined {
+    return this.#lock?.gap;
+  }
+
+  announce(): void {
+    this.#lock?.announce();
+  }
+
+  async release(): Promise<void> {
+    const lock = this.#lock;
+    this.#lock = undefined;
+    await lock?.release();
+  }
+}

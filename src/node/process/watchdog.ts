@@ -1,0 +1,280 @@
+/**
+ * Ends the process when a turn never ends, or an effect never pauses. An endless loop blocks its own thread, so another
+ * thread watches it. The two share a few numbers: a count of turns, whether one is running, how long a turn may take, and
+ * the handler's name. While effects are under way, the event loop counts as well: it stands still when one loops. One
+ * watchdog thread serves all nodes of the process.
+ *
+ * It counts its own ticks and not the time. When a process is suspended both threads stand still, and on a busy machine
+ * the watchdog acts late, never early. The next run of the process decides what happens to the message
+ * (kernel/start/deadly-inputs.ts).
+ */
+import { performance } from "node:perf_hooks";
+import { Worker } from "node:worker_threads";
+import { errorCodes } from "../../base/error-codes.ts";
+import { messageOf } from "../../base/error.ts";
+import { clearInterval, setImmediate, setInterval } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { programFrames } from "../../observe/words/program-frames.ts";
+
+/**
+ * The exit code that a supervisor sees, see docs/reference/commands.md. It is 137 (SIGKILL) if the loop is in native code.
+ */
+export const turnTooLongExitCode = 9;
+
+const code = "MK_TURN_TOO_LONG";
+const tickMs = 250;
+const interruptedMs = 2_000;
+const maxNameLength = 200;
+/** Indexes of the shared numbers. The handler's name follows them, with two bytes per character. */
+const turns = 0;
+const running = 1;
+const limitMs = 2;
+const nameLength = 3;
+const effects = 4;
+const headBytes = 20;
+
+/** What the main thread can say of itself while it is busy: see `describe`. */
+const describeName = "maceken.busy";
+
+/**
+ * The thread's program. It is a text, so that it also works in a bundled program.
+ *
+ * Through the inspector it can interrupt running code. So it asks the main thread in which line it is, and makes it exit:
+ * `process.exit` in this thread would end only the thread, and a signal would not do, because the first process of a
+ * container ignores signals that it sends to itself. stderr is closed first, because Node would otherwise add a line
+ * about a debugger. Listeners for "exit" are skipped, because they belong to the program. The inspector cannot interrupt
+ * native code: SIGKILL follows after a time in which the main thread gets a processor on a busy machine, too.
+ */
+const program = `
+const { workerData: { shared, code, remedy, json, tickMs, interruptedMs, exitCode, headBytes, describeName } } = require("node:worker_threads");
+const { writeSync } = require("node:fs");
+const { Session, url } = require("node:inspector");
+const head = new Int32Array(shared, 0, headBytes / 4);
+const letters = new Uint16Array(shared, headBytes);
+let turn = -1;
+let ticks = 0;
+const timer = setInterval(() => {
+  const now = Atomics.load(head, ${turns});
+  const inTurn = Atomics.load(head, ${running}) !== 0;
+  if ((!inTurn && Atomics.load(head, ${effects}) === 0) || now !== turn) {
+    turn = now;
+    ticks = 0;
+    return;
+  }
+  const most = Atomics.load(head, ${limitMs});
+  // A debugger that holds the turn at a breakpoint is no endless loop.
+  if (++ticks * tickMs < most || url() !== undefined) return;
+  const name = inTurn ? String.fromCharCode(...letters.subarray(0, Atomics.load(head, ${nameLength}))).replace(/[\\u0000-\\u001f\\u007f-\\u009f]+/g, " ") : undefined;
+  const ms = ticks * tickMs;
+  const tell = (handler, stack) => {
+    clearInterval(timer);
+    const message = handler + " ran for " + ms + " ms, longer than maxTurnMs (" + most + "): the process ends, and " + (inTurn ? "the turn leaves no trace" : "the effect is tried again");
+    try {
+      writeSync(2, json ? JSON.stringify({ code, message, remedy, details: { handler, stack } }) + "\\n" : code + ": " + message + "\\n" + (stack ? stack + "\\n" : "") + "  remedy: " + remedy + "\\n");
+    } catch {}
+  };
+  const kill = () => {
+    tell(name);
+    process.kill(process.pid, "SIGKILL");
+  };
+  const late = inTurn ? setTimeout(kill, interruptedMs) : undefined;
+  ticks = 0;
+  // Bun and Deno cannot interrupt the main thread, so there the signal ends the process.
+  const session = new Session();
+  try {
+    session.connectToMainThread();
+  } catch {
+    return;
+  }
+  session.post("Runtime.evaluate", { expression: "globalThis[Symbol.for('" + describeName + "')]()", returnByValue: true }, (error, answer) => {
+    const { effect, stack } = (answer && answer.result && answer.result.value) || {};
+    clearTimeout(late);
+    // It has come to an end just now, or it is no effect: then it is none of our business.
+    if (inTurn ? now !== Atomics.load(head, ${turns}) || Atomics.load(head, ${running}) === 0 : effect === undefined) return session.disconnect();
+    tell(name || effect, stack);
+    setTimeout(() => process.kill(process.pid, "SIGKILL"), interruptedMs);
+    session.post("Runtime.evaluate", { expression: "try { process.getBuiltinModule('node:fs').closeSync(2); } catch {} process.reallyExit(" + exitCode + ")" });
+  });
+}, tickMs);
+`;
+
+const shared = new SharedArrayBuffer(headBytes + 2 * maxNameLength);
+const head = new Int32Array(shared, 0, headBytes / 4);
+const letters = new Uint16Array(shared, headBytes);
+let thread: Worker | undefined;
+/**
+ * When to try again after the thread could not be created or died, on the clock of performance.now(); 0 if all is well.
+ */
+let againAtMs = 0;
+const againAfterMs = 60_000;
+let watched = 0;
+/** Nodes in one process may call each other within a turn; only the outermost turn counts. */
+let depth = 0;
+let lastService = "";
+let lastMethod = "";
+let json = false;
+let isProcessOurs = false;
+
+/**
+ * The process has nothing to do but to run nodes: whatever keeps it busy while effects are under way is one of them.
+ * `json`: how the watchdog is to write its message, like the other errors of this process.
+ */
+export function ownProcess(asJson: boolean): void {
+  isProcessOurs = true;
+  json = asJson;
+}
+
+/** For each node of the process: the effect whose code runs now, and the names of all that are under way. */
+export interface EffectsUnderWay {
+  running(): string | undefined;
+  all(): Iterable<string>;
+}
+
+const nodes = new Set<EffectsUnderWay>();
+let effectsUnderWay = 0;
+let beats: NodeJS.Timeout | undefined;
+
+/** Called in the main thread, in the middle of whatever it is doing. `effect`: undefined if it is none. */
+function describe(): { readonly effect?: string; readonly stack: string } {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 50;
+  const { stack = "" } = new Error();
+  Error.stackTraceLimit = stackTraceLimit;
+  // Behind the frame of the inspector's expression.
+  const interrupted = stack.slice(stack.indexOf("\n", stack.indexOf("<anonymous>:1:")));
+  const frames = programFrames(interrupted, "");
+  const each = [...nodes];
+  const names = new Set(each.flatMap((node) => [...node.all()]));
+  const running = each.map((node) => node.running()).find((name) => name !== undefined);
+  const effect = running ?? (isProcessOurs && frames !== "" ? `the effect ${[...names].join(" or ")}` : undefined);
+  return { ...(effect === undefined ? {} : { effect }), stack: frames };
+}
+
+export class Watchdog {
+  readonly #maxTurnMs: number;
+  readonly #onNote: (note: Note) => void;
+  #stopped = false;
+  #ofNode: EffectsUnderWay | undefined;
+
+  constructor(maxTurnMs: number, onNote: (note: Note) => void = () => {}) {
+    this.#maxTurnMs = maxTurnMs;
+    this.#onNote = onNote;
+    watched++;
+  }
+
+  /**
+   * Starts the watchdog thread, once for all nodes of the process. This takes two milliseconds of the calling thread.
+   */
+  start(): void {
+    if (thread !== undefined || this.#stopped || performance.now() < againAtMs) return;
+    try {
+      const made = makeThread();
+      const died = (why: unknown): void => {
+        if (thread === made) this.#hasNoThread(why);
+      };
+      made.on("error", died).on("exit", (exitCode) => died(`it ended with code ${exitCode}`));
+      thread = made;
+      againAtMs = 0;
+    } catch (error) {
+      this.#hasNoThread(error);
+    }
+  }
+
+  /**
+   * If the system allows no thread, the node runs without a watchdog, which is better than not at all. Later turns try
+   * again.
+   */
+  #hasNoThread(why: unknown): void {
+    const isNoted = againAtMs > 0;
+    thread = undefined;
+    againAtMs = performance.now() + againAfterMs;
+    if (isNoted) return;
+    // Call `onNote` later: a turn may be on the stack, and the callback may do anything.
+    setImmediate(this.#onNote, {
+      level: "warn",
+      message: `a handler in an endless loop would not be stopped: the watchdog thread cannot run: ${messageOf(why)}`,
+      fields: { remedy: "Allow the process more threads: ulimit -u, TasksMax= of the unit, the container's limit." },
+    });
+  }
+
+  begins(service: string, method: string): void {
+    if (depth++ > 0) return;
+    // A turn may run before the thread was started as planned, and this turn may be the endless one.
+    if (thread === undefined) this.start();
+    if (service !== lastService || method !== lastMethod) writeName(service, method);
+    head[limitMs] = this.#maxTurnMs;
+    head[turns]!++;
+    head[running] = 1;
+  }
+
+  ends(): void {
+    if (--depth === 0) head[running] = 0;
+  }
+
+  /** The event loop is watched as long as any effect is under way. */
+  effectBegins(): void {
+    if (thread === undefined) this.start();
+    head[limitMs] = this.#maxTurnMs;
+    if (effectsUnderWay++ > 0) return;
+    head[effects] = 1;
+    beats ??= setInterval(() => {
+      head[turns]!++;
+      if (effectsUnderWay > 0) return;
+      clearInterval(beats);
+      beats = undefined;
+    }, tickMs).unref();
+  }
+
+  effectEnds(): void {
+    if (--effectsUnderWay === 0) head[effects] = 0;
+  }
+
+  /** `stop` ends it. */
+  watchEffects(ofNode: EffectsUnderWay): void {
+    this.#ofNode = ofNode;
+    nodes.add(ofNode);
+  }
+
+  /** Stops watching for this node. The last node of the process also ends the thread. */
+  stop(): void {
+    if (this.#stopped) return;
+    this.#stopped = true;
+    if (this.#ofNode !== undefined) nodes.delete(this.#ofNode);
+    if (--watched > 0) return;
+    void thread?.terminate();
+    thread = undefined;
+  }
+}
+
+function makeThread(): Worker {
+  (globalThis as Record<symbol, unknown>)[Symbol.for(describeName)] = describe;
+  const made = new Worker(program, {
+    eval: true,
+    execArgv: [],
+    env: {},
+    workerData: {
+      shared,
+      code,
+      remedy: errorCodes[code].remedy,
+      json,
+      tickMs,
+      interruptedMs,
+      exitCode: turnTooLongExitCode,
+      headBytes,
+      describeName,
+    },
+  });
+  made.unref();
+  return made;
+}
+
+/** Writes the handler's name character by character: an encoder would cost more than everything else here. */
+function writeName(service: string, method: string): void {
+  lastService = service;
+  lastMethod = method;
+  let length = 0;
+  for (let i = 0; i < service.length && length < maxNameLength; i++) letters[length++] = service.charCodeAt(i);
+  if (length > 0 && length < maxNameLength) letters[length++] = 46; // a full stop
+  for (let i = 0; i < method.length && length < maxNameLength; i++) letters[length++] = method.charCodeAt(i);
+  head[nameLength] = length;
+}

@@ -1,0 +1,161 @@
+/** The options of a node, checked and with their defaults. Opens nothing and writes nothing. */
+import { isName } from "../../base/address.ts";
+import { enterEmptyContext } from "../../base/async-context.ts";
+import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { KernelLimits, KernelOptions, Peering } from "../../kernel/contract/kernel-options.ts";
+import { notesToStderr, warningsToStderr } from "../../observe/words/note-output.ts";
+import { leastMaxMessageBytes } from "../../protocol/frame.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import { accessOn, type AdminAccess } from "../http/admin-access.ts";
+import { isLoopback, parseHostPort } from "../process/host-port.ts";
+import type { HttpLimits } from "../http/http-limits.ts";
+import { memoryLimits } from "../process/memory-limits.ts";
+import type { HttpAddresses } from "../server/node-http.ts";
+import type { NodeOptions } from "./node-options.ts";
+import { parsePeerAddress } from "../process/peer-address.ts";
+import type { StartAgain } from "../moving/predecessor.ts";
+import type { StorageOptions } from "./storage.ts";
+
+const maxDurationMs = 2 ** 31 - 1;
+
+export interface CheckedOptions {
+  readonly kernel: Omit<KernelOptions, "peering" | "random" | "newIncarnation">;
+  readonly storage: StorageOptions;
+  readonly peering: Omit<Peering, "key">;
+  /** Where the peers are that this node connects to. */
+  readonly peers: ReadonlyMap<string, HostPort>;
+  /** Where peers connect to this node. */
+  readonly listen: HostPort | undefined;
+  /** Connections to peers are not encrypted. */
+  readonly isPlain: boolean;
+  readonly http: HttpAddresses;
+  readonly httpLimits: Partial<HttpLimits>;
+  /** Who may use the dashboard; undefined if it has no port. */
+  readonly access: AdminAccess | undefined;
+  /** 0 means no limit. */
+  readonly maxTurnMs: number;
+  readonly slowTurnMs: number;
+  onNote(note: Note): void;
+  /** For notes that say why a start takes long: they are printed even if others of their level are not. */
+  onStartNote(note: Note): void;
+  onFatal(error: unknown): void;
+  onTakenOver(): void;
+}
+
+/** Errors: MK_USAGE. */
+export function checkedOptions(
+  options: NodeOptions<unknown> & Pick<StartAgain["options"], "hasSeenOwner">,
+  app: AppDefinition,
+): CheckedOptions {
+  const { name, takeOver = false, standbyReads = false, signal } = options;
+  if (!isName(name))
+    throw new MaceKenError("MK_USAGE", `${JSON.stringify(name)} is not a name for a node`, {
+      remedy: "Use letters, digits, '.', '_' and '-'.",
+    });
+  const durable = options.durable !== false;
+  const isPlain = options.insecurePlaintext === true;
+  const configured = Object.entries(options.peers ?? {}).map(
+    ([peer, text]) => [peer, parsePeerAddress(text, `the address of ${peer}`)] as const,
+  );
+  const peers = new Map(
+    configured.flatMap(([peer, { address }]) => (address === undefined ? [] : [[peer, address] as const])),
+  );
+  const keys = new Map(configured.flatMap(([peer, { key }]) => (key === undefined ? [] : [[peer, key] as const])));
+  const listen = addressOf(options.listen, "--listen");
+  const maxTurnMs = durationOf(options.maxTurnMs, "maxTurnMs") ?? 30_000;
+  const http = { services: addressOf(options.http, "--http"), operators: addressOf(options.admin, "--admin") };
+  const access = http.operators && accessOn(http.operators, options.adminToken);
+  const keepAliveMs = durationOf(options.httpKeepAliveMs, "httpKeepAliveMs");
+  if (isPlain && listen !== undefined && !isLoopback(listen.host))
+    throw new MaceKenError("MK_USAGE", `without encryption a node listens on loopback only, not on ${listen.host}`);
+  if ((options.log ?? options.archive) !== undefined && !durable)
+    throw new MaceKenError("MK_USAGE", "a node without durability keeps no log: not in a database, nor in an archive");
+  const print = warningsToStderr();
+  return {
+    kernel: {
+      name,
+      app,
+      limits: limitsOf(options),
+      audit: options.audit ?? (isUnderTest() ? "full" : "rolling"),
+      durable,
+      drains: options.drainFrames === true,
+      takesBack: options.takeBack === true,
+    },
+    storage: {
+      ...options,
+      waitMs: durationOf(options.waitForDirectoryMs, "waitForDirectoryMs"),
+      takeOver: takeOver && durable,
+      standbyReads,
+      signal,
+    },
+    peering: {
+      listed: new Set(Object.keys(options.peers ?? {})),
+      dials: new Set(peers.keys()),
+      keys,
+      acceptsAny: options.accept === "any",
+    },
+    peers,
+    listen,
+    isPlain,
+    http,
+    httpLimits: keepAliveMs === undefined ? {} : { keepAliveMs },
+    access,
+    maxTurnMs,
+    slowTurnMs: durationOf(options.slowTurnMs, "slowTurnMs") ?? 100,
+    onNote: (note) => (options.onNote === undefined ? print(note) : enterEmptyContext(() => options.onNote!(note))),
+    onStartNote: options.onNote ?? notesToStderr(false),
+    onFatal:
+      options.onFatal ??
+      ((error) => {
+        throw error;
+      }),
+    onTakenOver: options.onTakenOver ?? (() => process.exit(0)),
+  };
+}
+
+function isUnderTest(): boolean {
+  return ["NODE_TEST_CONTEXT", "VITEST", "JEST_WORKER_ID"].some((variable) => process.env[variable] !== undefined);
+}
+
+function addressOf(given: string | undefined, label: string): HostPort | undefined {
+  return given === undefined ? undefined : parseHostPort(given, label);
+}
+
+function durationOf(given: number | undefined, what: string): number | undefined {
+  if (given === undefined || (Number.isInteger(given) && given >= 0 && given <= maxDurationMs)) return given;
+  throw new MaceKenError(
+    "MK_USAGE",
+    `${what} is ${given}, not a whole number of milliseconds from 0 to ${maxDurationMs}`,
+  );
+}
+
+function limitsOf({
+  outboxQuotaBytes,
+  answersQuotaBytes,
+  maxMessageBytes,
+  keepAnswers,
+}: NodeOptions<unknown>): Partial<KernelLimits> {
+  const given = Object.entries({ outboxQuotaBytes, answersQuotaBytes, maxMessageBytes }).filter(
+    ([, value]) => value !== undefined,
+  );
+  for (const [name, value] of given) {
+    const least = name === "maxMessageBytes" ? leastMaxMessageBytes : 1;
+    if (!Number.isSafeInteger(value) || value! < least)
+      throw new MaceKenError("MK_USAGE", `${name} is a whole number, ${least} at least, not ${value}`);
+  }
+  const idempotencyKeepMs = keepAnswers === undefined ? undefined : millisecondsOf(keepAnswers);
+  if (idempotencyKeepMs !== undefined && !(idempotencyKeepMs > 0 && idempotencyKeepMs < Infinity))
+    throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${JSON.stringify(keepAnswers)}`, {
+      remedy: durationRemedy,
+    });
+  const { keyBytes, letterBytes } = memoryLimits();
+  return {
+    keyMemoryBytes: keyBytes,
+    maxDeadLetterBytes: letterBytes,
+    ...(idempotencyKeepMs === undefined ? {} : { idempotencyKeepMs }),
+    ...Object.fromEntries(given),
+  };
+}

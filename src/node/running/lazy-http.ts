@@ -1,0 +1,116 @@
+/**
+ * Loads what a node needs for HTTP (node-http.ts) when it is needed first, and connects it with the kernel. A program that
+ * never uses HTTP does not pay for it at each start.
+ */
+import { enterEmptyContext } from "../../base/async-context.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { DriverFigures } from "../../observe/state/metrics.ts";
+import type { ProgramMetric } from "../../observe/state/program-metrics.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { demandEntry, entryOf } from "../../turn/running/dispatch.ts";
+import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
+import type { MessageKind } from "../http/http-edge.ts";
+import type { Target } from "../http/http-request.ts";
+import { loadedSoon } from "../process/loaded-soon.ts";
+import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
+
+export interface LateHttpOptions
+  extends Omit<NodeHttpOptions, "metrics" | "ask" | "kindOf" | "missing" | "http" | "isKeyed"> {
+  readonly app: AppDefinition;
+  readonly kernel: Kernel;
+  figures(): DriverFigures;
+  /** Called with the first question of the dashboard. Errors: MK_HELD_BACK while the node starts. */
+  dashboard?(): Omit<DashboardOptions, "kernel" | "figures" | "refuses">;
+}
+
+export class LateHttp {
+  readonly #options: LateHttpOptions;
+  #loaded: Promise<NodeHttp> | undefined;
+  #dashboard: Dashboard | undefined;
+  #isClosed = false;
+
+  constructor(options: LateHttpOptions) {
+    this.#options = options;
+  }
+
+  load(): Promise<NodeHttp> {
+    return (this.#loaded ??= enterEmptyContext(() => this.#load()));
+  }
+
+  /** Undefined as long as nothing has needed HTTP. */
+  get loaded(): Promise<NodeHttp> | undefined {
+    return this.#loaded;
+  }
+
+  async #load(): Promise<NodeHttp> {
+    const { app, kernel, figures, dashboard, ...options } = this.#options;
+    const [{ NodeHttp }, { metricsOf }, { programMetrics }] = await Promise.all([
+      import("../server/node-http.ts"),
+      import("../../observe/state/metrics.ts"),
+      import("../../observe/state/program-metrics.ts"),
+    ]);
+    const note = rareNotes(options.onNote ?? (() => {}));
+    const loadDashboard =
+      dashboard &&
+      loadedSoon(
+        () => import("../operators/dashboard.ts"),
+        () => !this.#isClosed,
+      );
+    const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel.state, note));
+    return new NodeHttp({
+      ...options,
+      http: app.httpOptions,
+      isKeyed: app.perKey !== undefined,
+      kindOf: (target) => kindOf(kernel, target),
+      missing: (target) => missing(kernel, target),
+      metrics: () => metricsOf(kernel, { ...figures(), program: program() }),
+      ask: async (question) => {
+        if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
+        return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);
+      },
+    });
+  }
+
+  /** Errors: those of the option `dashboard`, MK_HELD_BACK if its files are gone. */
+  async #openDashboard(load: () => Promise<typeof import("../operators/dashboard.ts")>): Promise<Dashboard> {
+    const { kernel, figures, notReady, dashboard } = this.#options;
+    const options = { ...dashboard!(), kernel, figures, refuses: notReady };
+    const { Dashboard } = await load();
+    return (this.#dashboard ??= new Dashboard(options));
+  }
+
+  async close(graceMs: number): Promise<void> {
+    this.#isClosed = true;
+    await (await this.#loaded)?.close(graceMs);
+    await this.#dashboard?.stop();
+  }
+}
+
+function kindOf(kernel: Kernel, { service, method }: Target): MessageKind {
+  // The request is refused for another reason.
+  if (!kernel.hasState) return "reads";
+  const found = serviceLike(kernel, service);
+  // The turn says what the message may do.
+  if (found === undefined) return kernel.options.app.perKey !== undefined ? "reads" : "unknown";
+  const entry = entryOf(classOfService(found), method);
+  return entry === undefined ? "unknown" : entry.readOnly === true ? "reads" : "writes";
+}
+
+/** The service, or another one of the same class. The class of keyed services is unknown until there is one. */
+function serviceLike({ state, options }: Kernel, name: string): object | undefined {
+  return options.app.perKey === undefined ? state.services.get(name) : state.keyed!.values().next().value;
+}
+
+function missing(kernel: Kernel, { service, method }: Target): MaceKenError | undefined {
+  const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
+  if (found === undefined && (!kernel.hasState || kernel.options.app.perKey !== undefined)) return undefined;
+  try {
+    demandEntry({ service, method, sender: { kind: "http" } }, found);
+    return undefined;
+  } catch (error) {
+    return error as MaceKenError;
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * The log of a node, which belongs to whoever has locked the directory, or to the owner that the database names. It is opened at the start, closed for a
+ * process that takes over, and opened again if that process fails.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Driver } from "../../driver/driver.ts";
+import { findLog, type FoundLog } from "../../driver/node-log.ts";
+import { SpaceWatch } from "../../driver/space-watch.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { KnownSegments } from "../../log/format/scan.ts";
+import type { TurnLog } from "../../log/writing/turn-log.ts";
+import { identityName } from "../../transport/identity-node.ts";
+import { controlFileName } from "../process/control-file.ts";
+import { crashNoteName } from "../process/crash-note-file.ts";
+import { nodeScheduler } from "../process/node-time.ts";
+import { randomUint32 } from "../process/random-name.ts";
+import type { NodeStorage } from "./storage.ts";
+
+/** How long to wait for the lock of a process that could not take over. */
+const lockAgainMs = 10_000;
+
+export class LockedLog {
+  readonly #name: string;
+  readonly #storage: NodeStorage;
+  readonly #driver: Driver;
+  readonly #onNote: (note: Note) => void;
+  readonly #space: SpaceWatch;
+  #log!: TurnLog;
+
+  constructor(name: string, storage: NodeStorage, driver: Driver, onNote: (note: Note) => void) {
+    this.#name = name;
+    this.#storage = storage;
+    this.#driver = driver;
+    this.#onNote = onNote;
+    this.#space = new SpaceWatch(nodeScheduler, onNote);
+  }
+
+  /** Reads it, and changes nothing. `known`: what earlier calls have found. `blocks`: those with messages that a running kernel needs. */
+  find(known?: KnownSegments, blocks: Iterable<number> = []): FoundLog {
+    const { disk, directory, archive } = this.#storage;
+    const alsoOurs = [controlFileName, crashNoteName, identityName, `${identityName}.tmp`];
+    return findLog(
+      disk,
+      { path: directory, name: this.#name, salt: randomUint32, alsoOurs },
+      {
+        blocks,
+        known,
+        onDurable: (turn) => this.#driver.becameDurable(turn),
+        onFailed: (error) => this.#driver.fail(error),
+        onReserved: (reserved) => this.#space.reserved(reserved),
+        archive: archive?.hold,
+      },
+    );
+  }
+
+  /** From now on it is written. */
+  begin(found: FoundLog): TurnLog {
+    this.#storage.lock.announce();
+    return (this.#space.log = this.#log = found.begin());
+  }
+
+  async close(): Promise<void> {
+    this.#space.stop();
+    await this.#storage.log?.settle();
+    await new Promise<void>((done) => this.#log.close(done));
+  }
+
+  /** Everything is durable, and another process gets the log. */
+  async letGo(): Promise<void> {
+    const { log, lock } = this.#storage;
+    this.#space.stop();
+    await new Promise<void>((done) => this.#log.close(done));
+    if (log === undefined) await lock.release();
+    else await log.letGo();
+  }
+
+  /** For the kernel that wrote it. Errors: MK_TAKE_OVER_FAILED if the other process has written a turn. */
+  async takeBack(kernel: Kernel): Promise<TurnLog> {
+    const { log, lock } = this.#storage;
+    const find = (): FoundLog => this.find(undefined, blocksOf(kernel));
+    if (log === undefined) await lock.take(lockAgainMs, this.#onNote);
+    else await log.takeBack(() => find().lastTurn === kernel.executed);
+    const found = find();
+    if (found.lastTurn === kernel.executed) return this.begin(found);
+    throw new MaceKenError(
+      "MK_TAKE_OVER_FAILED",
+      "the process that took over the node has ended after its first turn",
+      { remedy: "Start the node again: nothing is lost." },
+    );
+  }
+}
+
+/** The blocks of messages that a running kernel needs. */
+function* blocksOf({ channels }: Kernel): Generator<number> {
+  for (const outbox of channels.outboxes()) for (const { block } of outbox.blocks) yield block;
+}

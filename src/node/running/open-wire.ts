@@ -1,0 +1,29 @@
+/** The key of a node that starts, and how it connects with its peers. */
+import { join } from "node:path";
+import type { FoundLog } from "../../driver/node-log.ts";
+import { identityName, openIdentity } from "../../transport/identity-node.ts";
+import { plainWire, type Wire } from "../../transport/wire.ts";
+import type { NodeStorage } from "./storage.ts";
+
+/**
+ * The node's key, and the wire on which the node proves that it has this key. A node without peers needs neither TLS
+ * nor the private key; the key must only exist. The manifest contains its fingerprint, and so says whose directory it
+ * is.
+ */
+export async function openWire(
+  { directory: data, log }: NodeStorage,
+  directory: FoundLog["directory"] | undefined,
+  plain: boolean,
+  needed: boolean,
+): Promise<{ readonly key: string; readonly wire: Wire }> {
+  const remembered = directory === undefined ? "" : String.fromCharCode(...directory.manifest.meta);
+  if (remembered !== "" && (plain || !needed)) return { key: remembered, wire: plainWire };
+  const identity = await openIdentity(data, remembered === "" ? undefined : remembered);
+  if (remembered === "") {
+    log?.disk.adopt(join(data, identityName));
+    directory?.setMeta(Uint8Array.from(identity.fingerprint, (character) => character.charCodeAt(0)));
+  }
+  if (plain || !needed) return { key: identity.fingerprint, wire: plainWire };
+  const { tlsWire } = await import("../../transport/tls-wire-node.ts");
+  return { key: identity.fingerprint, wire: tlsWire(identity) };
+}

@@ -1,0 +1,275 @@
+/**
+ * The node in this process, from its start to its end. Another process may have it before (predecessor.ts) and after (hand-over.ts): here is decided
+ * who answers requests meanwhile, and why some are refused.
+ */
+import { performance } from "node:perf_hooks";
+import { enterEmptyContext } from "../../base/async-context.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { setTimeout } from "../../base/timers-node.ts";
+import type { Driver } from "../../driver/driver.ts";
+import { heldBackOutcome, quotedKeys } from "../../kernel/requests/client-requests.ts";
+import type { Operation } from "../../kernel/contract/kernel-input.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { TurnLog } from "../../log/writing/turn-log.ts";
+import type { TcpTransport } from "../../transport/tcp-transport.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import type { CheckedOptions } from "./checked-options.ts";
+import type { SubmittedRequest } from "../http/http-edge.ts";
+import { LateHttp } from "./lazy-http.ts";
+import type { LockedLog } from "./locked-log.ts";
+import { openControl, type Commands } from "./open-control.ts";
+import type { OpenedParts } from "../process/opened-parts.ts";
+import type { OutsideEffects } from "../effects/outside-effects.ts";
+import type { NodeStorage } from "./storage.ts";
+import type { Tracer } from "../process/tracer.ts";
+import type { TurnStopwatch } from "../process/turn-stopwatch.ts";
+
+const hasMoved = "another process has taken over the node";
+
+export interface NodeParts {
+  readonly options: CheckedOptions;
+  readonly storage: NodeStorage;
+  readonly kernel: Kernel;
+  readonly driver: Driver;
+  readonly lockedLog: LockedLog;
+  readonly transport: TcpTransport;
+  readonly effects: OutsideEffects;
+  readonly watch: TurnStopwatch;
+  readonly tracer: Tracer | undefined;
+  /** Closed when the node ends. */
+  readonly opened: OpenedParts;
+}
+
+export class RunningNode {
+  readonly options: CheckedOptions;
+  readonly storage: NodeStorage;
+  readonly kernel: Kernel;
+  readonly driver: Driver;
+  readonly effects: OutsideEffects;
+  readonly http: LateHttp;
+  /** Where it listens. */
+  address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort } = {};
+  /** True if this start created the node, in a directory that contained none. */
+  isNew = false;
+  /** When clients had to wait for a hand-over lately, in ms since 1970; also for one that failed. */
+  readonly takenOver: number[] = [];
+  readonly #parts: NodeParts;
+  /** "moved": the node is in another process, and this one only passes requests and answers on. */
+  #phase: "starting" | "ready" | "moved" | "stopping" = "starting";
+  /** Set while another process takes over, and may fail. */
+  #undecided: Promise<void> | undefined;
+  #isKeyQuoted: ReturnType<typeof quotedKeys>;
+  #commands: Promise<Commands> | undefined;
+  #control: Promise<() => Promise<void>> | undefined;
+
+  constructor(parts: NodeParts) {
+    this.#parts = parts;
+    this.options = parts.options;
+    this.storage = parts.storage;
+    this.kernel = parts.kernel;
+    this.driver = parts.driver;
+    this.effects = parts.effects;
+    this.http = this.#makeHttp(parts);
+  }
+
+  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer }: NodeParts): LateHttp {
+    const { old } = storage;
+    return new LateHttp({
+      app: kernel.options.app,
+      kernel,
+      submit: (request, answered) => this.#ask(request, answered, true),
+      traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"])),
+      isKeyKnown: (key) => this.#isKeyQuoted?.(key) === true,
+      notReady: () => {
+        if (this.#phase === "moved") return hasMoved;
+        return this.isReady ? driver.heldBack : (old?.lack ?? "the node is not ready");
+      },
+      isStandby: () => this.#phase === "starting" && old?.isClose === true,
+      ageMs: () => (old?.answersReads === true ? old.ageMs : undefined),
+      figures: () => ({
+        standbyAgeMs: this.#phase === "starting" ? old?.ageMs : undefined,
+        unanswered: driver.unanswered,
+        isHeldBack: driver.heldBack !== undefined,
+        slowTurns: watch.slowTurns,
+        turnTimes: watch.times,
+        effectTimes: effects.times,
+        pausedEffects: this.isReady ? [...(kernel.state.paused ?? [])] : [],
+        log: driver.log,
+      }),
+      onRefused: (error) => this.noteRefused(error),
+      onNote: options.onNote,
+      limits: options.httpLimits,
+      access: options.access,
+      dashboard: () => {
+        if (this.#phase === "starting") throw new MaceKenError("MK_HELD_BACK", "the node is not ready");
+        const control: Commands = async (request) => (await this.commands())(request);
+        return { effects, watch, control, directory: kernel.options.durable ? storage.directory : undefined };
+      },
+    });
+  }
+
+  // ---- requests
+
+  readonly submit = (request: SubmittedRequest): Promise<Outcome<unknown>> =>
+    new Promise((resolve) => this.#ask(request, resolve, false));
+
+  /** `more`: see Driver.submit. */
+  #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
+    const { old } = this.storage;
+    if (this.#undecided !== undefined) return void this.#undecided.then(() => this.#ask(request, answered, more));
+    if (this.#phase === "moved") return answered(heldBackOutcome(request, hasMoved));
+    if (old?.answersReads !== true) return this.driver.submit(request, answered, more);
+    this.#parts.watch.stepBegins(performance.now());
+    answered(old.answerRead!(request));
+  }
+
+  readonly operate = (operation: Operation): Promise<Outcome<unknown>> =>
+    new Promise((resolve) => this.driver.operate(operation, resolve));
+
+  /** Resolves when the snapshot is durable, or is given up because the node stops. */
+  readonly snapshot = (): Promise<void> => new Promise((resolve) => this.driver.snapshot(resolve));
+
+  /** Answers operators' commands, from the command line and from the dashboard. Loaded when it is needed. */
+  commands(): Promise<Commands> {
+    return (this.#commands ??= import("../operators/control-commands.ts").then(({ controlHandler }) =>
+      controlHandler(this),
+    ));
+  }
+
+  /** For the answer to the command "status". */
+  status(): object {
+    const heldBack = this.driver.heldBack ?? null;
+    return { address: this.address, heldBack, pid: process.pid, uptimeMs: Math.round(performance.now()) };
+  }
+
+  /** Opens the socket for commands, from operators and from a process that takes over. */
+  openControl(): void {
+    this.#control = openControl(this);
+  }
+
+  async closeControl(): Promise<void> {
+    const close = await this.#control;
+    this.#control = undefined;
+    await close?.();
+  }
+
+  get directory(): string {
+    return this.storage.directory;
+  }
+
+  /** Whether another process can read the log in the directory. */
+  get isFollowable(): boolean {
+    return this.kernel.options.durable && this.storage.log === undefined;
+  }
+
+  get log(): TurnLog | null {
+    return this.driver.log;
+  }
+
+  get isReady(): boolean {
+    return this.#phase === "ready";
+  }
+
+  /** The node listens at some addresses of a name, but not at this one. */
+  noteRefused({ code, message }: MaceKenError): void {
+    this.options.onNote({
+      level: "warn",
+      code,
+      message: `${message}: whoever chooses this address of the name does not reach this node`,
+    });
+  }
+
+  // ---- from phase to phase
+
+  /** The first record is durable. */
+  async begun(): Promise<void> {
+    const { old } = this.storage;
+    this.#isKeyQuoted = quotedKeys(this.kernel.state);
+    this.#phase = "ready";
+    await old?.begun(await this.http.loaded, { services: this.address.http, operators: this.address.admin });
+    this.takenOver.push(...(old?.takenOver ?? []));
+  }
+
+  /** Another process is taking over, and may fail: requests wait until this is resolved. Undefined if they need not. */
+  postpone(until: Promise<void> | undefined): void {
+    this.#undecided = until;
+  }
+
+  /** Closes what the new process opens, and the lock last. */
+  async letGo(): Promise<void> {
+    await this.closeControl();
+    this.#parts.transport.stopListening();
+    await this.#parts.lockedLog.letGo();
+  }
+
+  /** Opens all of this again. Errors: MK_TAKE_OVER_FAILED if the node has gone on elsewhere. */
+  async takeBack(): Promise<void> {
+    const log = await this.#parts.lockedLog.takeBack(this.kernel);
+    if (this.address.listen !== undefined) await this.#parts.transport.listen(this.address.listen);
+    this.driver.goOn(log);
+    this.openControl();
+  }
+
+  /** The node is in another process, and this one only passes requests on. */
+  moved(): void {
+    this.#phase = "moved";
+    this.#parts.transport.stop();
+    this.effects.stop();
+  }
+
+  // ---- the end
+
+  /** The driver cannot go on. */
+  failed(error: unknown): void {
+    try {
+      enterEmptyContext(() => this.options.onFatal(error));
+    } catch (thrown) {
+      if (this.#phase === "stopping") throw thrown;
+      // Throw later, outside of the code that passed on the failed input. That code, such as the promise of a
+      // request, could catch the error and so keep the process of a dead node alive.
+      process.nextTick(() => {
+        throw thrown;
+      });
+    }
+  }
+
+  /** Accepts no more requests, sends the answers that are ready, and closes everything. */
+  async stop(): Promise<void> {
+    const { kernel, driver } = this;
+    // The other process still answers clients that are connected here.
+    if (this.#phase === "moved") await settle(() => driver.unanswered === 0, 8_000);
+    this.#phase = "stopping";
+    kernel.stop();
+    await this.http.close(1_000);
+    driver.end();
+    // Then their outputs have been released.
+    await settle(() => kernel.durable >= kernel.executed, 2_000);
+    driver.stop();
+    await this.#parts.opened.close();
+  }
+
+  /** Another process takes over, but cannot serve the clients of this one, for this reason: this one stops at once. */
+  async giveWay(why: string): Promise<void> {
+    this.options.onNote({
+      level: "warn",
+      message: `another version of the app takes over, but ${why}: this process stops, and requests are refused until that one has begun`,
+    });
+    await this.stop();
+    this.options.onTakenOver();
+  }
+
+  /** The node is in another process, and nobody needs this one any more. */
+  async leave(): Promise<void> {
+    this.#phase = "stopping";
+    this.driver.stop();
+    await this.#parts.opened.close();
+    this.options.onTakenOver();
+  }
+}
+
+/** Waits until `isDone`, but at most `mostMs`. */
+async function settle(isDone: () => boolean, mostMs: number): Promise<void> {
+  const until = performance.now() + mostMs;
+  while (!isDone() && performance.now() < until) await new Promise((next) => setTimeout(next, 2));
+}

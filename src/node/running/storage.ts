@@ -1,0 +1,153 @@
+/**
+ * Where a node's files are: in a data directory of its own, or in a database, with a working copy on this machine. Locks
+ * the directory for this process. Reads and writes nothing of the node's.
+ */
+import { resolve } from "node:path";
+import type { ArchiveOptions, Archiving } from "../../archive/archiving.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { ensureDirectory } from "../../log/disk/data-directory.ts";
+import type { Disk } from "../../log/disk/disk.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { identityName } from "../../transport/identity-node.ts";
+import { collectGarbage } from "../process/memory-watch.ts";
+import type { Predecessor } from "../moving/predecessor.ts";
+import type { StandbyOptions } from "../moving/standby.ts";
+import { RenewableLock } from "../process/wait-for-directory.ts";
+
+export interface NodeStorage {
+  readonly directory: string;
+  readonly disk: Disk;
+  readonly lock: RenewableLock;
+  /** The process from which this one takes the node over. */
+  readonly old?: Predecessor | undefined;
+  /** Undefined for a data directory. */
+  readonly log: OwnedLog | undefined;
+  /** Undefined if the node has none. */
+  readonly archive: Archiving | undefined;
+  /** Call it when the log is closed. */
+  release(): Promise<void>;
+}
+
+export interface StorageOptions extends ArchiveOptions {
+  readonly name: string;
+  readonly data?: string | undefined;
+  readonly log?: string | undefined;
+  /** How long to wait for another process that has the node; undefined if nobody has said. */
+  readonly waitMs: number | undefined;
+  /** Whether to take the node over if another process runs it. */
+  readonly takeOver: boolean;
+  /** Whether a standby answers messages that only read. */
+  readonly standbyReads: boolean;
+  /** Aborted when this process need not wait any more. */
+  readonly signal: { readonly aborted: boolean } | undefined;
+  readonly hasSeenOwner?: StandbyOptions["hasSeenOwner"];
+}
+
+/** Errors: MK_USAGE, MK_DIRECTORY_UNUSABLE, MK_DIRECTORY_LOCKED, and those of a log in a database. */
+export async function openStorage(
+  { name, data, log, waitMs, takeOver, standbyReads, signal, hasSeenOwner, ...archived }: StorageOptions,
+  onNote: (note: Note) => void,
+): Promise<NodeStorage> {
+  if ((data === undefined) === (log === undefined))
+    throw new MaceKenError("MK_USAGE", "a node needs either a data directory or a log in a database", {
+      remedy: "Give one of them: --data DIR or --log postgres://HOST/DATABASE; `data` or `log` for startNode.",
+    });
+  const hasArchive = archived.archive !== undefined || archived.keepArchive !== undefined;
+  const archive = hasArchive
+    ? (await import("../../archive/archiving.ts")).Archiving.of(archived, [identityName], onNote)
+    : undefined;
+  if (log !== undefined)
+    return openDatabase(
+      log,
+      name,
+      waitMs,
+      { asks: takeOver, reads: standbyReads, signal, hasSeenOwner },
+      archive,
+      onNote,
+    );
+  const directory = resolve(data!);
+  const disk = new NodeDisk();
+  ensureDirectory(disk, directory);
+  const lock = new RenewableLock(directory);
+  const old = takeOver
+    ? await (await import("../moving/take-over.ts")).TakeOver.begin(directory, lock, onNote)
+    : undefined;
+  if (old === undefined) await lock.take(waitMs ?? 0, onNote);
+  const release = async (): Promise<void> => {
+    await archive?.stop();
+    await lock.release();
+  };
+  return { directory, disk, lock, old, log: undefined, archive, release };
+}
+
+/** The node may be with another process. Then this one is its standby. */
+async function openDatabase(
+  url: string,
+  name: string,
+  waitMs: number | undefined,
+  how: Pick<StandbyOptions, "asks" | "reads" | "signal" | "hasSeenOwner">,
+  archive: Archiving | undefined,
+  onNote: (note: Note) => void,
+): Promise<NodeStorage> {
+  const [{ findDatabase, OwnedLog }, { FollowedLog }, { Standby }] = await Promise.all([
+    import("../../database/owned-log.ts"),
+    import("../../database/followed-log.ts"),
+    import("../moving/standby.ts"),
+  ]);
+  const { lock, found } = await lockWorkingDirectory(await findDatabase(url, name, waitMs ?? 0));
+  const { directory } = found;
+  const log = new OwnedLog(found, onNote);
+  const line = how.asks ? new (await import("../moving/owner-line.ts")).OwnerLine(directory, onNote) : undefined;
+  const release = async (): Promise<void> => {
+    await archive?.stop();
+    await log.release(line?.isWanted);
+    await lock.release();
+  };
+  const local = new NodeDisk();
+  const startControl: StandbyOptions["startControl"] = async (answer) =>
+    (await import("../operators/control-socket.ts")).startControlSocket(directory, answer);
+  try {
+    const followed = new FollowedLog(found);
+    const options = { found, followed, log, waitMs: waitMs ?? Infinity, startControl, collectGarbage, line, ...how };
+    const standby = new Standby(options);
+    const old = (await standby.begin()) ? standby : undefined;
+    return {
+      directory,
+      get disk() {
+        return log.isOwned ? log.disk : local;
+      },
+      lock,
+      old,
+      log,
+      archive,
+      release,
+    };
+  } catch (error) {
+    await release();
+    throw error;
+  }
+}
+
+/** Each process on this machine that has the node, or follows it, works in a directory of its own. */
+export async function lockWorkingDirectory(
+  found: FoundDatabase,
+): Promise<{ readonly lock: RenewableLock; readonly found: FoundDatabase }> {
+  const { mostWorkingDirectories, workingDirectory } = await import("../../database/working-directory.ts");
+  for (let number = 0; ; number++) {
+    const directory = workingDirectory(found.id, number);
+    const lock = new RenewableLock(directory);
+    try {
+      await lock.take(0, () => {});
+      return { lock, found: { ...found, directory } };
+    } catch (error) {
+      if (
+        !(error instanceof MaceKenError) ||
+        error.code !== "MK_DIRECTORY_LOCKED" ||
+        number + 1 === mostWorkingDirectories
+      )
+        throw error;
+    }
+  }
+}

@@ -1,0 +1,72 @@
+/** A request that came as the Web's Request, and whose answer is a Response: from Hono, Next and others that use them. */
+import type { IncomingHttpHeaders } from "node:http";
+import { presentContext } from "../../base/async-context-node.ts";
+import type { BodyLimits } from "../http/http-body.ts";
+import { ParsedBody, type HttpAnswer, type HttpExchange, type RefusedBody } from "../http/http-exchange.ts";
+import type { RequestHead } from "../http/web-request.ts";
+
+export class FetchExchange implements HttpExchange {
+  readonly context = presentContext();
+  readonly headers: IncomingHttpHeaders;
+  readonly url: string;
+  readonly #request: Request;
+  readonly #resolve: (response: Response) => void;
+  #free: () => void = () => {};
+
+  constructor(request: Request, resolve: (response: Response) => void) {
+    this.#request = request;
+    this.#resolve = resolve;
+    this.headers = Object.fromEntries(request.headers);
+    // What follows a `#` is for the client.
+    [this.url = ""] = request.url.split("#", 1);
+  }
+
+  get method(): string {
+    return this.#request.method;
+  }
+
+  allHeaders(): IncomingHttpHeaders {
+    return this.headers;
+  }
+
+  readBody(limits: BodyLimits, done: (body: Buffer | ParsedBody) => void, refuse: (why: RefusedBody) => void): void {
+    if (this.#request.bodyUsed) return done(new ParsedBody(undefined));
+    void this.#read(limits).then((body) => (typeof body === "string" ? refuse(body) : done(body)));
+  }
+
+  async #read({ maxBytes, memory }: BodyLimits): Promise<Buffer | RefusedBody> {
+    const pieces: Uint8Array[] = [];
+    let length = 0;
+    this.#free = () => memory.give(length);
+    const reader = this.#request.body?.getReader();
+    if (reader === undefined) return Buffer.alloc(0);
+    for (;;) {
+      const read = await reader.read().catch(() => undefined);
+      if (read === undefined) return "unreadable";
+      if (read.done) return Buffer.concat(pieces, length);
+      const piece = read.value as Uint8Array;
+      const refusal =
+        length + piece.length > maxBytes ? "tooLarge" : memory.take(piece.length) ? undefined : "noMemory";
+      if (refusal !== undefined) {
+        reader.cancel().catch(() => {});
+        return refusal;
+      }
+      length += piece.length;
+      pieces.push(piece);
+    }
+  }
+
+  answer({ status, headers, body }: HttpAnswer): void {
+    this.#free();
+    const pairs: [string, string][] = [];
+    for (let i = 0; i < headers.length; i += 2) pairs.push([headers[i]!, headers[i + 1]!]);
+    const isEmpty = status === 204 || status === 304 || this.method === "HEAD";
+    this.#resolve(new Response(isEmpty ? null : body, { status, headers: pairs }));
+  }
+
+  get head(): RequestHead {
+    const { method, headers } = this.#request;
+    const { protocol, host } = new URL(this.url);
+    return { method, origin: `${protocol}//${host}`, url: this.url, isCut: true, headers };
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * The connections of an HTTP server while its node is handed over to another process. Nothing is read from those that wait for a request, so that
+ * what clients send stays in the operating system: for the other process, which gets the connections, or for this one if it goes on.
+ */
+import type { Server } from "node:http";
+import type { Socket } from "node:net";
+import { handleOf, type SocketHandle } from "../process/handle-channel.ts";
+import type { PlainConnections } from "./plain-connection.ts";
+
+type Listener = (socket: Socket) => void;
+
+export class HeldConnections {
+  readonly #server: Server & { pauseOnConnect?: boolean };
+  readonly #open: ReadonlySet<Socket>;
+  /** Opened since `hold`; the server has not seen them. */
+  readonly #fresh = new Set<Socket>();
+  readonly #idle = new Set<Socket>();
+  readonly #plain: PlainConnections;
+  #usual: Listener[] | undefined;
+
+  /** `open`: the connections that the server has seen; `plain` are some of them. */
+  constructor(server: Server, open: ReadonlySet<Socket>, plain: PlainConnections) {
+    this.#server = server;
+    this.#open = open;
+    this.#plain = plain;
+  }
+
+  /** How many connections are open here. */
+  get count(): number {
+    return this.#open.size + this.#fresh.size;
+  }
+
+  /** Call it again when more requests may have been answered. */
+  hold(): void {
+    if (this.#usual === undefined) {
+      this.#usual = this.#server.listeners("connection") as Listener[];
+      this.#server.removeAllListeners("connection");
+      this.#server.pauseOnConnect = true;
+      this.#server.on("connection", (socket: Socket) => {
+        this.#fresh.add(socket);
+        socket.once("close", () => this.#fresh.delete(socket));
+      });
+    }
+    for (const socket of this.#withoutRequest()) {
+      if (this.#idle.has(socket)) continue;
+      handleOf(socket)?.readStop();
+      this.#idle.add(socket);
+      socket.once("close", () => this.#idle.delete(socket));
+    }
+  }
+
+  /** Connections on which no part of a request has arrived since the last answer. Only Node's own parser knows them, and it would close them. */
+  #withoutRequest(): Socket[] {
+    const found = this.#plain.withoutRequest();
+    for (const socket of this.#open)
+      socket.destroy = () => {
+        found.push(socket);
+        return socket;
+      };
+    this.#server.closeIdleConnections();
+    for (const socket of this.#open) delete (socket as Partial<Socket>).destroy;
+    return found.filter((socket) => !socket.destroyed);
+  }
+
+  /** This process goes on. */
+  resume(): void {
+    if (this.#usual === undefined) return;
+    this.#server.removeAllListeners("connection");
+    this.#server.pauseOnConnect = false;
+    for (const listener of this.#usual) this.#server.on("connection", listener);
+    this.#usual = undefined;
+    for (const socket of this.#idle) handleOf(socket)?.readStart();
+    this.#idle.clear();
+    for (const socket of this.#fresh) {
+      this.#server.emit("connection", socket);
+      socket.resume();
+    }
+    this.#fresh.clear();
+  }
+
+  /** Gives the connections away: `send` passes each one on, and resolves when this process may close its own copy. */
+  async give(send: (handle: SocketHandle) => Promise<void>): Promise<void> {
+    this.hold();
+    for (const socket of [...this.#idle, ...this.#fresh]) {
+      const handle = handleOf(socket);
+      if (handle === null) continue;
+      await send(handle);
+      socket.destroy();
+    }
+  }
+}

@@ -1,0 +1,119 @@
+/**
+ * Finds what RFC 9110 and RFC 9112 forbid in the head of a request, and Node's parser lets pass. A proxy in front of the
+ * node may understand such a request differently, and pass on what it should refuse. Reads no body.
+ */
+import type { IncomingMessage } from "node:http";
+import { MaceKenError } from "../../base/error.ts";
+
+export interface HeadFault {
+  readonly status: number;
+  readonly error: MaceKenError;
+}
+
+/** What this needs of a request. `originalUrl`: with the part that a framework has removed. */
+export type CheckedHead = Pick<IncomingMessage, "method" | "url" | "headers" | "rawHeaders" | "httpVersion"> & {
+  readonly originalUrl?: string;
+  readonly socket: object;
+};
+
+/** Headers that decide what a message is, and for whom. If one came twice, two readers could each take another. */
+const single = new Map(
+  ["Host", "Content-Type", "Authorization", "Idempotency-Key", "Maceken-Session"].map((name) => [
+    name.toLowerCase(),
+    name,
+  ]),
+);
+const longestSingle = Math.max(...Array.from(single.keys(), ({ length }) => length));
+
+const asks = "100-continue";
+const absolute = /^(https?):\/\/([^/?]*)/i;
+/** A fragment, a backslash, which some read as a slash, and steps between folders. */
+const unclear = /#|^[^?]*(?:\\|\/(?:\.|%2e){1,2}(?:[/?]|$))/i;
+const authority = /^(?:[\w.~!$&'()*+,;=-]+|\[[\da-f:.]+\])(?::\d*)?$/i;
+
+/** Whether the text is a host, with a port or without. Most requests have the same one as the request before. */
+export function isHost(text: string): boolean {
+  if (text === lastHost) return true;
+  if (!authority.test(text) || !URL.canParse(`http://${text}`)) return false;
+  lastHost = text;
+  return true;
+}
+let lastHost = "";
+
+/** Undefined for a head that everybody understands alike. */
+export function faultOf(request: CheckedHead): HeadFault | undefined {
+  return faultOfVersion(request) ?? faultOfTarget(request) ?? faultOfHeaders(request) ?? faultOfCoding(request);
+}
+
+/** The host that the request was sent to, such as `shop.example:8443`: an absolute target says it, or else the header Host. */
+export function hostOf({ originalUrl, url = "", headers }: CheckedHead): string | undefined {
+  return absolute.exec(originalUrl ?? url)?.[2] ?? (headers[":authority"] as string | undefined) ?? headers.host;
+}
+
+export function originOf(request: CheckedHead): string {
+  return `${schemeOf(request.socket)}://${hostOf(request) ?? "localhost"}`;
+}
+
+function schemeOf(socket: object): string {
+  return "encrypted" in socket ? "https" : "http";
+}
+
+function isHttp2({ headers }: CheckedHead): boolean {
+  return headers[":method"] !== undefined;
+}
+
+function faultOfVersion(request: CheckedHead): HeadFault | undefined {
+  const { httpVersion } = request;
+  if (httpVersion === "1.1" || httpVersion === "1.0" || isHttp2(request)) return undefined;
+  return fault(505, `HTTP/${httpVersion} is not supported here`, "Use HTTP/1.1.");
+}
+
+function faultOfTarget({ originalUrl, url = "", method, socket }: CheckedHead): HeadFault | undefined {
+  const target = originalUrl ?? url;
+  if (unclear.test(target)) return fault(400, `the target ${JSON.stringify(target)} can be understood in several ways`);
+  if (target.startsWith("/") || (target === "*" && method === "OPTIONS")) return undefined;
+  const [, scheme, host] = absolute.exec(target) ?? [];
+  if (host === undefined || !isHost(host))
+    return fault(400, `${JSON.stringify(target)} is not the target of a request`);
+  if (scheme!.toLowerCase() === schemeOf(socket)) return undefined;
+  return fault(421, `a request for ${scheme}: came over a connection for ${schemeOf(socket)}:`);
+}
+
+function faultOfHeaders(request: CheckedHead): HeadFault | undefined {
+  const { rawHeaders, headers, httpVersion } = request;
+  const seen: string[] = [];
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    if (rawHeaders[i]!.length > longestSingle) continue;
+    const name = rawHeaders[i]!.toLowerCase();
+    if (!single.has(name)) continue;
+    if (seen.includes(name)) return fault(400, `a request can have only one ${single.get(name)}`);
+    seen.push(name);
+  }
+  // HTTP/1.0 has no such header, and it is to be ignored there.
+  if (httpVersion === "1.1" && (headers.expect ?? asks).toLowerCase() !== asks)
+    return fault(417, `the node does not do what Expect: ${headers.expect} wants`, `Leave it out, or send ${asks}.`);
+  const named = headers[":authority"];
+  const host = headers.host ?? named;
+  if (host === undefined) return httpVersion === "1.0" ? undefined : fault(400, "the request has no Host header");
+  if (typeof host === "string" && isHost(host) && (named ?? host) === host) return undefined;
+  return fault(400, `the request has no valid Host header, but ${JSON.stringify(host)}`);
+}
+
+/** Whoever does not know how the body was coded does not know where it ends, and where the next request begins. */
+function faultOfCoding({ headers, httpVersion }: CheckedHead): HeadFault | undefined {
+  const coding = headers["transfer-encoding"]?.toLowerCase();
+  if (coding === undefined) return undefined;
+  if (httpVersion === "1.0") return fault(400, "HTTP/1.0 has no Transfer-Encoding");
+  if (coding === "chunked") return undefined;
+  const codings = coding.split(",").map((each) => each.trim());
+  const isKnownEnd = codings.pop() === "chunked" && codings.every((each) => each !== "" && each !== "chunked");
+  return fault(
+    isKnownEnd ? 501 : 400,
+    `the Transfer-Encoding ${JSON.stringify(coding)} is not supported`,
+    "Send the body as it is, or chunked.",
+  );
+}
+
+function fault(status: number, message: string, remedy = "Send what RFC 9112 describes."): HeadFault {
+  return { status, error: new MaceKenError("MK_HTTP_BAD_REQUEST", message, { remedy }) };
+}

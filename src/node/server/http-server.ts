@@ -1,0 +1,364 @@
+/**
+ * A server of `node:http` for a node: addresses, connections, time limits, and requests that are not valid HTTP. What the
+ * requests mean is decided by its handler (http-edge.ts, http-admin.ts). Limits are in http-limits.ts.
+ */
+import { performance } from "node:perf_hooks";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import { Server as NetServer, type AddressInfo, type Socket } from "node:net";
+import { MaceKenError } from "../../base/error.ts";
+import { clearTimeout, delay, setImmediate, setTimeout } from "../../base/timers-node.ts";
+import { listenAtAll } from "../../transport/listen.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import { answerTo, answerToConnect, lateCode, type ClientError } from "./broken-request.ts";
+import { errorAnswer, faultAnswer } from "../http/http-answer.ts";
+import type { BodyMemory } from "../http/http-body.ts";
+import type { HttpHandler } from "../http/http-exchange.ts";
+import { faultOf } from "./http-head.ts";
+import type { HttpLimits } from "../http/http-limits.ts";
+import { handleOf, type SocketHandle } from "../process/handle-channel.ts";
+import { HeldConnections } from "./held-connections.ts";
+import { relay } from "./http-relay.ts";
+import { answerFormat, mayRepeat } from "../http/http-request.ts";
+import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
+import { PlainConnections } from "./plain-connection.ts";
+
+export interface HttpServerOptions {
+  readonly host: string;
+  /** 0 takes a free port. */
+  readonly port: number;
+  /**
+   * Called for each address of the host that could not be bound because another process uses it, if another address
+   * could be bound.
+   */
+  onRefused?(error: MaceKenError): void;
+  readonly limits: HttpLimits;
+  /** For long answers, until their clients have read them. */
+  readonly memory: BodyMemory;
+}
+
+export interface HttpServer {
+  readonly address: { readonly host: string; readonly port: number };
+  /**
+   * Accepts no new connections and answers new requests with 503. Resolves when the answers in progress are sent, at
+   * the latest after `graceMs`.
+   */
+  close(graceMs: number): Promise<void>;
+  /** Requests and connections wait until `resume` or `give`. Call it again when more requests may have been answered. */
+  hold(): void;
+  resume(): void;
+  /** For another process, which then accepts connections beside this one. */
+  readonly listeners: readonly SocketHandle[];
+  /**
+   * Stops listening and gives the connections to another process. What has begun to arrive here is answered at `successor`. Resolves when nobody is
+   * connected to this server any more.
+   */
+  give(successor: HostPort, send: SendConnection): Promise<void>;
+  /** Accepts a connection that another process has given. */
+  accept(listener: number, connection: SocketHandle): void;
+  /**
+   * Goes on after `hold`, and passes all requests on to `successor` on another machine. Each connection is closed after its next answer, so that the
+   * client opens the next one where the node is.
+   */
+  forward(successor: HostPort): void;
+}
+
+/** `listener`: the number of the listener to which the connection belongs. Resolves when this process may close its own copy. */
+export type SendConnection = (listener: number, connection: SocketHandle) => Promise<void>;
+
+const allMethods = "GET, HEAD, OPTIONS, POST";
+const closeListener = NetServer.prototype.close;
+const lookAgainMs = 5;
+const errorLingerMs = 500;
+/** Looking for idle connections takes a tenth of a millisecond, and connections can arrive faster than that. */
+const makeRoomEveryMs = 50;
+
+/** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
+export async function startHttpServer(handler: HttpHandler, options: HttpServerOptions): Promise<HttpServer> {
+  const ingress = new Ingress(handler, options);
+  await ingress.listen();
+  return ingress;
+}
+
+/** The same with listeners that another process has given. */
+export async function continueHttpServer(
+  handler: HttpHandler,
+  options: Pick<HttpServerOptions, "limits" | "memory">,
+  listeners: readonly SocketHandle[],
+): Promise<HttpServer> {
+  const ingress = new Ingress(handler, { ...options, host: "", port: 0 });
+  for (const listener of listeners) await ingress.listenWith(listener);
+  return ingress;
+}
+
+class Ingress implements HttpServer {
+  readonly #handler: HttpHandler;
+  readonly #options: HttpServerOptions;
+  readonly #limits: HttpLimits;
+  readonly #exchanges: ExchangeOptions & { isClosing: boolean };
+  readonly #servers: Server[] = [];
+  /** The connections of each server, in the same order. */
+  readonly #plain: PlainConnections[] = [];
+  readonly #held: HeldConnections[] = [];
+  /** While the node is handed over: resolves with the address where requests are answered, or undefined if it is still this process. */
+  #successor: { readonly known: Promise<HostPort | undefined>; tell(at: HostPort | undefined): void } | undefined;
+  /** The response to the last request that began on a connection. */
+  readonly #latest = new WeakMap<Socket, ServerResponse>();
+  readonly #failedSockets = new WeakSet<Socket>();
+  #isForwarding = false;
+  #closing: Promise<void> | undefined;
+  #roomMadeMs = -makeRoomEveryMs;
+
+  constructor(handler: HttpHandler, options: HttpServerOptions) {
+    this.#handler = handler;
+    this.#options = options;
+    this.#limits = options.limits;
+    this.#exchanges = { memory: options.memory, unfetchedMs: options.limits.unfetchedMs, isClosing: false };
+  }
+
+  get address(): { host: string; port: number } {
+    const { address, port } = this.#servers[0]!.address() as AddressInfo;
+    return { host: address, port };
+  }
+
+  async listen(): Promise<void> {
+    const { host, port, onRefused } = this.#options;
+    const { refused } = await listenAtAll({ host, port }, (at) => this.#listenAt(at));
+    for (const error of refused) onRefused?.(error);
+  }
+
+  #listenAt({ host, port }: HostPort): Promise<number> {
+    return this.#listen({ host, port, exclusive: true });
+  }
+
+  async listenWith(listener: SocketHandle): Promise<void> {
+    await this.#listen(listener);
+  }
+
+  #listen(where: object): Promise<number> {
+    const server = this.#makeServer();
+    const plain = new PlainConnections(server, {
+      handler: this.#handler,
+      limits: this.#limits,
+      exchanges: this.#exchanges,
+      onSilent: (socket) => this.#clientError(Object.assign(new Error(), { code: lateCode }), socket),
+    });
+    const open = this.#watchConnections(server, plain);
+    return new Promise((resolve, reject) => {
+      server.once("error", reject);
+      server.listen(where, () => {
+        // If a connection cannot be accepted (no descriptors, no memory), only that connection is lost, and not the
+        // node.
+        server.off("error", reject).on("error", () => {});
+        this.#servers.push(server);
+        this.#plain.push(plain);
+        this.#held.push(new HeldConnections(server, open, plain));
+        resolve((server.address() as AddressInfo).port);
+      });
+    });
+  }
+
+  /** Returns those that are open. */
+  #watchConnections(server: Server, plain: PlainConnections): ReadonlySet<Socket> {
+    const open = new Set<Socket>();
+    const makeRoom = (): void => this.#makeRoom(open, plain);
+    server.on("connection", (socket: Socket) => {
+      open.add(socket);
+      socket.once("close", () => open.delete(socket));
+      if (open.size >= this.#limits.maxConnections) makeRoom();
+    });
+    server.on("drop", makeRoom);
+    server.on("request", (request: IncomingMessage, response: ServerResponse) => {
+      if (plain.takeResponse(request, response)) this.#latest.set(request.socket, response);
+      else this.#request(request, response);
+    });
+    return open;
+  }
+
+  #makeServer(): Server {
+    const limits = this.#limits;
+    // Not with `import`: that reads all exports of node:http, which also loads a browser's web client (40 ms on Node
+    // 22).
+    const server = process.getBuiltinModule("node:http").createServer({
+      maxHeaderSize: limits.maxHeaderBytes,
+      headersTimeout: Math.min(limits.headTimeoutMs, limits.requestTimeoutMs),
+      requestTimeout: limits.requestTimeoutMs,
+      connectionsCheckingInterval: Math.min(1000, limits.headTimeoutMs, limits.requestTimeoutMs),
+      keepAliveTimeout: limits.keepAliveMs,
+      // Checked here, so that the refusal is JSON like every other.
+      requireHostHeader: false,
+    });
+    server.maxConnections = limits.maxConnections;
+    // Their length is limited, and Node would ignore those beyond a number.
+    server.maxHeadersCount = 0;
+    server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) =>
+      this.#request(request, response, true),
+    );
+    server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) =>
+      this.#request(request, response),
+    );
+    server.on("connect", (_: IncomingMessage, socket: Socket) => this.#end(socket, answerToConnect()));
+    server.on("clientError", (error: ClientError, socket: Socket) => {
+      if (error.code === lateCode) this.#isLate(error, socket);
+      else this.#clientError(error, socket);
+    });
+    return server;
+  }
+
+  /**
+   * Closes connections whose last answer has been sent, because all places are taken. Node's own closeIdleConnections
+   * could also close those that have just been opened.
+   */
+  #makeRoom(open: ReadonlySet<Socket>, plain: PlainConnections): void {
+    if (performance.now() < this.#roomMadeMs + makeRoomEveryMs) return;
+    this.#roomMadeMs = performance.now();
+    for (const socket of open)
+      if (plain.get(socket)?.isIdle ?? this.#latest.get(socket)?.writableFinished === true) socket.destroy();
+  }
+
+  close(graceMs: number): Promise<void> {
+    this.#exchanges.isClosing = true;
+    for (const plain of this.#plain) plain.close();
+    this.#closing ??= Promise.all(this.#servers.map((server) => closeServer(server, graceMs))).then(() => {});
+    return this.#closing;
+  }
+
+  hold(): void {
+    if (this.#successor === undefined) {
+      let tell: (at: HostPort | undefined) => void = () => {};
+      const known = new Promise<HostPort | undefined>((resolve) => (tell = resolve));
+      this.#successor = { known, tell };
+    }
+    for (const held of this.#held) held.hold();
+  }
+
+  resume(): void {
+    const successor = this.#successor;
+    this.#successor = undefined;
+    successor?.tell(undefined);
+    for (const held of this.#held) held.resume();
+  }
+
+  get listeners(): SocketHandle[] {
+    return this.#servers.map((server) => handleOf(server)!);
+  }
+
+  async give(successor: HostPort, send: SendConnection): Promise<void> {
+    this.#exchanges.isClosing = true;
+    const giveConnections = async (): Promise<void> => {
+      for (const [i, held] of this.#held.entries()) await held.give((handle) => send(i, handle));
+    };
+    await giveConnections();
+    this.#successor?.tell(successor);
+    // Not the method of HTTP servers, which would also close connections that wait for a request.
+    for (const server of this.#servers) closeListener.call(server);
+    await giveConnections();
+    // The others are closed after their answers.
+    const untilMs = performance.now() + this.#limits.requestTimeoutMs;
+    while (this.#held.some(({ count }) => count > 0) && performance.now() < untilMs) await delay(lookAgainMs);
+  }
+
+  accept(listener: number, connection: SocketHandle): void {
+    const handle = handleOf(this.#servers[listener] ?? this.#servers[0]!);
+    handle!.onconnection!(0, connection);
+  }
+
+  forward(successor: HostPort): void {
+    this.hold();
+    this.#isForwarding = this.#exchanges.isClosing = true;
+    this.#successor!.tell(successor);
+    for (const held of this.#held) held.resume();
+    for (const plain of this.#plain) plain.leave();
+  }
+
+  /** `awaitsContinue`: the client sends the body when it is asked for it. */
+  #request(request: IncomingMessage, response: ServerResponse, awaitsContinue = false): void {
+    const { socket } = request;
+    // What follows a fault may be a part of it.
+    if (this.#failedSockets.has(socket)) return;
+    this.#latest.set(socket, response);
+    const fault = faultOf(request);
+    if (fault !== undefined) {
+      this.#failedSockets.add(socket);
+      const exchange = new NodeExchange(request, response, this.#exchanges);
+      return exchange.answer(faultAnswer(fault, request.headers), true);
+    }
+    const isHere =
+      this.#successor === undefined || (this.#isForwarding && this.#handler.isOwn?.(request.url!) === true);
+    if (isHere) return this.#take(request, response, awaitsContinue);
+    void this.#successor!.known.then((at) => {
+      if (at === undefined) return this.#take(request, response, awaitsContinue);
+      if (awaitsContinue) response.writeContinue();
+      relay(request, response, at);
+    });
+  }
+
+  #take(request: IncomingMessage, response: ServerResponse, awaitsContinue: boolean): void {
+    const exchange = new NodeExchange(request, response, this.#exchanges, awaitsContinue);
+    if (request.url === "*") return exchange.answer({ status: 200, headers: ["allow", allMethods], body: "" });
+    if (request.method !== "POST" || !this.#exchanges.isClosing) return this.#handler.handle(exchange);
+    const error = new MaceKenError("MK_HELD_BACK", "the node is stopping");
+    const { headers } = request;
+    exchange.answer(errorAnswer(error, { format: answerFormat(headers), maxDepth: 0, isRepeated: mayRepeat(headers) }));
+  }
+
+  /**
+   * Called when Node says that a request is late. Node checks the clock before it reads the socket. After a long turn
+   * the request may have arrived in time and not have been read yet, so read it before answering with an error.
+   */
+  #isLate(error: ClientError, socket: Socket): void {
+    const before = this.#latest.get(socket);
+    const lacksBody = before?.req.complete === false;
+    setImmediate(() => {
+      const latest = this.#latest.get(socket);
+      if (lacksBody ? !before.req.complete : latest === before) this.#clientError(error, socket);
+      // Node checks the time limit of each request only once, and the rest of this body has not arrived yet.
+      else if (latest?.req.complete === false)
+        setTimeout(
+          () => latest.req.complete || this.#clientError(error, socket),
+          this.#limits.requestTimeoutMs,
+        ).unref();
+    });
+  }
+
+  /**
+   * HTTP itself has failed on this connection: the client did not send HTTP, its head is too long, or it is too slow.
+   */
+  #clientError(error: ClientError, socket: Socket): void {
+    // The last request has asked to close the connection, so the answer to it does.
+    if (error.code === "HPE_CLOSED_CONNECTION") return;
+    const latest = this.#latest.get(socket);
+    // The failed body belongs to a request that was answered before its end.
+    if (latest?.headersSent === true && !latest.req.complete) return this.#end(socket);
+    if (this.#failedSockets.has(socket)) return;
+    this.#failedSockets.add(socket);
+    if (error.code === "ECONNRESET") socket.destroy();
+    else this.#end(socket, answerTo(error));
+  }
+
+  /** Ends the connection, with this as the last answer. */
+  #end(socket: Socket, answer = ""): void {
+    if (!socket.writable || this.#owesAnswer(socket)) return void socket.destroy();
+    socket.end(answer);
+    setTimeout(() => socket.destroy(), errorLingerMs).unref();
+  }
+
+  /**
+   * Whether a complete request on this connection still waits for its answer, the latest or an earlier one: an error
+   * sent now would look like that answer.
+   */
+  #owesAnswer(socket: Socket): boolean {
+    const latest = this.#latest.get(socket);
+    return latest !== undefined && !latest.writableEnded && (latest.req.complete || latest.socket === null);
+  }
+}
+
+function closeServer(server: Server, graceMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    const end = setTimeout(() => server.closeAllConnections(), graceMs);
+    server.close(() => {
+      clearTimeout(end);
+      resolve();
+    });
+    server.closeIdleConnections();
+  });
+}

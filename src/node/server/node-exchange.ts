@@ -1,0 +1,128 @@
+/**
+ * A request that came through a server of `node:http`: the node's own, or that of a framework, which may have taken a part
+ * off the path and read the body. It does not matter whether the client is still connected when the answer is sent: a
+ * turn is not undone because nobody reads its answer.
+ */
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
+import { presentContext } from "../../base/async-context-node.ts";
+import { discardBody, readBody, type BodyLimits, type BodyMemory, type ConnectionShare } from "../http/http-body.ts";
+import { ParsedBody, type HttpAnswer, type HttpExchange, type RefusedBody } from "../http/http-exchange.ts";
+import { faultOf, hostOf, originOf, type HeadFault } from "./http-head.ts";
+import type { RequestHead } from "../http/web-request.ts";
+
+/** Longer texts are sent as bytes: Node joins a text with the head, and a string can have at most 2^29 characters. */
+const longestText = 2 ** 28;
+/** Shorter answers are passed to the operating system immediately. */
+export const longBodyBytes = 64 * 1024;
+/** How long to wait for the end of a request that was answered before its end. */
+const lingerMs = 2000;
+
+/** What frameworks add to a request. */
+interface MountedRequest extends IncomingMessage {
+  readonly originalUrl?: string;
+  readonly body?: unknown;
+}
+
+export interface ExchangeOptions {
+  /** Where long answers count until the client has read them. */
+  readonly memory: BodyMemory;
+  /** A client that reads nothing of a long answer for so long is disconnected. */
+  readonly unfetchedMs: number;
+  /** Whether connections are closed after their next answer. */
+  readonly isClosing: boolean;
+}
+
+export class NodeExchange implements HttpExchange {
+  readonly context = presentContext();
+  readonly awaitsContinue: boolean;
+  readonly #request: MountedRequest;
+  readonly #response: ServerResponse;
+  readonly #options: ExchangeOptions;
+  /** The body's memory counts until the answer. The body itself must not be kept so long: that costs a fifth of a turn. */
+  #share: ConnectionShare | undefined;
+  #bodyBytes = 0;
+
+  constructor(request: IncomingMessage, response: ServerResponse, options: ExchangeOptions, awaitsContinue = false) {
+    this.#request = request;
+    this.#response = response;
+    this.#options = options;
+    this.awaitsContinue = awaitsContinue;
+  }
+
+  get method(): string {
+    return this.#request.method!;
+  }
+
+  get url(): string {
+    return this.#request.url!;
+  }
+
+  get headers(): IncomingHttpHeaders {
+    return this.#request.headers;
+  }
+
+  allHeaders(): IncomingHttpHeaders {
+    const { headers } = this.#request;
+    const host = hostOf(this.#request);
+    return host === headers.host ? headers : { ...headers, host };
+  }
+
+  readBody(limits: BodyLimits, done: (body: Buffer | ParsedBody) => void, refuse: (why: RefusedBody) => void): void {
+    const request = this.#request;
+    if (this.awaitsContinue) this.#response.writeContinue();
+    if (!request.readableDidRead && !request.readableEnded) {
+      const share = limits.memory.shareOf(request.socket);
+      const arrived = (body: Buffer): void => {
+        this.#share = share;
+        this.#bodyBytes = body.length;
+        done(body);
+      };
+      readBody(request, limits.maxBytes, share, arrived, refuse);
+    } else if (Buffer.isBuffer(request.body)) done(request.body);
+    else done(typeof request.body === "string" ? Buffer.from(request.body) : new ParsedBody(request.body));
+  }
+
+  answer({ status, headers, body: given }: HttpAnswer, isEarly = false): void {
+    const response = this.#response;
+    this.#share?.give(this.#bodyBytes);
+    const body = given.length > longestText ? Buffer.from(given) : given;
+    const head = [...headers];
+    if (status !== 204 && status !== 304)
+      head.push("content-length", String(typeof body === "string" ? Buffer.byteLength(body) : body.length));
+    if ((isEarly || this.#options.isClosing) && this.#request.httpVersionMajor < 2) head.push("connection", "close");
+    response.writeHead(status, head);
+    if (isEarly) {
+      response.write(body);
+      discardBody(this.#request, lingerMs, () => response.end());
+      return;
+    }
+    response.end(body);
+    this.#watchFetching();
+  }
+
+  /** A long answer stays in memory until its client has read it. */
+  #watchFetching(): void {
+    const { socket, writableLength } = this.#response;
+    if (writableLength < longBodyBytes || socket === null) return;
+    const { memory, unfetchedMs } = this.#options;
+    const share = memory.shareOf(socket);
+    share.hold(writableLength);
+    this.#response.once("close", () => share.give(writableLength));
+    socket.setTimeout(unfetchedMs);
+  }
+
+  get fault(): HeadFault | undefined {
+    return faultOf(this.#request);
+  }
+
+  get head(): RequestHead {
+    const { method, url, originalUrl = url!, rawHeaders } = this.#request;
+    const headers: [string, string][] = [];
+    for (let i = 0; i < rawHeaders.length; i += 2) {
+      const name = rawHeaders[i]!;
+      const isHost = name.length === 4 && name.toLowerCase() === "host";
+      if (!name.startsWith(":")) headers.push([name, isHost ? hostOf(this.#request)! : rawHeaders[i + 1]!]);
+    }
+    return { method: method!, origin: originOf(this.#request), url: originalUrl, headers };
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * The HTTP faces of a node: its own port, a port for operators, and what a program mounts in a framework (`fetch`,
+ * `middleware`, `admin`). They share one edge, which decides what requests mean, and its memory for bodies. Loaded when the
+ * first of them is needed.
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { MaceKenError } from "../../base/error.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import { FetchExchange } from "./fetch-exchange.ts";
+import type { AdminAccess } from "../http/admin-access.ts";
+import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
+import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
+import type { HttpHandler } from "../http/http-exchange.ts";
+import { continueHttpServer, startHttpServer, type HttpServer, type SendConnection } from "./http-server.ts";
+import type { SocketHandle } from "../process/handle-channel.ts";
+import { NodeExchange } from "./node-exchange.ts";
+
+export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOptions {
+  /** Who may use the dashboard on the port for operators; undefined if there is no such port. */
+  readonly access?: AdminAccess | undefined;
+  onRefused(error: MaceKenError): void;
+}
+
+/** The ports of a node: for its services, and for operators. */
+export type HttpPort = "services" | "operators";
+export type HttpAddresses = { readonly [port in HttpPort]?: HostPort | undefined };
+
+export type SendToPort = (port: HttpPort, ...what: Parameters<SendConnection>) => Promise<void>;
+
+export type Middleware = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
+
+export class NodeHttp {
+  readonly #edge: HttpEdge;
+  readonly #admin: AdminPages;
+  readonly #options: NodeHttpOptions;
+  readonly #servers = new Map<HttpPort, HttpServer>();
+
+  constructor(options: NodeHttpOptions) {
+    this.#options = options;
+    this.#admin = new AdminPages(options);
+    this.#edge = new HttpEdge({ ...options, admin: options.access === undefined ? this.#admin : undefined });
+  }
+
+  /** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
+  async listen(at: HostPort, to: HttpPort): Promise<HostPort> {
+    const { limits, memory } = this.#edge;
+    const { onRefused } = this.#options;
+    const server = await startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused });
+    this.#servers.set(to, server);
+    return server.address;
+  }
+
+  #handler(of: HttpPort): HttpHandler {
+    const { access } = this.#options;
+    return of === "services" ? this.#edge : { handle: (exchange) => this.#admin.handle(exchange, access) };
+  }
+
+  /** Listens with what another process has given. */
+  async continue(to: HttpPort, listeners: readonly SocketHandle[]): Promise<void> {
+    const { limits, memory } = this.#edge;
+    this.#servers.set(to, await continueHttpServer(this.#handler(to), { limits, memory }, listeners));
+  }
+
+  accept(to: HttpPort, listener: number, connection: SocketHandle): void {
+    this.#servers.get(to)?.accept(listener, connection);
+  }
+
+  get addresses(): HttpAddresses {
+    return Object.fromEntries(Array.from(this.#servers, ([port, { address }]) => [port, address]));
+  }
+
+  /** For another process, which then accepts connections beside this one. */
+  *listeners(): Generator<readonly [HttpPort, SocketHandle]> {
+    for (const [port, { listeners }] of this.#servers) for (const listener of listeners) yield [port, listener];
+  }
+
+  /** Requests wait, until `resume` or `give`. Call it again when more may have been answered. */
+  hold(): void {
+    for (const server of this.#servers.values()) server.hold();
+  }
+
+  resume(): void {
+    for (const server of this.#servers.values()) server.resume();
+  }
+
+  /** Gives the ports that the other process has as well. Resolves when nobody is connected to them here any more. */
+  async give(successor: HttpAddresses, send: SendToPort): Promise<void> {
+    await Promise.all(
+      Array.from(this.#servers, ([port, server]) => {
+        const at = successor[port];
+        return at === undefined ? server.close(0) : server.give(at, (...what) => send(port, ...what));
+      }),
+    );
+  }
+
+  /** The node goes on at `successor`, on another machine: passes requests on. Pages about this process stay here. */
+  forward({ services }: HttpAddresses): void {
+    for (const [port, server] of this.#servers)
+      if (port === "services" && services !== undefined) server.forward(services);
+      else server.resume();
+  }
+
+  async close(graceMs: number): Promise<void> {
+    await Promise.all(Array.from(this.#servers.values(), (server) => server.close(graceMs)));
+  }
+
+  fetch(request: Request): Promise<Response> {
+    return answered(request, (exchange) => this.#edge.handle(exchange, {}));
+  }
+
+  admin(request: Request): Promise<Response> {
+    return answered(request, (exchange) => this.#admin.handle(exchange));
+  }
+
+  readonly middleware: Middleware = (request, response, next) => {
+    const { memory, limits } = this.#edge;
+    const exchange = new NodeExchange(request, response, { memory, unfetchedMs: limits.unfetchedMs, isClosing: false });
+    this.#edge.handle(exchange, { pass: next });
+  };
+}
+
+function answered(request: Request, handle: HttpHandler["handle"]): Promise<Response> {
+  return new Promise((resolve) => handle(new FetchExchange(request, resolve)));
+}

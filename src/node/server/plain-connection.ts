@@ -1,0 +1,257 @@
+/**
+ * Connections on which only plain requests have come, one at a time (plain-request.ts): their answers are written as text.
+ * That takes half the time of Node's objects for a request and a response. As soon as anything else happens, Node's own
+ * HTTP server gets the connection, together with the request that has no answer yet.
+ */
+import { channel } from "node:diagnostics_channel";
+import { EventEmitter } from "node:events";
+import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { clearInterval, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
+import type { BodyLimits, ConnectionShare } from "../http/http-body.ts";
+import type { HttpAnswer, HttpExchange, HttpHandler, MessageHeaders, RefusedBody } from "../http/http-exchange.ts";
+import type { HttpLimits } from "../http/http-limits.ts";
+import { longBodyBytes, NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
+import { readPlainRequest, type PlainRequest } from "./plain-request.ts";
+import type { RequestHead } from "../http/web-request.ts";
+
+const requestBegins = channel("http.server.request.start");
+
+type Accept = (this: Server, socket: Socket) => void;
+
+/** The servers of Bun and Deno read requests before they say that there is a connection, and get all of them. */
+const isNode = !("Bun" in globalThis || "Deno" in globalThis);
+
+/** For a request that was read here: Node's server makes a response to this one instead. */
+const standIn = Buffer.from("POST / HTTP/1.1\r\nhost: -\r\ncontent-length: 0\r\n\r\n");
+
+export interface PlainPorts {
+  readonly handler: HttpHandler;
+  readonly limits: HttpLimits;
+  readonly exchanges: ExchangeOptions;
+  /** Since it was opened, nothing has come on this connection for too long. */
+  onSilent(socket: Socket): void;
+}
+
+/** Those of one server. */
+export class PlainConnections {
+  readonly ports: PlainPorts;
+  /** How often connections are checked for being idle. */
+  readonly checkMs: number;
+  readonly #server: Server;
+  readonly #accept: Accept;
+  readonly #open = new Map<Socket, PlainConnection>();
+  readonly #phrases = process.getBuiltinModule("node:http").STATUS_CODES;
+  #moving: PlainConnection | undefined;
+  #isOver = false;
+  #second = 0;
+  #headEnd = "";
+
+  /** Takes the place of the function with which the server accepts connections. */
+  constructor(server: Server, ports: PlainPorts) {
+    this.ports = ports;
+    this.#server = server;
+    this.#accept = server.listeners("connection")[0] as Accept;
+    const { headTimeoutMs, requestTimeoutMs, keepAliveMs } = ports.limits;
+    this.checkMs = Math.min(1000, headTimeoutMs, requestTimeoutMs, keepAliveMs);
+    if (!isNode) return;
+    server.off("connection", this.#accept);
+    server.on("connection", (socket: Socket) => {
+      if (this.#isOver || isWatched(server)) return this.#accept.call(server, socket);
+      this.#open.set(socket, new PlainConnection(socket, this));
+      socket.once("close", () => this.#open.delete(socket));
+    });
+    // What came during a long turn is read before the connections are checked.
+    const timer = setInterval(() => void setImmediate(() => this.#check()), this.checkMs).unref();
+    server.once("close", () => clearInterval(timer));
+  }
+
+  #check(): void {
+    for (const connection of this.#open.values()) connection.check();
+  }
+
+  get(socket: Socket): PlainConnection | undefined {
+    return this.#open.get(socket);
+  }
+
+  /** Those on which no part of a request has come since the last answer. The others go to Node's server. */
+  withoutRequest(): Socket[] {
+    for (const connection of this.#open.values()) if (connection.isBusy) connection.leave();
+    return [...this.#open.keys()];
+  }
+
+  /** From now on, Node's server gets all requests. */
+  leave(): void {
+    this.#isOver = true;
+    for (const connection of [...this.#open.values()]) connection.leave();
+  }
+
+  /** Ends those whose last answer has been sent. The others go to Node's server. */
+  close(): void {
+    for (const [socket, connection] of this.#open)
+      if (connection.isIdle) socket.destroy();
+      else connection.leave();
+  }
+
+  /** Gives the connection to Node's server, which then makes the response to its request. */
+  move(socket: Socket, connection: PlainConnection): void {
+    this.#open.delete(socket);
+    this.#accept.call(this.#server, socket);
+    if (!connection.isBusy) return;
+    this.#moving = connection;
+    socket.emit("data", standIn);
+  }
+
+  /** Whether this is no request of its own, but the response belongs to one that has moved. */
+  takeResponse(request: IncomingMessage, response: ServerResponse): boolean {
+    const moving = this.#moving;
+    this.#moving = undefined;
+    moving?.goOn(new NodeExchange(request, response, this.ports.exchanges));
+    return moving !== undefined;
+  }
+
+  /** The same head that Node would write. */
+  textOf({ status, headers, body }: HttpAnswer, length: number): string {
+    let text = `HTTP/1.1 ${status} ${this.#phrases[status] ?? "unknown"}\r\n`;
+    for (let i = 0; i < headers.length; i += 2) text += `${headers[i]}: ${headers[i + 1]}\r\n`;
+    return `${text}content-length: ${length}\r\n${this.#endOfHead()}${body as string}`;
+  }
+
+  #endOfHead(): string {
+    const second = Math.floor(wallMs() / 1000);
+    if (second !== this.#second) {
+      this.#second = second;
+      const keepSeconds = Math.floor(this.ports.limits.keepAliveMs / 1000);
+      this.#headEnd = `Date: ${new Date(second * 1000).toUTCString()}\r\nConnection: keep-alive\r\nKeep-Alive: timeout=${keepSeconds}\r\n\r\n`;
+    }
+    return this.#headEnd;
+  }
+}
+
+/** One object for all requests on a connection. */
+class PlainConnection implements HttpExchange {
+  readonly method = "POST";
+  readonly #socket: Socket;
+  readonly #all: PlainConnections;
+  readonly #share: ConnectionShare;
+  /** Until its body has been read. */
+  #request: PlainRequest | undefined;
+  #bodyBytes = 0;
+  /** A request has no answer yet. */
+  isBusy = false;
+  #hasServed = false;
+  #idleMs = 0;
+  /** Where the answer goes if the connection has left. */
+  #moved: NodeExchange | undefined;
+
+  constructor(socket: Socket, all: PlainConnections) {
+    this.#socket = socket;
+    this.#all = all;
+    this.#share = all.ports.exchanges.memory.shareOf(socket);
+    socket.on("data", this.#read).on("end", this.#end).on("error", ignore);
+  }
+
+  readonly #read = (data: Buffer): void => {
+    const { limits, handler } = this.#all.ports;
+    const isNext = !this.isBusy && this.#socket.writableLength === 0;
+    const request = isNext ? readPlainRequest(data, limits.maxHeaderBytes) : undefined;
+    if (request === undefined) {
+      this.leave();
+      this.#socket.emit("data", data);
+      return;
+    }
+    this.#request = request;
+    this.isBusy = this.#hasServed = true;
+    this.#idleMs = 0;
+    handler.handle(this);
+  };
+
+  readonly #end = (): void => void this.#socket.end();
+
+  /** Its last answer has been sent. */
+  get isIdle(): boolean {
+    return this.#hasServed && !this.isBusy && this.#socket.writableLength === 0;
+  }
+
+  /** Called every `checkMs`. */
+  check(): void {
+    if (this.isBusy) return;
+    const { ports, checkMs } = this.#all;
+    const { headTimeoutMs, requestTimeoutMs, keepAliveMs } = ports.limits;
+    this.#idleMs += checkMs;
+    if (this.#idleMs <= (this.#hasServed ? keepAliveMs : Math.min(headTimeoutMs, requestTimeoutMs))) return;
+    if (this.#hasServed) this.#socket.destroy();
+    else {
+      this.leave();
+      ports.onSilent(this.#socket);
+    }
+  }
+
+  leave(): void {
+    this.#socket.off("data", this.#read).off("end", this.#end).off("error", ignore);
+    this.#all.move(this.#socket, this);
+  }
+
+  goOn(moved: NodeExchange): void {
+    this.#moved = moved;
+  }
+
+  get url(): string {
+    return this.#request!.url;
+  }
+
+  get headers(): MessageHeaders {
+    return this.#request!.headers;
+  }
+
+  allHeaders(): IncomingHttpHeaders {
+    return Object.fromEntries(new Headers(this.#headerPairs()));
+  }
+
+  get head(): RequestHead {
+    const { url, headers } = this.#request!;
+    return { method: this.method, origin: `http://${headers.host}`, url, headers: this.#headerPairs() };
+  }
+
+  #headerPairs(): [string, string][] {
+    const lines = this.#request!.head.split("\r\n").slice(1, -2);
+    return lines.map((line) => {
+      const colon = line.indexOf(":");
+      return [line.slice(0, colon), line.slice(colon + 1).trim()];
+    });
+  }
+
+  readBody({ maxBytes }: BodyLimits, done: (body: Buffer | string) => void, refuse: (why: RefusedBody) => void): void {
+    const { body } = this.#request!;
+    // A Buffer that is kept until the answer costs a fifth of a turn.
+    this.#request = undefined;
+    if (body.length > maxBytes) return refuse("tooLarge");
+    if (!this.#share.take(body.length)) return refuse("noMemory");
+    this.#bodyBytes = body.length;
+    done(body);
+  }
+
+  answer(answer: HttpAnswer, isEarly = false): void {
+    const socket = this.#socket;
+    this.#share.give(this.#bodyBytes);
+    this.#bodyBytes = 0;
+    this.#request = undefined;
+    if (this.#moved === undefined && !socket.destroyed && (isEarly || !isPlain(answer))) this.leave();
+    this.isBusy = false;
+    if (this.#moved !== undefined) return this.#moved.answer(answer, isEarly);
+    if (!socket.writable) return;
+    const length = Buffer.byteLength(answer.body);
+    socket.write(this.#all.textOf(answer, length), length === answer.body.length ? "latin1" : "utf8");
+  }
+}
+
+function isPlain({ status, body }: HttpAnswer): boolean {
+  return typeof body === "string" && body.length < longBodyBytes && status !== 204 && status !== 304;
+}
+
+/** Whether a tool for tracing looks at the requests of Node's server: it wraps `emit`, or subscribes to what Node reports. */
+function isWatched(server: Server): boolean {
+  return server.emit !== EventEmitter.prototype.emit || requestBegins.hasSubscribers;
+}
+
+function ignore(): void {}

@@ -1,0 +1,98 @@
+/**
+ * Reads a request that arrives whole and has nothing unusual in its head, as nearly all do. Anything else is for Node's
+ * parser: this one takes only what both understand alike.
+ */
+import { effectsHeader } from "../effects/asking-effects.ts";
+import type { MessageHeaders } from "../http/http-exchange.ts";
+import { isHost } from "./http-head.ts";
+
+export interface PlainRequest {
+  readonly url: string;
+  readonly headers: MessageHeaders;
+  /** As it was sent. */
+  readonly head: string;
+  /** A string if it is ASCII. */
+  readonly body: Buffer | string;
+}
+
+/**
+ * Each part ends at a character that it cannot contain, so this takes one pass. A target with a fragment, a backslash, or a name
+ * that begins with a dot, is for http-head.ts to judge.
+ */
+const plainHead =
+  /^POST (?:\/(?!\.|%2[Ee])[!"$-.0-[\]-~]*)+ HTTP\/1\.1\r\n(?:[-!#$%&'*+.^_`|~0-9A-Za-z]+:[\t -~]*\r\n)+\r\n/;
+const urlStart = "POST ".length;
+const afterUrl = " HTTP/1.1".length;
+const ascii = /^[\0-\x7f]*$/;
+
+const read = [
+  "host",
+  "content-length",
+  "content-type",
+  "content-encoding",
+  "authorization",
+  "accept",
+  "idempotency-key",
+  "maceken-session",
+  "traceparent",
+  "connection",
+] as const;
+const noValues = read.map((): undefined => undefined);
+/** They say that there is more to this request, or to its connection. */
+const unusual = ["transfer-encoding", "expect", "upgrade", "proxy-connection", "trailer", "te", effectsHeader];
+const names = [...read, ...unusual];
+/** The places in `names` of those with this length. */
+const ofLength = Array.from({ length: 18 }, (_, length) =>
+  names.flatMap((name, place) => (name.length === length ? [place] : [])),
+);
+
+/** Undefined if it is not such a request, or not exactly one. */
+export function readPlainRequest(data: Buffer, maxHeadBytes: number): PlainRequest | undefined {
+  const text = data.toString("latin1", 0, maxHeadBytes);
+  if (!plainHead.test(text)) return undefined;
+  const headEnd = text.indexOf("\r\n\r\n") + 4;
+  const urlEnd = text.indexOf("\r\n") - afterUrl;
+  const values: (string | undefined)[] = [...noValues];
+  for (let at = urlEnd + afterUrl + 2; at < headEnd - 2; ) {
+    const colon = text.indexOf(":", at);
+    const end = text.indexOf("\r\n", colon);
+    const place = placeOf(text, at, colon - at);
+    if (place >= 0) {
+      if (place >= read.length || values[place] !== undefined) return undefined;
+      values[place] = text.slice(colon + 1, end).trim();
+    }
+    at = end + 2;
+  }
+  const [host, length, type, encoding, , accept, key, session, traceparent, connection = "keep-alive"] = values;
+  if (host === undefined || !isHost(host) || length !== String(data.length - headEnd)) return undefined;
+  if (connection !== "keep-alive" && connection.toLowerCase() !== "keep-alive") return undefined;
+  const body = text.slice(headEnd);
+  return {
+    url: data.toString("latin1", urlStart, urlEnd),
+    headers: {
+      host,
+      "content-length": length,
+      "content-type": type,
+      "content-encoding": encoding,
+      accept,
+      "idempotency-key": key,
+      "maceken-session": session,
+      traceparent,
+    },
+    head: text.slice(0, headEnd),
+    body: text.length === data.length && ascii.test(body) ? body : data.subarray(headEnd),
+  };
+}
+
+/** Of the name that begins here, among `names`; -1 if it is none of them. */
+function placeOf(text: string, at: number, length: number): number {
+  if (length < ofLength.length)
+    for (const place of ofLength[length]!) {
+      const name = names[place]!;
+      let i = 0;
+      // In a name, this bit only tells capital letters from small ones.
+      while (i < length && (text.charCodeAt(at + i) | 0x20) === name.charCodeAt(i)) i++;
+      if (i === length) return place;
+    }
+  return -1;
+}
