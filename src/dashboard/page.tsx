@@ -6,7 +6,7 @@ import { render, type ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import { AnsweredError, rememberToken } from "./ask.ts";
-import { focusTitle, announce, useKeptFocus } from "./hear.ts";
+import { focusTitle, announce, useKeptFocus } from "./announce.ts";
 import { levels, OverviewView } from "./overview-view.tsx";
 import { Button, Trouble } from "./parts.tsx";
 import { PeersView } from "./peers-view.tsx";

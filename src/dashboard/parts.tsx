@@ -2,7 +2,7 @@
 import { cloneElement, toChildArray, type ComponentChildren, type RefObject, type VNode } from "preact";
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { askNode, AnsweredError, type Command } from "./ask.ts";
-import { announce } from "./hear.ts";
+import { announce } from "./announce.ts";
 
 export function Trouble({ error }: { readonly error: Error | undefined }) {
   const { message, remedy } =

@@ -3,7 +3,7 @@
  * knows it. An operator types it once for each peer, and the browser keeps it.
  */
 import { useRef, useState } from "preact/hooks";
-import { announce } from "./hear.ts";
+import { announce } from "./announce.ts";
 import { Button, openPopup, Popup } from "./parts.tsx";
 import { shown } from "./words.ts";
 

@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { PeersFound } from "../node/operators/dashboard-data.ts";
 import type { PeerReport } from "../observe/state/peers.ts";
-import { announce, useKeptFocus } from "./hear.ts";
+import { announce, useKeptFocus } from "./announce.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { useAnswer } from "./use-answer.ts";

@@ -4,7 +4,7 @@ import { askNode } from "./ask.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
 import type { FoundPlace } from "../observe/state/search-state.ts";
 import type { ContainerView, Sized } from "../observe/words/view.ts";
-import { announce } from "./hear.ts";
+import { announce } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { isContainer, kindText, partsIn, previewText, Value, type Part } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";

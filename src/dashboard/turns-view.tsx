@@ -2,7 +2,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { TurnsFound } from "../node/operators/dashboard-data.ts";
 import type { TurnInWords } from "../observe/log/turn-words.ts";
-import { announce, useKeptFocus } from "./hear.ts";
+import { announce, useKeptFocus } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
 import { linkTo } from "./state-view.tsx";
 import { useAnswer } from "./use-answer.ts";

@@ -6,7 +6,7 @@ import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
 import { letterText } from "../observe/words/letter-text.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
-import { announce, useKeptFocus } from "./hear.ts";
+import { announce, useKeptFocus } from "./announce.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { useAnswer, type Asked } from "./use-answer.ts";
 import { shown, spanText, timeText } from "./words.ts";

@@ -6,7 +6,7 @@ import { messageOf } from "../base/error.ts";
 import { askOwner } from "./beat-thread.ts";
 import type { BothClocks } from "./both-clocks.ts";
 import { lookMs, type OwnerSeen, OwnerWatch } from "./claim.ts";
-import { FileCopy } from "./lay-out.ts";
+import { FileCopy } from "./working-copy.ts";
 import type { FoundDatabase, OwnedLog } from "./owned-log.ts";
 import { DatabaseSession, isOutage, unavailable } from "./session.ts";
 

@@ -22,7 +22,7 @@ import {
   rolledBack,
   withSession,
 } from "./claim.ts";
-import { FileCopy, type LaidOut, layOut } from "./lay-out.ts";
+import { FileCopy, type LaidOut, layOut } from "./working-copy.ts";
 import { Lease } from "./lease.ts";
 import { type LogUrl, parseLogUrl } from "./log-url.ts";
 import type { DatabaseSession } from "./session.ts";

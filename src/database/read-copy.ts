@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { MaceKenError } from "../base/error.ts";
 import { lockHolder } from "../log/disk/directory-lock-node.ts";
 import { hostName, processOf, withSession } from "./claim.ts";
-import { layOut } from "./lay-out.ts";
+import { layOut } from "./working-copy.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./session.ts";
 import { mostWorkingDirectories, workingPath } from "./working-directory.ts";

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { builds } from "../lib/builds.ts";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 /** The keys and values of an order that was stored by `first`, after a start with `second`. */

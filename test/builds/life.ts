@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Build as Compiler } from "../lib/builds.ts";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { run, writeRelease } from "./build-project.ts";
 import { type Build, register } from "./bundlers.ts";

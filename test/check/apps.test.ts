@@ -15,7 +15,7 @@ import {
   type WorldOptions,
   type WorldView,
 } from "#maceken/check/check.js";
-import { codeOf } from "../lib/lone-node.ts";
+import { codeOf } from "../lib/test-world.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";
 
 test("two-phase commit as services is right in every order of its turns", async (t) => {

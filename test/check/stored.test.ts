@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { always, call, check, world } from "#maceken/check/check.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Account extends Service {
   static readonly messages: Messages<Account> = { open: true, give: true, take: true };

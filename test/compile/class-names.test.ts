@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { builds } from "../lib/builds.ts";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 /** The names under which a module registers its classes. */

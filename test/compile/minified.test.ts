@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { transformSync, type TransformOptions } from "esbuild";
 import type { MaceKenError } from "#maceken/base/error.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 const program = (shop: string): string => `

@@ -11,7 +11,7 @@ import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import pg from "pg";
 import { claimLog, findLogId, withSession, type Claimed } from "#maceken/database/claim.js";
-import { layOut } from "#maceken/database/lay-out.js";
+import { layOut } from "#maceken/database/working-copy.js";
 import { parseLogUrl, type LogUrl } from "#maceken/database/log-url.js";
 import { PostgresStore } from "#maceken/database/postgres-store.js";
 import type { FileChange } from "#maceken/log/disk/mirrored-disk.js";

@@ -10,7 +10,7 @@ import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { generator } from "../lib/generator.ts";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { written } from "../lib/written.ts";
 
 class Desk extends Service {

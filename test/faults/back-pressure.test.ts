@@ -9,7 +9,7 @@ import { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 let failing = false;
 

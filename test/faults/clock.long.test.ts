@@ -10,7 +10,7 @@ import { after, test } from "node:test";
 import { app, Service, startNode, type Messages, type Timer } from "#maceken/index.js";
 import type { NodeDisk as NodeDiskType } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { until } from "../lib/until.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-clock-"));

@@ -9,7 +9,7 @@ import { app, ref, Service, type Messages } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/generator.ts";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const effects = { echo: ([item]: [item: number]) => item };
 const count = 2_000;

@@ -11,7 +11,7 @@ import { effectReports } from "#maceken/observe/state/effects.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";
 import { Supervised } from "../lib/supervised.ts";
 import { shops } from "../sim/worlds.ts";

@@ -12,7 +12,7 @@ import { longLifeMs } from "#maceken/kernel/records/run-ledger.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/generator.ts";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const effects = { echo: ([item]: [item: string]) => item };

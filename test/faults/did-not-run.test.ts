@@ -18,7 +18,7 @@ import {
 import { idOf } from "#maceken/heap/objects/mark.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
-import { type TestNode, TestWorld } from "../lib/lone-node.ts";
+import { type TestNode, TestWorld } from "../lib/test-world.ts";
 
 let isBroken = true;
 const fail = (): void => {

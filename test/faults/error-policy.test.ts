@@ -20,7 +20,7 @@ import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
-import { codeOf, TestNode, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestNode, TestWorld } from "../lib/test-world.ts";
 
 /** Tries of the bad input, in virtual time: seen from outside of the heap, since a try that fails leaves nothing in it. */
 let tries: number[] = [];

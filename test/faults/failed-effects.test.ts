@@ -8,7 +8,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref, Rejection, Service, type Messages, type Outcome } from "#maceken/index.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const effects = { charge: ([who]: [who: string]) => who, hang: (_: []) => {} };
 

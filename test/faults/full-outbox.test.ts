@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Talker extends Service {
   static readonly messages: Messages<Talker> = {

@@ -18,7 +18,7 @@ import {
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/state/payload.js";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { written } from "../lib/written.ts";
 
 const labels = { label: ([item]: [item: string]) => item };

@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import { hubApp, HubNode, nameOf, usedBytes, type Hub } from "../lib/hub.ts";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 describe("ten thousand peers", () => {
   it("F33: with one message each: at most 4 KB are kept of a peer, and idle connections close", () => {

@@ -14,7 +14,7 @@ import { app, ref, Service, startNode, type MaceNode, type Messages, type Outcom
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 import { UnrulyProxy, type Weather } from "../lib/unruly-proxy.ts";
 import { Folder } from "../cli/harness.ts";
 import { written } from "../lib/written.ts";

@@ -2,7 +2,7 @@
 import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { writeChannel } from "#maceken/kernel/records/record.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Talker extends Service {
   static readonly messages: Messages<Talker> = { say: true, hear: true };

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Talker extends Service {
   static readonly messages: Messages<Talker> = { tell: true, ask: true, hear: true };

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, Service, type Messages, type Outcome } from "#maceken/index.js";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 const outside = { echo: ([what]: [what: string]) => what };
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Rejection, Service, type Exclusive, type Messages } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 class Office extends Service {
   static readonly messages: Messages<Office> = { ask: true };

@@ -20,7 +20,7 @@ import {
 import type { Outcome } from "#maceken/base/rejection.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Bank extends Service {
   static readonly messages: Messages<Bank> = { hold: true, settle: true, release: true, never: true, fail: true };

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion, type Modules } from "../lib/program-version.ts";
 
 const program = (body: string, options = "{ version: 1 }"): string => `

@@ -15,7 +15,7 @@ import { Outbox } from "#maceken/protocol/outbox.js";
 import { OutboxWatch } from "#maceken/protocol/outbox-watch.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { written } from "../lib/written.ts";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 let failures = 0;
 class Hub extends Service {

@@ -8,7 +8,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import { controlHandler } from "#maceken/node/operators/control-commands.js";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
 

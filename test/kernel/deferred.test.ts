@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Gate extends Service {
   static readonly messages: Messages<Gate> = {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, Rejection, Service, type Deferred, type Messages, type Outcome, type Reply } from "#maceken/index.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
-import { codeOf, type TestNode, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 
 class Office extends Service {
   static readonly messages: Messages<Office> = {

@@ -12,7 +12,7 @@ import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { generator } from "../lib/generator.ts";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Maker extends Service {
   static readonly messages: Messages<Maker> = { make: true, refuse: true };

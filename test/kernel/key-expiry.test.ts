@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, Service, type Deferred, type Messages } from "#maceken/index.js";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 class Counter extends Service {
   static readonly messages: Messages<Counter> = { add: true, owe: true };

@@ -8,7 +8,7 @@ import { keyOfName, nameOfKey } from "#maceken/base/service-key.js";
 import { app, type Messages, peer, ref, Rejection, Service, watch } from "#maceken/index.js";
 import { always, call, check, world as declare } from "#maceken/check/check.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { codeOf, type TestNode, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { Random } from "../lib/random.ts";
 
 class Cart extends Service {

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { canRetry } from "#maceken/kernel/operations.js";
-import { codeOf, type TestNode, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { type Modules, programVersion } from "../lib/program-version.ts";
 
 /** Each step takes a second of the node's time. */

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, Service, type Messages } from "#maceken/index.js";
 import { generator } from "../lib/generator.ts";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const second = 1_000;

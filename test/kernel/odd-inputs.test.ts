@@ -11,7 +11,7 @@ import { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelOptions, Peering } from "#maceken/kernel/contract/kernel-options.js";
 import { protocolVersion, frameType, writeHello, type Hello } from "#maceken/protocol/frame.js";
 import { written } from "../lib/written.ts";
-import { codeOf } from "../lib/lone-node.ts";
+import { codeOf } from "../lib/test-world.ts";
 
 class Counter extends Service {
   static readonly messages: Messages<Counter> = { add: true, keep: true, say: true };

@@ -11,7 +11,7 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/generator.ts";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Talker extends Service {
   static readonly messages: Messages<Talker> = { tell: true, hear: true, ask: true };

@@ -10,7 +10,7 @@ import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { app, persistent, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { findLoss } from "#maceken/node/http/json-answer.js";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 /** Not compiled, and without anything that the heap could see. */
 const Cents = new Function(`

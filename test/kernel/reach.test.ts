@@ -5,7 +5,7 @@ import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { controlHandler } from "#maceken/node/operators/control-commands.js";
 import { metricsText } from "#maceken/observe/state/metrics.js";
 import type { PeerReport } from "#maceken/observe/state/peers.js";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Talker extends Service {
   static readonly messages: Messages<Talker> = { tell: true, hear: true };

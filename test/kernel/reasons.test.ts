@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, Service, type Messages } from "#maceken/index.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 const thrown: Record<string, [() => unknown, string]> = {
   cause: [

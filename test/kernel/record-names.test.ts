@@ -6,7 +6,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import { app, Service, type Messages } from "#maceken/index.js";
 import { RecordNames } from "#maceken/kernel/records/record-names.js";
 import { readRecord } from "#maceken/kernel/records/record.js";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Counter extends Service {
   static readonly messages: Messages<Counter> = { add: true, subtract: true };

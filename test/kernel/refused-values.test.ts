@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, MaceKenError, ref, Rejection, Service, type Messages } from "#maceken/index.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Item {
   n = 1;

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, nodeOf, ref, Service, serviceOf, type Duration, type Messages, type Schedule } from "#maceken/index.js";
 import { timerReports } from "#maceken/observe/state/timers.js";
-import { codeOf, TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Diary extends Service {
   static readonly messages: Messages<Diary> = { every: true, schedule: true, wait: true, where: true };

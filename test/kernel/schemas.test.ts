@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { runInNewContext } from "node:vm";
 import { z } from "zod";
 import { app, Service, type Messages } from "#maceken/index.js";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 const answering = (validate: (value: unknown) => unknown) =>
   ({ "~standard": { version: 1, vendor: "test", validate } }) as never;

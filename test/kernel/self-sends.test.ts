@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { app, Rejection, Service, type Messages, type Reply } from "#maceken/index.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Lone extends Service {
   static readonly messages: Messages<Lone> = { start: true, refuse: true, keep: true, use: true, drop: true };

@@ -19,7 +19,7 @@ import {
   type Reply,
   type Timer,
 } from "#maceken/index.js";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 /** Not durable. */
 const waitFor = async (reply: PromiseLike<unknown>): Promise<unknown> => await reply;

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
 import { isMarked } from "../lib/marks.ts";
-import { TestWorld, codeOf, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, codeOf, type TestNode } from "../lib/test-world.ts";
 import { programVersion, type Modules } from "../lib/program-version.ts";
 
 const service = (body: string, options = "{ version: 1 }", name = "Bank"): string => `

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, type Deferred, Service, type Messages } from "#maceken/index.js";
 import { callerOf } from "#maceken/node/process/user.js";
-import { codeOf, TestWorld } from "../lib/lone-node.ts";
+import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 interface User {
   readonly id: string;

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { TestWorld, codeOf, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, codeOf, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 const version = (number: number, bank: string, more = "", services = ""): string => `

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { controlHandler } from "#maceken/node/operators/control-commands.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Teller extends Service {
   static readonly messages: Messages<Teller> = { tell: true };

@@ -13,7 +13,7 @@ import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
 import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/process/failing-handlers.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Shop extends Service {
   static readonly messages: Messages<Shop> = {

@@ -7,7 +7,7 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelLoader } from "#maceken/kernel/start/kernel-loader.js";
 import { MessagesOfPeers } from "#maceken/observe/log/messages-of-peers.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Shelf extends Service {
   static messages: Messages<Shelf> = { put: true, take: true, tell: true };

@@ -8,7 +8,7 @@ import { inspectState } from "#maceken/observe/state/inspect.js";
 import { printService, printView } from "#maceken/observe/words/print-view.js";
 import { printPending } from "#maceken/observe/state/pending.js";
 import type { ContainerView } from "#maceken/observe/words/view.js";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 function node(fields: string, born = ""): TestNode {

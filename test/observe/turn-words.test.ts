@@ -10,7 +10,7 @@ import { KernelLoader } from "#maceken/kernel/start/kernel-loader.js";
 import { span } from "#maceken/base/span.js";
 import { TurnWords, type TurnInWords } from "#maceken/observe/log/turn-words.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
 
 /** A program whose service does `bodies`, each as a method. */

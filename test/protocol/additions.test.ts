@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { plantAddition } from "../lib/addition.ts";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 
 class Counter extends Service {
   static readonly messages: Messages<Counter> = { pass: true, add: true };

@@ -11,7 +11,7 @@ import { firstOptionalFrame, frameType, protocolVersion, writeHello, type Hello 
 import { encodeArguments, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
 import { decodeArgumentValues } from "#maceken/node/http/http-protocol.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
-import { TestWorld, type TestNode } from "../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { written } from "../lib/written.ts";
 
 class Counter extends Service {

@@ -10,7 +10,7 @@ import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { app, ref, Rejection, Service, type Messages } from "#maceken/index.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import { TestWorld } from "../lib/lone-node.ts";
+import { TestWorld } from "../lib/test-world.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
 import { written } from "../lib/written.ts";
 

@@ -16,7 +16,7 @@ import {
   type WorldOptions,
 } from "maceken/sim";
 import { Chord, foundersOf, Swim, type MemberNews, type SwimApi } from "maceken/services";
-import { TestWorld } from "../../lib/lone-node.ts";
+import { TestWorld } from "../../lib/test-world.ts";
 import {
   accuracy,
   agreement,

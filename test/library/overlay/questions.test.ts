@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, Service, type Messages } from "maceken";
 import { Chord, foundersOf } from "maceken/services";
-import { TestWorld, type TestNode } from "../../lib/lone-node.ts";
+import { TestWorld, type TestNode } from "../../lib/test-world.ts";
 
 class Talker extends Service {
   static readonly messages: Messages<Talker> = { fill: true, hear: true };
