@@ -114,7 +114,7 @@ describe("rooms and imports", () => {
     holds(importRule);
     finds(
       importRule,
-      { "src/heap/images/heap.ts": 'import { Service } from "../service/service.ts";' },
+      { "src/heap/heap.ts": 'import { Service } from "../service/service.ts";' },
       /heap may not import service/,
     );
     finds(
@@ -130,7 +130,7 @@ describe("rooms and imports", () => {
     );
     finds(
       importRule,
-      { "src/log/format/scan.ts": 'type Kernel = import("../kernel/kernel.ts").Kernel;' },
+      { "src/log/scan.ts": 'type Kernel = import("../kernel/kernel.ts").Kernel;' },
       /log may not import kernel/,
     );
     finds(importRule, { "src/base/error.ts": 'import "../index.ts";' }, /base may not import index/);
@@ -149,7 +149,7 @@ describe("rooms and imports", () => {
   });
 
   test("packages are imported only where they belong, and none is carried for nothing", () => {
-    finds(importRule, { "src/heap/images/heap.ts": 'import { z } from "zod";' }, /not a package for heap/);
+    finds(importRule, { "src/heap/heap.ts": 'import { z } from "zod";' }, /not a package for heap/);
     finds(importRule, { "src/node/node.ts": 'import { parseSync } from "oxc-parser";' }, /not a package for node/);
     const imported = new Set(source.flatMap((file) => importsOf(file).map(({ specifier }) => specifier)));
     const carried = Object.keys(manifest.dependencies).filter(
@@ -257,7 +257,7 @@ describe("the pure rooms", () => {
     assert.deepEqual(
       purityRule([
         { path: "src/node/a.ts", text: "Date.now()" },
-        { path: "src/log/disk/disk-node.ts", text: "Date.now()" },
+        { path: "src/log/disk-node.ts", text: "Date.now()" },
       ]),
       [],
     );

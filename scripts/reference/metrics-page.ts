@@ -2,7 +2,7 @@
 import { Histogram, Histograms } from "#maceken/base/histogram.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
-import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
+import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
 import { metricsText } from "#maceken/observe/state/metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
@@ -21,10 +21,10 @@ export function newKernel(): Kernel {
 
 export function metricsPage(): string {
   const kernel = newKernel();
-  kernel.channels.demand("auction");
+  kernel.channels.getOrCreate("auction");
   const times = new Histograms();
   times.of("bank.open").add(1);
-  const { progress: archive } = new ArchiveHold();
+  const { progress: archive } = new KeptForArchive();
   const log = { counters: noCounts(), liveBytes: 0, reserved: true, syncTimes: new Histogram(), archive } as never;
   return metricsText(kernel, {
     unanswered: 0,

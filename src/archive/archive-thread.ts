@@ -4,7 +4,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
-import type { ArchiveProgress } from "../log/disk/archive-hold.ts";
+import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { openStore } from "./archive-location.ts";
 import { ArchiveWriter } from "./archive-writer.ts";

@@ -1,6 +1,6 @@
 /**
  * The archive of a node that runs in this process: checks where it is to be, starts the thread that writes it when the node is ready, and tells the
- * operator when it is in trouble. The log keeps what the thread has not read yet (log/disk/archive-hold.ts).
+ * operator when it is in trouble. The log keeps what the thread has not read yet (log/disk/kept-for-archive.ts).
  */
 import { Worker } from "node:worker_threads";
 import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";
@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
-import { ArchiveHold } from "../log/disk/archive-hold.ts";
+import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
 import { openStore } from "./archive-location.ts";
 import type { FromThread, ThreadData, ToThread } from "./archive-thread.ts";
 
@@ -33,7 +33,7 @@ const leastKeepMs = 3_600_000;
 const lastMs = 2_000;
 
 export class Archiving {
-  readonly hold = new ArchiveHold();
+  readonly hold = new KeptForArchive();
   readonly #location: string;
   readonly #keepMs: number | undefined;
   readonly #onNote: (note: Note) => void;
@@ -119,7 +119,7 @@ export class Archiving {
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
   }
 
-  #reached(progress: ArchiveHold["progress"]): void {
+  #reached(progress: KeptForArchive["progress"]): void {
     this.hold.reached(progress);
     const { trouble } = progress;
     if ((trouble !== null) === this.#isInTrouble) return;

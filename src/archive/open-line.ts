@@ -8,7 +8,7 @@ import { wallMs } from "../base/timers-node.ts";
 import { Reader } from "../codec/reader.ts";
 import { turnsIn } from "../kernel/records/record.ts";
 import { readSnapshotBeginning } from "../kernel/start/kernel-loader.ts";
-import type { ArchiveProgress } from "../log/disk/archive-hold.ts";
+import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
 import { closeFile, pathIn, type Disk } from "../log/disk/disk.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { alignFrame, frameHeaderBytes } from "../log/format/group-format.ts";

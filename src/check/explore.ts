@@ -3,7 +3,7 @@
  * do. Reports progress, stops when it is asked to, and makes a trace of the violation that was found.
  */
 import { seededChance } from "../sim/time/seeded-chance.ts";
-import { installGuards } from "../sim/time/turn-guards.ts";
+import { installTraps } from "../sim/time/turn-traps.ts";
 import { hasToBeReached, type WorldDefinition } from "../sim/world/world-definition.ts";
 import type { AppModel } from "./world/app-model.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
@@ -21,7 +21,7 @@ const statesOnOneCore = 50_000;
 
 /** `cores`: the cores that may share the search. Errors: those of `check`; with `cores` also MK_CORE_FAILED. */
 export async function explore(definition: WorldDefinition, options: CheckOptions, cores?: Cores): Promise<CheckResult> {
-  const remove = installGuards();
+  const remove = installTraps();
   try {
     const { walk } = options;
     const isShared = cores !== undefined && cores.count > 1 && walk === undefined && canBeShared(definition, options);

@@ -58,7 +58,7 @@ export class Lease {
   }
 
   /** Whether it holds, and nothing waits for it. */
-  get isHeld(): boolean {
+  get isOurs(): boolean {
     return this.#waiting.length === 0 && this.#isInTime;
   }
 
@@ -75,8 +75,8 @@ export class Lease {
   }
 
   /** Runs the action while the lease holds: now, when it holds again, or never. */
-  whenHeld(action: () => void): void {
-    if (this.isHeld) action();
+  whenOurs(action: () => void): void {
+    if (this.isOurs) action();
     else if (this.#lost === undefined) this.#waiting.push(action);
   }
 

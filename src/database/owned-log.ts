@@ -181,12 +181,12 @@ export class OwnedLog implements Ownership {
     write: (running) => log.#own?.running.write(running),
   }))(this);
 
-  get isHeld(): boolean {
-    return this.#owned.lease.isHeld;
+  get isOurs(): boolean {
+    return this.#owned.lease.isOurs;
   }
 
-  whenHeld(action: () => void): void {
-    this.#own!.lease.whenHeld(action);
+  whenOurs(action: () => void): void {
+    this.#own!.lease.whenOurs(action);
   }
 
   /** Calls back with the reason when the node must end at once, because it does not own the log any more. */
@@ -264,7 +264,7 @@ export class OwnedLog implements Ownership {
     await new Promise<void>((done) => disk.flush(() => done()));
     // Answers that waited for the lease have left when it holds.
     await new Promise<void>((done) => {
-      lease.whenHeld(done);
+      lease.whenOurs(done);
       lease.whenLost((error) => {
         this.#whenLost?.(error);
         done();

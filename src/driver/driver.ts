@@ -88,14 +88,14 @@ export class Driver {
     this.#begun = true;
     this.#begunTurn = kernel.executed;
     this.#onBegun = begun;
-    this.#guard(() => this.#perform(effects));
+    this.#orFail(() => this.#perform(effects));
     this.#drain();
-    this.#guard(() => this.#flush(true));
+    this.#orFail(() => this.#flush(true));
     if (kernel.options.audit === "rolling")
       this.#audit = new RollingAudit(
         kernel,
         this.#ports.scheduler,
-        (action) => this.#guard(action),
+        (action) => this.#orFail(action),
         () => this.step({ kind: "tick" }),
       );
     this.#considerBegun();
@@ -161,13 +161,13 @@ export class Driver {
     if (this.#stepping || !this.#begun || this.#resting) return;
     this.#drain();
     if (more) this.#queueFlush();
-    else this.#guard(() => this.#flush(true));
+    else this.#orFail(() => this.#flush(true));
   }
 
   #drain(): void {
     if (this.#stepping) return;
     this.#stepping = true;
-    this.#guard(() => {
+    this.#orFail(() => {
       this.#takeGathered();
       for (let i = 0; i < this.#inputs.length; i++) this.#perform(this.#kernelStep(this.#inputs[i]!));
     });
@@ -180,7 +180,7 @@ export class Driver {
   #takeGathered(): void {
     const last = this.#gathered.pop();
     if (last === undefined) return;
-    for (const request of this.#gathered) this.#node.kernel.join(request);
+    for (const request of this.#gathered) this.#node.kernel.addRequest(request);
     this.#gathered = [];
     this.#perform(this.#kernelStep(last));
   }
@@ -196,7 +196,7 @@ export class Driver {
    * The door of the driver. A failed assertion, or any other unforeseen error, ends the node: going on could break its
    * guarantees.
    */
-  #guard(action: () => void): void {
+  #orFail(action: () => void): void {
     if (this.#failed) return;
     try {
       leaveUnknownContext(action);
@@ -275,8 +275,8 @@ export class Driver {
         case "answer": {
           const { ownership } = this.#ports;
           // To be durable is not enough: what a turn has only read may be outdated.
-          if (ownership === undefined || ownership.isHeld) this.answer(effect.request, effect.outcome);
-          else ownership.whenHeld(() => this.#guard(() => this.answer(effect.request, effect.outcome)));
+          if (ownership === undefined || ownership.isOurs) this.answer(effect.request, effect.outcome);
+          else ownership.whenOurs(() => this.#orFail(() => this.answer(effect.request, effect.outcome)));
           break;
         }
         case "outside":
@@ -311,7 +311,7 @@ export class Driver {
     } catch (error) {
       if (!isExhaustion(error)) throw error;
       this.#ports.scheduler.after(readAgainMs, () => {
-        if (blocks.isKept(block)) this.#guard(() => this.#readBlock(block));
+        if (blocks.isKept(block)) this.#orFail(() => this.#readBlock(block));
       });
     }
   }
@@ -321,7 +321,7 @@ export class Driver {
     const { ownership, scheduler } = this.#ports;
     const dial = (): void => void (this.#failed || this.#node.transport.dial(peer, address));
     // A peer gives up its other connection to this node, which may be that of the new owner.
-    const dialAsOwner = ownership === undefined ? dial : () => ownership.whenHeld(dial);
+    const dialAsOwner = ownership === undefined ? dial : () => ownership.whenOurs(dial);
     if (delayMs === 0) dialAsOwner();
     else scheduler.after(delayMs, dialAsOwner);
   }
@@ -348,7 +348,7 @@ export class Driver {
   #queueFlush(): void {
     const { log } = this.#node;
     if (log === null) return;
-    if (log.shouldBeginGroup()) this.#guard(() => this.#flush(false));
+    if (log.shouldBeginGroup()) this.#orFail(() => this.#flush(false));
     this.#queueRound();
   }
 
@@ -358,7 +358,7 @@ export class Driver {
     this.#ports.scheduler.nextRound(() => {
       this.#roundQueued = false;
       if (this.#gathered.length > 0 && !this.#resting) this.#drain();
-      this.#guard(() => this.#flush(true));
+      this.#orFail(() => this.#flush(true));
     });
   }
 
@@ -388,7 +388,7 @@ export class Driver {
       this.#markTimer = undefined;
       const { log } = this.#node;
       if (log === null || this.#failed) return;
-      if (log.idle) this.#guard(() => log.markDurable());
+      if (log.idle) this.#orFail(() => log.markDurable());
       else this.#armMark();
     });
   }
@@ -421,9 +421,9 @@ export class Driver {
       log,
       scheduler: this.#ports.scheduler,
       policy: this.#snapshotPolicy,
-      lighten: () => this.step({ kind: "lighten" }),
+      spillMessages: () => this.step({ kind: "spillMessages" }),
       isStopped: () => this.#failed || this.keepsSegments,
-      guard: (action) => this.#guard(action),
+      guard: (action) => this.#orFail(action),
       done: (error) => this.#snapshotDone(log, error),
     });
   }
@@ -451,22 +451,22 @@ export class Driver {
   end(): void {
     if (!this.#begun || this.#resting) return;
     this.#drain();
-    this.#guard(() => this.#perform(this.#node.kernel.end(this.#ports.clock.now())));
-    this.#guard(() => this.#flush(false));
+    this.#orFail(() => this.#perform(this.#node.kernel.end(this.#ports.clock.now())));
+    this.#orFail(() => this.#flush(false));
   }
 
   /** Call it after `end`, when everything is durable: from now on the node does nothing, and its log may be closed. */
-  rest(): void {
+  suspend(): void {
     this.#resting = true;
   }
 
   /** Continues after `rest`, with the log opened again. */
-  goOn(log: TurnLog): void {
+  resume(log: TurnLog): void {
     this.#node = { ...this.#node, log };
     this.#resting = false;
-    this.#guard(() => this.#perform(this.#node.kernel.goOn(this.#ports.clock.now())));
+    this.#orFail(() => this.#perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
     this.#drain();
-    this.#guard(() => this.#flush(true));
+    this.#orFail(() => this.#flush(true));
   }
 
   /** Null if the node keeps none, and before `begin`. */

@@ -49,10 +49,10 @@ export interface EffectRunner {
 
 /** Where another process may take over the node's log while this one still runs. */
 export interface Ownership {
-  /** Whether `whenHeld` would run an action now. */
-  readonly isHeld: boolean;
+  /** Whether `whenOurs` would run an action now. */
+  readonly isOurs: boolean;
   /** Runs the action once it is certain that nobody had taken over when this was called: now, later, or never. */
-  whenHeld(action: () => void): void;
+  whenOurs(action: () => void): void;
   /** Why requests are refused at the moment; undefined when they are accepted. */
   readonly lack: string | undefined;
 }

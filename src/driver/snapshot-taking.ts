@@ -24,8 +24,8 @@ export interface SnapshotTakingPorts {
   readonly log: TurnLog;
   readonly scheduler: Scheduler;
   readonly policy: SnapshotPolicy;
-  /** Steps the kernel with the input "lighten". */
-  lighten(): void;
+  /** Steps the kernel with the input "spillMessages". */
+  spillMessages(): void;
   isStopped(): boolean;
   /** Runs an action whose error ends the node. */
   guard(action: () => void): void;
@@ -44,7 +44,7 @@ export class SnapshotTaking {
   constructor(ports: SnapshotTakingPorts) {
     this.#ports = ports;
     // Do not begin within a step: its records must have reached the log.
-    ports.scheduler.nextRound(() => this.#next(() => this.#lighten()));
+    ports.scheduler.nextRound(() => this.#next(() => this.#spillMessages()));
   }
 
   /** Runs the next action, unless the node has stopped. Gives up if the node has stopped, or stops in this action. */
@@ -61,10 +61,10 @@ export class SnapshotTaking {
     this.#ports.done(null);
   }
 
-  #lighten(): void {
-    this.#ports.lighten();
-    if (this.#ports.kernel.isHeavy && ++this.#lightened < lightenedBlocks)
-      this.#ports.scheduler.nextRound(() => this.#next(() => this.#lighten()));
+  #spillMessages(): void {
+    this.#ports.spillMessages();
+    if (this.#ports.kernel.hasMessagesToSpill && ++this.#lightened < lightenedBlocks)
+      this.#ports.scheduler.nextRound(() => this.#next(() => this.#spillMessages()));
     else if (!this.#ports.isStopped()) this.#begin();
   }
 

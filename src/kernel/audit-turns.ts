@@ -28,7 +28,7 @@ export function auditSlice(kernel: AuditPorts, maxObjects: number): boolean {
   if (audit === undefined || options.audit !== "rolling") return false;
   audit.slice(maxObjects);
   for (const write of audit.takeFound()) {
-    const { code, message, remedy, details } = heap.report(write);
+    const { code, message, remedy, details } = heap.untrackedWriteError(write);
     counters.untrackedWrites++;
     kernel.note({ level: "error", code, message, fields: { remedy, ...(details as object) } });
   }
@@ -39,5 +39,5 @@ export function auditSlice(kernel: AuditPorts, maxObjects: number): boolean {
 export function auditWhole({ heap, heap: { audit }, options }: Omit<AuditPorts, "note">): void {
   if (options.audit !== "full") return;
   audit!.everything();
-  for (const write of audit!.takeFound()) throw heap.report(write);
+  for (const write of audit!.takeFound()) throw heap.untrackedWriteError(write);
 }

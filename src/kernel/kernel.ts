@@ -14,7 +14,7 @@ import type { Channel } from "../protocol/channel.ts";
 import { OutboxWatch } from "../protocol/outbox-watch.ts";
 import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
 import { TurnExecutor, type TurnResult } from "../turn/executor.ts";
-import type { WakeUpWork } from "../turn/birth-and-restart.ts";
+import type { RestartWork } from "../turn/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
 import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
@@ -22,9 +22,9 @@ import { auditSlice, auditWhole } from "./audit-turns.ts";
 import { ChannelRestarts } from "./peers/channel-restarts.ts";
 import { ChannelTable } from "./records/channel-table.ts";
 import { ClockKeeper } from "./waiting/clock-keeper.ts";
-import { expireKeys, ExternalRequests, heldBackOutcome, oldestKeyAt } from "./requests/client-requests.ts";
+import { expireKeys, ClientRequests, heldBackOutcome, oldestKeyAt } from "./requests/client-requests.ts";
 import type { Attempt } from "./contract/crash-note.ts";
-import { DeadlyInputs, nothingRuns, type TurnGuard } from "./start/deadly-inputs.ts";
+import { DeadlyInputs, nothingRuns, type StartGuard } from "./start/deadly-inputs.ts";
 import { KernelClock, type TimeOfStep } from "./time/kernel-clock.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { ExternalRequest, KernelInput } from "./contract/kernel-input.ts";
@@ -35,7 +35,7 @@ import {
   type KernelLimits,
   type KernelOptions,
 } from "./contract/kernel-options.ts";
-import { LifeLedger, type LifeEvent } from "./records/run-ledger.ts";
+import { RunLedger, type RunEvent } from "./records/run-ledger.ts";
 import { runOf } from "./waiting/input-names.ts";
 import { Intake } from "./requests/intake.ts";
 import { operationTurn } from "./operations.ts";
@@ -87,9 +87,9 @@ export class Kernel {
   };
   readonly executor: TurnExecutor;
   readonly queue: TurnQueue;
-  readonly ledger = new LifeLedger();
+  readonly ledger = new RunLedger();
   /** Decides which inputs may run after a start, and lets nothing run once the node is stopped; undefined otherwise. */
-  guard: TurnGuard | undefined;
+  guard: StartGuard | undefined;
   /** The number of the last executed turn, and of the last durable one (K7). */
   executed = 0;
   durable = 0;
@@ -97,7 +97,7 @@ export class Kernel {
   lastId = 0;
   #effects: KernelEffect[] = [];
   readonly recorder: TurnCommit;
-  readonly #external: ExternalRequests;
+  readonly #external: ClientRequests;
   readonly #intake: Intake;
   readonly #unsynced: UnsyncedTurns<Output>;
   readonly #clockKeeper = new ClockKeeper(this);
@@ -105,8 +105,8 @@ export class Kernel {
   readonly restarts: ChannelRestarts;
   #alarmAt: number | undefined;
   #nextHousekeeping = 0;
-  /** After the input "lighten": more messages that wait for peers should leave memory before a snapshot. */
-  isHeavy = false;
+  /** After the input "spillMessages": more messages that wait for peers should leave memory before a snapshot. */
+  hasMessagesToSpill = false;
   #running = false;
 
   constructor(options: KernelOptions) {
@@ -148,16 +148,16 @@ export class Kernel {
       answer: (request, outcome) => this.#hold({ kind: "answer", request, outcome }),
       addSystem: (input) => this.queue.addSystem(input),
     });
-    this.#external = new ExternalRequests(this.limits, this.#answers, options.app);
+    this.#external = new ClientRequests(this.limits, this.#answers, options.app);
     this.#unsynced = new UnsyncedTurns(this.limits.unsyncedBytes);
     this.#intake = new Intake(this.outboxes, this.limits.maxWaitingRequests, (note) => this.note(note));
     this.peers = new Peers(this, (effect) => void this.#effects.push(effect));
     this.restarts = new ChannelRestarts(this);
-    this.recorder = new TurnCommit(this.channels, this.clock, (channel) => this.#unsynced.holdChannel(channel));
+    this.recorder = new TurnCommit(this.channels, this.clock, (channel) => this.#unsynced.addChannel(channel));
     this.queue = new TurnQueue({
       external: this.#external,
       watch: options.watch,
-      takesRequests: () => this.#intake.lack === undefined,
+      takesRequests: () => this.#intake.memoryShortage === undefined,
       isPutOff: (method) => this.executor.isPutOff(method),
       maxAsideBytes: this.limits.inboxMemoryBytes,
       state: () => this.state,
@@ -208,7 +208,7 @@ export class Kernel {
   resume(
     time: TimeOfStep,
     recorded: { readonly now: number; readonly skew: number },
-    work: WakeUpWork,
+    work: RestartWork,
   ): KernelEffect[] {
     const keepTime = this.#clockKeeper.resume(time, recorded);
     this.recorder.resume({ ...recorded, lastId: this.lastId });
@@ -221,11 +221,11 @@ export class Kernel {
     const began = { kind: "began", counts: this.#countDeath() } as const;
     this.executed++;
     this.recorder.begin();
-    const beginNewLife = (): void => {
+    const adoptIncarnation = (): void => {
       keepTime();
-      work.beginNewLife();
+      work.adoptIncarnation();
     };
-    const result = this.executor.restart(this.recorder.writer, this.#turnClock(), { ...work, beginNewLife });
+    const result = this.executor.restart(this.recorder.writer, this.#turnClock(), { ...work, adoptIncarnation });
     this.#record(result, undefined, began);
     // Like turns, they wait for the record that says that this run has begun: otherwise one that ends it at once would
     // never be counted.
@@ -241,7 +241,7 @@ export class Kernel {
     const found = ledger.ended ? undefined : options.crashNote?.found;
     if (found === undefined) return false;
     this.note(deathNote(found, ledger.deaths.get(found.input) ?? 0, this.limits.deathsBeforeParked));
-    if (ledger.attempt?.input !== found.input) this.noteLife({ kind: "attempt", attempt: found });
+    if (ledger.attempt?.input !== found.input) this.noteRun({ kind: "attempt", attempt: found });
     return true;
   }
 
@@ -268,14 +268,14 @@ export class Kernel {
     if (!this.#running || !this.options.durable) return [];
     this.clock.advance(time);
     this.guard = nothingRuns;
-    this.noteLife({ kind: "ended" });
+    this.noteRun({ kind: "ended" });
     return this.#endStep();
   }
 
   /** Continues after `end`, because no other process has begun. */
-  goOn(time: TimeOfStep): KernelEffect[] {
+  continueAfterEnd(time: TimeOfStep): KernelEffect[] {
     this.clock.advance(time);
-    this.noteLife({ kind: "began", counts: false });
+    this.noteRun({ kind: "began", counts: false });
     this.guard = new DeadlyInputs(this, undefined);
     return this.#endStep();
   }
@@ -321,11 +321,11 @@ export class Kernel {
         this.#answers.haveRead(input.file, input.bytes);
         break;
       case "memory":
-        this.#intake.lack = input.lack;
+        this.#intake.memoryShortage = input.lack;
         if (input.lack === undefined) this.queue.wakeChannels();
         break;
-      case "lighten":
-        this.isHeavy = this.storage.lighten(this.channels.outboxes());
+      case "spillMessages":
+        this.hasMessagesToSpill = this.storage.spillMessages(this.channels.outboxes());
         break;
       case "request":
         this.#request(input);
@@ -375,7 +375,7 @@ export class Kernel {
   }
 
   /** Adds a request to the next step, which has to follow at once. That takes less time than a step for each. */
-  join(request: ExternalRequest): void {
+  addRequest(request: ExternalRequest): void {
     this.#request(request);
   }
 
@@ -497,7 +497,7 @@ export class Kernel {
     return result;
   }
 
-  #givesUp(effectKey: string): LifeEvent {
+  #givesUp(effectKey: string): RunEvent {
     return { kind: "parked", attempt: runOf(this.state.effects.get(effectKey)!) };
   }
 
@@ -513,7 +513,7 @@ export class Kernel {
   }
 
   /** Writes a record that contains only this event. */
-  noteLife(event: LifeEvent): void {
+  noteRun(event: RunEvent): void {
     this.recorder.begin();
     this.executed++;
     this.counters.records++;
@@ -524,7 +524,7 @@ export class Kernel {
     lastId: number,
     messages: readonly OutgoingMessage[],
     consumed: Channel | undefined,
-    event: LifeEvent | undefined,
+    event: RunEvent | undefined,
   ): void {
     const before = this.recorder.recorded.now;
     this.recorder.commit(this.executed, lastId, messages, consumed, event);
@@ -532,7 +532,7 @@ export class Kernel {
   }
 
   /** Completes the turn. A committed turn gets its record; one that only read gives its number back. */
-  #record(result: TurnResult, consumed: Channel | undefined, event?: LifeEvent): void {
+  #record(result: TurnResult, consumed: Channel | undefined, event?: RunEvent): void {
     assert(result.kind !== "failed", "a failed turn was undone");
     const { outputs } = result;
     if (result.kind === "committed") {

@@ -9,7 +9,7 @@ import { declareTables } from "../turn/state/node-state.ts";
 import { noteRetried } from "../turn/returned-work.ts";
 import type { Operation } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
-import type { LifeEvent } from "./records/run-ledger.ts";
+import type { RunEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import type { KernelLoader } from "./start/kernel-loader.ts";
 import type { SystemInput } from "./waiting/turn-queue.ts";
@@ -17,7 +17,7 @@ import type { SystemInput } from "./waiting/turn-queue.ts";
 export class StoppedKernel {
   readonly #kernel: Kernel;
   /** Goes into the first record. */
-  #event: LifeEvent | undefined;
+  #event: RunEvent | undefined;
 
   /** Call it after `finishForInspection`. */
   constructor(kernel: Kernel, { recorded }: Pick<KernelLoader, "recorded">) {

@@ -71,7 +71,7 @@ export class Channel {
   readonly traces = { sent: new MessageTraces(), received: new MessageTraces() };
   #beginnings = 0;
   /** A turn of the current step has sent or consumed a message. */
-  isHeld = false;
+  hasNewMarks = false;
   readonly #inboxes: InboxShare;
 
   constructor(peer: string, watch: OutboxWatch, inboxes: InboxShare) {
@@ -125,8 +125,8 @@ export class Channel {
   // ---- durability
 
   /** At the end of a step: returns how far the channel is once the step's turns are durable. */
-  hold(): ChannelMarks {
-    this.isHeld = false;
+  takeMarks(): ChannelMarks {
+    this.hasNewMarks = false;
     return { channel: this, beginnings: this.#beginnings, sent: this.sent, executed: this.executed };
   }
 

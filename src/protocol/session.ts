@@ -32,9 +32,9 @@ export class Session {
   /** The peer's name, as far as this side can tell: this side dialled it, or the other side gave it and may use it. */
   peer: string | undefined;
   /** The peer's last greeting. */
-  heard: Hello | undefined;
+  peerGreeting: Hello | undefined;
   /** This side's last greeting. */
-  said: Hello | undefined;
+  ownGreeting: Hello | undefined;
   readonly output = new Writer(512);
   /** The next message to transmit on this connection. */
   #cursor = 0;
@@ -74,7 +74,7 @@ export class Session {
   }
 
   hello(hello: Hello): void {
-    this.said = hello;
+    this.ownGreeting = hello;
     this.#frame(() => writeHello(this.output, hello));
   }
 
@@ -82,7 +82,7 @@ export class Session {
   open(channel: Channel, peer: Hello): void {
     this.channel = channel;
     this.#cursor = Math.max(peer.received, channel.acknowledged) + 1;
-    this.#acknowledgementSent = this.said!.consumed;
+    this.#acknowledgementSent = this.ownGreeting!.consumed;
     channel.peerMaxMessageBytes = peer.maxMessageBytes;
     this.#acknowledge(0);
   }

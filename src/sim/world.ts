@@ -28,7 +28,7 @@ import { SimulatedNetwork } from "./machines/simulated-network.ts";
 import type { SimulatedProcess, Tampering } from "./machines/simulated-process.ts";
 import { Timeline, type TraceLine } from "./time/timeline.ts";
 import { TurnHistory } from "./judges/turn-history.ts";
-import { installGuards } from "./time/turn-guards.ts";
+import { installTraps } from "./time/turn-traps.ts";
 import { drawClock, type WorldSettings } from "./machines/world-settings.ts";
 import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/world-definition.ts";
 
@@ -279,7 +279,7 @@ export class World {
 
   /** Runs the world to its end. Throws any error that a constructor or a property throws. */
   async run(): Promise<void> {
-    const remove = installGuards();
+    const remove = installTraps();
     try {
       const {
         choices,

@@ -8,7 +8,7 @@ import type { Outcome } from "../base/rejection.ts";
 import type { Peering } from "../kernel/contract/kernel-options.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import { deadLetterReports, type DeadLetterReport } from "../node/operators/dead-letters.ts";
-import { LateHttp } from "../node/running/lazy-http.ts";
+import { LazyHttp } from "../node/running/lazy-http.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { DiskFaults } from "../sim/machines/disk-faults.ts";
@@ -77,7 +77,7 @@ export class NodeUnderTest {
   /** The start that follows a crash. */
   #restart: { cancelled: boolean } | undefined;
   readonly #system: SystemPorts;
-  readonly #edges = new WeakMap<SimulatedProcess, LateHttp>();
+  readonly #edges = new WeakMap<SimulatedProcess, LazyHttp>();
   /** Dead letters that the test has asked for. */
   readonly #known = new Set<number>();
 
@@ -238,9 +238,9 @@ export class NodeUnderTest {
     return (await edge.load()).fetch(request);
   }
 
-  #edgeOf(process: SimulatedProcess): LateHttp {
+  #edgeOf(process: SimulatedProcess): LazyHttp {
     const { kernel } = process;
-    return new LateHttp({
+    return new LazyHttp({
       app: this.#app,
       kernel,
       submit: (request, answered) => void this.submit(request, false).then(answered),

@@ -9,7 +9,7 @@ import { MaceKenError, messageOf } from "../base/error.ts";
 import { clearTimeout, setImmediate } from "../base/timers-node.ts";
 import { SimulatedCrash } from "../sim/machines/memory-disk.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
-import { installGuards, withGuards } from "../sim/time/turn-guards.ts";
+import { installTraps, withTraps } from "../sim/time/turn-traps.ts";
 import { afterPatience } from "./patience.ts";
 import type { Next } from "./what-is-next.ts";
 
@@ -52,7 +52,7 @@ export class Progress {
   #isYielding = false;
   #isOver = false;
   #patience: NodeJS.Timeout | undefined;
-  readonly #removeGuards = installGuards();
+  readonly #removeTraps = installTraps();
   /** Why the system cannot go on. */
   failure: Error | undefined;
   /** The test knows of the failure. */
@@ -104,12 +104,12 @@ export class Progress {
 
   /** Runs code that may run turns: there, Date and Math.random belong to the system. */
   within<T>(run: () => T): T {
-    return withGuards(run);
+    return withTraps(run);
   }
 
   end(): void {
     this.#isOver = true;
-    this.#removeGuards();
+    this.#removeTraps();
     clearTimeout(this.#patience);
   }
 

@@ -21,7 +21,7 @@ import type { NodeState } from "./state/node-state.ts";
 import { allServices } from "./state/service-table.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
-export function giveBirth(turn: ActiveTurn, app: AppDefinition): void {
+export function runBirth(turn: ActiveTurn, app: AppDefinition): void {
   if (app.perKey !== undefined) touch(turn.state).keyed = new Map();
   for (const name of app.factories.keys())
     asPartOf("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
@@ -37,13 +37,13 @@ function noteConstructed(state: NodeState, unset: ConstructedFields): void {
 }
 
 /** What the first turn after a recovery has to do, as recovery found it. */
-export interface WakeUpWork {
+export interface RestartWork {
   /** Gives stored objects the fields that were added to their classes since. */
   bringUpToDate(): void;
   /** The new fields that stored objects do not get, by class. */
   readonly unset: ConstructedFields;
   /** If the node was restored from a backup: gives it a new incarnation. */
-  beginNewLife(): void;
+  adoptIncarnation(): void;
   /** Pending work whose code no longer exists. It becomes dead letters. */
   readonly lost: readonly LostWork[];
   /** Suspended functions whose code has changed, and the methods that continue them. */
@@ -51,14 +51,14 @@ export interface WakeUpWork {
 }
 
 /** The turn after a recovery. Errors: MK_UPGRADE_FAILED and MK_START_FAILED, with what the program threw as cause. */
-export function wakeUp(turn: ActiveTurn, app: AppDefinition, work: WakeUpWork): void {
+export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWork): void {
   const { state } = turn;
   const from = state.version;
   const types = new Set(Array.from(allServices(state), ([, service]) => classOfService(service)));
   for (const type of types) checkExclusive(type as unknown as ServiceClass, app.failure);
   work.bringUpToDate();
   noteConstructed(state, work.unset);
-  work.beginNewLife();
+  work.adoptIncarnation();
   for (const { park } of work.lost) park(turn);
   if (state.returned !== undefined) delete touch(state).returned;
   let stayed = [...state.services];

@@ -34,7 +34,7 @@ import {
 import { callsAbove, describeWaiting, holdsFailure, isToBeHeld, postpone } from "./failures/held-calls.ts";
 import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "./keyed-services.ts";
-import { giveBirth, wakeUp, type WakeUpWork } from "./birth-and-restart.ts";
+import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import type { TimerState, NodeState, RequestMessage } from "./state/node-state.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { publicError } from "./state/payload.ts";
@@ -124,7 +124,7 @@ export class TurnExecutor {
     options: { readonly mustRecord: boolean },
   ): TurnResult {
     const { tracer } = this.#ports;
-    if (tracer === undefined || input.kind === "system" || input.kind === "nothing")
+    if (tracer === undefined || input.kind === "system" || input.kind === "unusable")
       return this.#run(input, writer, clock, options);
     const cause = traceOfInput(input, this.state, this.replies.to(this.replies.callSettledBy(input)));
     const handler =
@@ -301,7 +301,7 @@ export class TurnExecutor {
   birth(root: NodeState, writer: Writer, clock: TurnClock): TurnResult {
     return this.#life(root, writer, clock, (turn) => {
       this.#heap.plant(root);
-      giveBirth(turn, this.#app);
+      runBirth(turn, this.#app);
     });
   }
 
@@ -309,8 +309,8 @@ export class TurnExecutor {
    * The turn after a recovery: adds new fields, then calls `upgraded(from)` and creates new services if the version
    * rose, then calls `restarted()`.
    */
-  restart(writer: Writer, clock: TurnClock, work: WakeUpWork): TurnResult {
-    return this.#life(this.state, writer, clock, (turn) => wakeUp(turn, this.#app, work));
+  restart(writer: Writer, clock: TurnClock, work: RestartWork): TurnResult {
+    return this.#life(this.state, writer, clock, (turn) => runRestart(turn, this.#app, work));
   }
 
   /** Runs functions that are ready, and aspects for what these changed, until there is nothing left to do. */

@@ -31,7 +31,7 @@ import {
   type RequestMessage,
 } from "./state/node-state.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
-import { demandSuspended, SuspendedCall } from "./state/suspended-call.ts";
+import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
 import { outcomeOf, serviceName, type Origin, type TurnInput } from "./running/turn-input.ts";
 import type { WaitingReplies } from "./running/waiting-replies.ts";
@@ -74,7 +74,7 @@ export class InputRunner {
       input.run();
       return undefined;
     }
-    if (input.kind === "nothing") return undefined;
+    if (input.kind === "unusable") return undefined;
     if (input.kind === "timer") {
       const timer = turn.state.timers.get(input.id);
       assert(timer instanceof TimerState, "a timer that fires is in its table");
@@ -163,7 +163,7 @@ export class InputRunner {
    */
   #dispatch(turn: ActiveTurn, request: RequestMessage): Dispatch {
     const { service: name, method, args, sender, origin } = request;
-    const service = this.#keyed === undefined ? turn.state.services.get(name) : this.#keyed.demand(turn, name);
+    const service = this.#keyed === undefined ? turn.state.services.get(name) : this.#keyed.getOrCreate(turn, name);
     if (service !== undefined && sender.kind === "self" && origin.kind === "local" && sender.name) {
       const { messages = {} } = classOfService(service);
       const handler = Object.hasOwn(messages, method) ? undefined : findMethod(service, method);
@@ -198,7 +198,7 @@ export class InputRunner {
     what: string,
     args: readonly unknown[],
   ): SuspendedCall | MaceKenError {
-    const calls = demandSuspended(turn.state, this.#heap);
+    const calls = getOrCreateSuspended(turn.state, this.#heap);
     const { maxSuspended } = this.#ports;
     if (calls.size >= maxSuspended)
       return new MaceKenError(

@@ -43,7 +43,7 @@ export class KeyedServices {
   }
 
   /** For a message: the service of this name, made if there is none. Undefined for a name that is of no key. */
-  demand(turn: ActiveTurn, name: string): object | undefined {
+  getOrCreate(turn: ActiveTurn, name: string): object | undefined {
     const known = turn.state.keyed!.get(name);
     if (known !== undefined) {
       this.enter(known);

@@ -218,7 +218,7 @@ export function runDurable(program: string, mode: Mode = "reload"): Outcome {
     else if (mode === "audit") {
       const audit = harness.heap.openAudit(true);
       audit.everything();
-      for (const found of audit.takeFound()) throw harness.heap.report(found);
+      for (const found of audit.takeFound()) throw harness.heap.untrackedWriteError(found);
     }
   };
   harness.turn((root) => {

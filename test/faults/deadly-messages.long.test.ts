@@ -8,7 +8,7 @@ import { mock, test } from "node:test";
 import { app, ref, Service, type Messages, type Outcome } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { longLifeMs } from "#maceken/kernel/records/run-ledger.js";
+import { longRunMs } from "#maceken/kernel/records/run-ledger.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/generator.ts";
@@ -264,7 +264,7 @@ test("F17: a process that has run for a minute is no part of a crash loop: the n
   };
   for (let stop = 1; stop <= 4; stop++) kill();
   assert.equal(b.kernel.ledger.uncleanStops, 4);
-  test.pass(longLifeMs);
+  test.pass(longRunMs);
   b.value("tool.fine", "still there");
   kill();
   assert.equal(b.kernel.ledger.uncleanStops, 1);
@@ -294,7 +294,7 @@ test("F17: after a stop in order nothing is written down; after any other only f
     assert.equal(logOf(b).filter((text) => text === "behind it").length, 20);
     assert.ok(b.node.syncs < 10, `${b.node.syncs} syncs`);
     assert.equal(write.mock.callCount() > 20, !inOrder);
-    test.pass(longLifeMs);
+    test.pass(longRunMs);
     b.value("tool.fine", "later");
     assert.equal(b.kernel.guard, undefined);
   }

@@ -283,7 +283,7 @@ test("F29: a flood of one peer lets the others' messages come round, turn by tur
 
 test("F32: a peer that is who it says reaches nothing but what `messages` lists", () => {
   const { test, a, b } = pair();
-  const channel = a.kernel.channels.demand("b");
+  const channel = a.kernel.channels.getOrCreate("b");
   // Refs leave some of these names out, a forged message does not.
   const names = [
     "constructor",
@@ -321,7 +321,7 @@ test("F30: a peer cannot answer a call that another one was asked, nor one to th
   a.call("desk.ask", ["b/desk", "put"]);
   const [call] = [...a.kernel.state.calls.keys()];
   // To c, whose channel is this test's to speak on: every number that a may have given.
-  const channel = c.kernel.channels.demand("a");
+  const channel = c.kernel.channels.getOrCreate("a");
   for (let number = 0; number <= call! + 5; number++)
     channel.outbox.push(outcomePayload(number, { ok: true, value: "forged" }, "x"));
   c.call("desk.ask", ["a/desk", "put"]);

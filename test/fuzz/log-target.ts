@@ -97,7 +97,7 @@ export class LogTarget implements FuzzTarget {
                   nodeMemoryBytes: 1 << 20,
                   spareBytes: 1 << 10,
                 }),
-              ).demand(peer),
+              ).getOrCreate(peer),
             );
             reader.expectEnd();
           });

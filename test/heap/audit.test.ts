@@ -77,7 +77,7 @@ describe("the audit", () => {
       const found = audit.takeFound();
       assert.equal(found.length, 1);
       assert.equal(found[0]!.canPersist, canPersist);
-      const error = harness.heap.report(found[0]!);
+      const error = harness.heap.untrackedWriteError(found[0]!);
       assert.equal(error.code, "MK_HEAP_UNTRACKED_WRITE");
       assert.match(error.message, message);
       if (!canPersist) return;
@@ -131,7 +131,7 @@ describe("the audit", () => {
     const [found, ...others] = audit.takeFound();
     assert.equal(others.length, 0);
     assert.equal(found!.object, (harness.root as any).deep[0].within);
-    assert.match(harness.heap.report(found!).message, /^\.?deep\[0\]\.within/);
+    assert.match(harness.heap.untrackedWriteError(found!).message, /^\.?deep\[0\]\.within/);
     assert.notEqual(checksumOf(found!.object), 0);
   });
 

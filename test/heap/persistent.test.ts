@@ -245,7 +245,7 @@ it("the audit of a test finds a value that was changed after it was stored", () 
   audit.everything();
   const [found, ...others] = audit.takeFound();
   assert.deepEqual(others, []);
-  const { message, remedy } = heap.report(found!);
+  const { message, remedy } = heap.untrackedWriteError(found!);
   assert.match(message, /^at\.odd \(Odd\) was changed/);
   assert.match(remedy, /Put a new Odd there/);
 });

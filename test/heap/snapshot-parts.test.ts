@@ -349,7 +349,7 @@ test(`random turns between the parts of a snapshot, seed ${seed}`, () => {
       }
       audit?.everything();
       assert.deepEqual(
-        (audit?.takeFound() ?? []).map((found) => harness.heap.report(found).message),
+        (audit?.takeFound() ?? []).map((found) => harness.heap.untrackedWriteError(found).message),
         [],
         `untracked writes: ${where}`,
       );
@@ -409,7 +409,7 @@ describe("a snapshot of large objects", () => {
       harness.recoveredFromSnapshot(700, (root) => void (root["other"] = [1]));
       const found = audit.takeFound();
       assert.equal(found.length, 1);
-      assert.match(harness.heap.report(found[0]!).message, new RegExp(`^\\.?${path}`));
+      assert.match(harness.heap.untrackedWriteError(found[0]!).message, new RegExp(`^\\.?${path}`));
     });
   }
 

@@ -8,7 +8,7 @@ import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import { LifeLedger } from "#maceken/kernel/records/run-ledger.js";
+import { RunLedger } from "#maceken/kernel/records/run-ledger.js";
 import { OutboxStorage } from "#maceken/kernel/peers/outbox-storage.js";
 import { protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import { Outbox } from "#maceken/protocol/outbox.js";
@@ -132,17 +132,17 @@ it("what was written for an outbox that began anew meanwhile is removed; without
   storage.flush();
   assert.deepEqual(effects, ["writeBlock 1", "dropBlock 1"]);
   fill();
-  assert.equal(storage.lighten([outbox]), true);
+  assert.equal(storage.spillMessages([outbox]), true);
   storage.wrote(2, false);
-  assert.equal(storage.lighten([outbox]), false, "it has just been found that there is no room");
+  assert.equal(storage.spillMessages([outbox]), false, "it has just been found that there is no room");
   storage.flush();
   nowMs = 1_000;
-  assert.equal(storage.lighten([outbox]), true);
+  assert.equal(storage.spillMessages([outbox]), true);
   assert.deepEqual(effects.slice(2), ["writeBlock 2", "writeBlock 3"]);
 });
 
 it("an input that ended a process and never comes again is forgotten behind a thousand others", () => {
-  const ledger = new LifeLedger();
+  const ledger = new RunLedger();
   for (let i = 0; i <= 1_000; i++) {
     ledger.note({ kind: "attempt", attempt: { input: `message ${i}`, handler: "hub.hear" } }, i, i);
     ledger.note({ kind: "began", counts: true }, i, i);

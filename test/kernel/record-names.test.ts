@@ -26,7 +26,7 @@ function told({ node }: TestNode): (string | undefined)[] {
   const found: (string | undefined)[] = [];
   for (const { bytes } of node.durable) {
     const reader = new Reader(bytes);
-    while (!reader.done) found.push(readRecord(reader, names).head.what);
+    while (!reader.done) found.push(readRecord(reader, names).head.label);
   }
   return found.flatMap((what) => (what?.startsWith("request counter.") ? [what.slice("request counter.".length)] : []));
 }

@@ -233,7 +233,7 @@ test("the real disk tells what a system may answer beside success: writes that t
   const failed = await new Promise<DiskError | null>((resolve) => disk.syncDirectory(join(root, "none"), resolve));
   assert.equal(`${failed?.operation} ${failed?.code}`, "open ENOENT");
   // A held directory is synced without opening anything: where no file descriptor is left, too.
-  const letGo = disk.holdDirectory(root);
+  const letGo = disk.claimDirectory(root);
   const { open, openSync } = fs;
   const exhausted = Object.assign(new Error("EMFILE"), { code: "EMFILE" });
   try {
@@ -268,7 +268,7 @@ test("the real disk tells what a system may answer beside success: writes that t
     syncBuiltinESMExports();
     // What had to be synced is: closing has nothing to add.
     disk.syncDirectoryNow(root);
-    disk.holdDirectory(root)();
+    disk.claimDirectory(root)();
   } finally {
     fs.closeSync = closeSync;
     syncBuiltinESMExports();

@@ -74,8 +74,8 @@ test("newer records, and those of before the first release: by the format that t
     consumed: undefined,
     sent: [],
     acknowledged: [],
-    life: undefined,
-    what: undefined,
+    run: undefined,
+    label: undefined,
   };
   const encode = (format: number | undefined): Uint8Array => {
     const writer = new Writer();

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { app, ref, Rejection, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
 import { accessOn, refusalOf } from "#maceken/node/http/admin-access.js";
-import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
+import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/process/failing-handlers.js";
 import { nodeInternals } from "#maceken/node/node.js";
@@ -227,7 +227,7 @@ test("a full disk is named before the log needs more of it", () => {
 });
 
 test("an archive that is behind is named after a minute, with the reason", () => {
-  const { progress } = new ArchiveHold();
+  const { progress } = new KeptForArchive();
   const said = (change: object): string[] =>
     lateArchive({ ...progress, turn: 7, ...change }, 100_000).map(({ why, sinceMs }) => `${why} since ${sinceMs}`);
   assert.deepEqual(said({}), []);
@@ -274,7 +274,7 @@ test("long lists come in parts, in the order of their IDs", async () => {
 test("ten thousand peers come in parts, those in trouble first, and turns run meanwhile", async () => {
   const { kernel } = new TestWorld().node("hub", app({ version: 1 }));
   const { Dashboard } = await import("#maceken/node/operators/dashboard.js");
-  for (let i = 0; i < 10_000; i++) kernel.channels.demand(`peer-${i}`);
+  for (let i = 0; i < 10_000; i++) kernel.channels.getOrCreate(`peer-${i}`);
   const dashboard = new Dashboard({
     kernel,
     effects: { progressOf: () => undefined },

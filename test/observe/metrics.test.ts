@@ -16,7 +16,7 @@ const sample = /^maceken_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
 
 test("every line is a comment or a sample, every metric is announced once", async () => {
   const kernel = newKernel();
-  kernel.channels.demand("alice");
+  kernel.channels.getOrCreate("alice");
   const { contentType, body } = metricsOf(kernel, { unanswered: 3, isHeldBack: false });
   assert.match(contentType, /^text\/plain; version=0\.0\.4/);
   assert.ok(body.endsWith("\n"));
@@ -112,8 +112,8 @@ test("metrics of keyed services find a service by its key, and list keys", () =>
 
 test("names are escaped, and ten thousand peers are a bounded page", () => {
   const kernel = newKernel();
-  kernel.channels.demand('ev"il\\\n');
-  for (let i = 0; i < 10_000; i++) kernel.channels.demand(`peer-${i}`);
+  kernel.channels.getOrCreate('ev"il\\\n');
+  for (let i = 0; i < 10_000; i++) kernel.channels.getOrCreate(`peer-${i}`);
   const text = metricsText(kernel, { unanswered: 0, isHeldBack: true });
   assert.match(text, /peer="ev\\"il\\\\\\n"/);
   assert.match(text, /peer="others"/);
@@ -123,8 +123,8 @@ test("names are escaped, and ten thousand peers are a bounded page", () => {
 test("strangers do not take the places of peers that the operator has listed", () => {
   const kernel = newKernel();
   Object.assign(kernel.options, { peering: { ...kernel.options.peering, listed: new Set(["stock"]) } });
-  for (let i = 0; i < 200; i++) kernel.channels.demand(`stranger-${i}`);
-  kernel.channels.demand("stock");
+  for (let i = 0; i < 200; i++) kernel.channels.getOrCreate(`stranger-${i}`);
+  kernel.channels.getOrCreate("stock");
   assert.match(
     metricsText(kernel, { unanswered: 0, isHeldBack: false }),
     /^maceken_peer_connected\{peer="stock"\} 0$/m,
@@ -134,8 +134,8 @@ test("strangers do not take the places of peers that the operator has listed", (
 test("a peer called others and the sum of the others are one line, however many peers there are", () => {
   for (const peers of [99, 100, 101, 300]) {
     const kernel = newKernel();
-    kernel.channels.demand("others");
-    for (let i = 1; i < peers; i++) kernel.channels.demand(`peer-${i}`);
+    kernel.channels.getOrCreate("others");
+    for (let i = 1; i < peers; i++) kernel.channels.getOrCreate(`peer-${i}`);
     const samples = metricsText(kernel, { unanswered: 0, isHeldBack: false })
       .split("\n")
       .filter((line) => line !== "" && !line.startsWith("#"))

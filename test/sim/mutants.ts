@@ -7,9 +7,9 @@ import type { Tampering } from "#maceken/sim/machines/simulated-process.js";
 function withChannels(change: (channel: Channel) => void): Tampering {
   return {
     kernel({ channels }: Kernel) {
-      const demand = channels.demand.bind(channels);
+      const demand = channels.getOrCreate.bind(channels);
       const changed = new Set<Channel>();
-      channels.demand = (peer) => {
+      channels.getOrCreate = (peer) => {
         const channel = demand(peer);
         if (!changed.has(channel)) {
           changed.add(channel);

@@ -5,7 +5,7 @@
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { installGuards } from "../../sim/time/turn-guards.ts";
+import { installTraps } from "../../sim/time/turn-traps.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { SearchBounds } from "../search/breadth-first.ts";
 import { SharedNames } from "../tables/naming.ts";
@@ -51,7 +51,7 @@ export async function helpSearch(
   { part, memory, bounds, options }: HelperStart,
   port: HelperPort,
 ): Promise<void> {
-  const remove = installGuards();
+  const remove = installTraps();
   try {
     const names = new SharedNames(new SharedLog(memory.names));
     const search = new PartSearch(modelOf(definition, options, names), names, bounds, memory, part);

@@ -16,13 +16,13 @@ import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { parkingOf } from "../../kernel/waiting/parking.ts";
 import {
   declareTables,
-  demandHistory,
+  getOrCreateHistory,
   labelsOfRoot,
   NodeState,
   ReplyState,
   type TimerState,
 } from "../../turn/state/node-state.ts";
-import { guardTurn, type GuardedTurn } from "../../sim/time/turn-guards.ts";
+import { trapTurn, type TrappedTurn } from "../../sim/time/turn-traps.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";
@@ -83,8 +83,8 @@ export class LoadedNode {
   readonly #floor: number;
   readonly #nodes: readonly string[];
   readonly #isClose: boolean;
-  /** The values that a handler gets from `Date` and `Math.random`, which it should not use (turn-guards.ts). */
-  readonly #guarded: GuardedTurn;
+  /** The values that a handler gets from `Date` and `Math.random`, which it should not use (turn-traps.ts). */
+  readonly #guarded: TrappedTurn;
 
   private constructor({ name, nodes, app, chance, notes, isClose }: NodePorts, floor: number) {
     this.#nodes = nodes;
@@ -224,7 +224,7 @@ export class LoadedNode {
    * nowhere from now on. Only inside a system turn.
    */
   losePeer(peer: string): void {
-    touch(demandHistory(this.state, peer)).begun++;
+    touch(getOrCreateHistory(this.state, peer)).begun++;
     this.#executor.losePeer(peer);
   }
 
@@ -260,11 +260,11 @@ export class LoadedNode {
 
   /** Runs code of the app, with clocks and random numbers under control. */
   #watched(turn: () => TurnResult): TurnResult {
-    guardTurn(this.#guarded);
+    trapTurn(this.#guarded);
     try {
       return turn();
     } finally {
-      guardTurn(undefined);
+      trapTurn(undefined);
     }
   }
 

@@ -1,5 +1,5 @@
 /** Walks through a world by hand: says what can happen next after a step, and takes one of these turns. Prints nothing. */
-import { installGuards } from "../../sim/time/turn-guards.ts";
+import { installTraps } from "../../sim/time/turn-traps.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { AppModel } from "../world/app-model.ts";
@@ -68,7 +68,7 @@ export class Explorer {
 
 /** Turns run inside, with clocks and random numbers under control. */
 function guarded<T>(work: () => T): T {
-  const remove = installGuards();
+  const remove = installTraps();
   try {
     return work();
   } finally {

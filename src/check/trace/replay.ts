@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
-import { installGuards } from "../../sim/time/turn-guards.ts";
+import { installTraps } from "../../sim/time/turn-traps.ts";
 import type { AppModel } from "../world/app-model.ts";
 import type { StoredNode } from "../node/stored-node.ts";
 import { traceOf, type StepTaken, type TraceStep } from "../world/trace.ts";
@@ -25,15 +25,15 @@ export function replayTrace(
   trace: TraceFile,
   from?: ReadonlyMap<string, StoredNode>,
 ): Replayed {
-  const remove = installGuards();
+  const remove = installTraps();
   try {
-    return replayGuarded(definition, trace, from);
+    return replayTrapped(definition, trace, from);
   } finally {
     remove();
   }
 }
 
-function replayGuarded(
+function replayTrapped(
   definition: WorldDefinition,
   trace: TraceFile,
   from?: ReadonlyMap<string, StoredNode>,

@@ -240,12 +240,12 @@ async function walkedAgain(
   options: CheckOptions,
   violation: PropertyViolation,
 ): Promise<PropertyViolation> {
-  const [{ traceOf }, { modelOf, walkActions }, { installGuards }] = await Promise.all([
+  const [{ traceOf }, { modelOf, walkActions }, { installTraps }] = await Promise.all([
     import("../../check/world/trace.ts"),
     import("../../check/search/trace-walk.ts"),
-    import("../../sim/time/turn-guards.ts"),
+    import("../../sim/time/turn-traps.ts"),
   ]);
-  const remove = installGuards();
+  const remove = installTraps();
   const model = modelOf(definition, { ...options, closely: violation.closely === true });
   const trace = traceOf(
     model,

@@ -145,7 +145,9 @@ export class HeapSnapshot extends ImageWriter {
     try {
       write();
     } catch (error) {
-      throw error instanceof Refused ? this.#heap.report({ object, field: undefined, canPersist: false }) : error;
+      throw error instanceof Refused
+        ? this.#heap.untrackedWriteError({ object, field: undefined, canPersist: false })
+        : error;
     }
   }
 

@@ -163,7 +163,7 @@ export class Heap {
   /**
    * Words a finding of the audit as an error. If the object's content can be logged, the next record gets all of it.
    */
-  report({ object, field, canPersist }: UntrackedWrite): MaceKenError {
+  untrackedWriteError({ object, field, canPersist }: UntrackedWrite): MaceKenError {
     if (canPersist) this.#unlogged.add(object);
     const { path } = describePath(this.#root, object, "", this.#childrenOf);
     const shape = shapeIn(object);

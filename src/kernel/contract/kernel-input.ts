@@ -28,10 +28,10 @@ export type KernelInput =
   /** The bytes of the file, as they were written, or the reason why they cannot be read. */
   | { readonly kind: "answersRead"; readonly file: number; readonly bytes: Uint8Array | MaceKenError }
   /**
-   * Sent before a snapshot, and repeated while the kernel's `isHeavy` is true. Each time, one block of messages that
+   * Sent before a snapshot, and repeated while the kernel's `hasMessagesToSpill` is true. Each time, one block of messages that
    * wait for peers moves out of memory.
    */
-  | { readonly kind: "lighten" }
+  | { readonly kind: "spillMessages" }
   /** The log is durable up to this turn. */
   | { readonly kind: "durable"; readonly turn: number }
   /** A request from outside: HTTP or a client in this process. */

@@ -9,7 +9,7 @@
 import { touch } from "../../heap/changes/barrier.ts";
 import { endingIncarnation, type Channel } from "../../protocol/channel.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
-import { demandHistory, type NodeState } from "../../turn/state/node-state.ts";
+import { getOrCreateHistory, type NodeState } from "../../turn/state/node-state.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
@@ -60,7 +60,7 @@ export class ChannelRestarts {
   /** A greeting contained the peer's incarnation: its first one, or another one than `before`. */
   learnIncarnation(peer: string, before: string, incarnation: string): void {
     const { channels, executed, state } = this.#kernel;
-    const channel = channels.demand(peer);
+    const channel = channels.getOrCreate(peer);
     // Another greeting was first and has changed the channel. The peer's next greeting will be judged by the new state.
     if (channel.incarnation !== before || this.isUnderWay(channel)) return;
     if (before === "") {
@@ -70,7 +70,7 @@ export class ChannelRestarts {
       return;
     }
     const lost = this.#lost([channel]);
-    const written = touch(demandHistory(state, peer));
+    const written = touch(getOrCreateHistory(state, peer));
     written.ended = [...written.ended, before].slice(-endedKept);
     this.#begin(channel, incarnation);
     this.#kernel.note({
@@ -90,7 +90,7 @@ export class ChannelRestarts {
     if (channel === undefined) return;
     const lost = this.#lost([channel]);
     if (channel.key !== "") channels.pin(channel, "", executed);
-    const written = touch(demandHistory(state, peer));
+    const written = touch(getOrCreateHistory(state, peer));
     written.incarnation = options.newIncarnation();
     written.ended = [];
     this.#begin(channel, "");
@@ -108,7 +108,7 @@ export class ChannelRestarts {
     touch(state).incarnation = incarnation;
     const lost = this.#lost(channels.all());
     for (const channel of channels.all()) {
-      touch(demandHistory(state, channel.peer)).incarnation = "";
+      touch(getOrCreateHistory(state, channel.peer)).incarnation = "";
       this.#begin(channel, "");
     }
     this.#kernel.note({
@@ -170,7 +170,7 @@ export class ChannelRestarts {
     this.#kernel.queue.beginAnew(channel);
     this.#underWay.delete(channel);
     channels.noteMeeting(channel, true, executed);
-    touch(demandHistory(state, peer)).begun++;
+    touch(getOrCreateHistory(state, peer)).begun++;
     executor.losePeer(peer);
     // Dial the peer even if it rests, so that it is notified of the restart.
     this.#kernel.peers.wake(peer);

@@ -61,7 +61,7 @@ export class Introductions {
       channels,
       durable,
     } = this.#kernel;
-    const channel = channels.demand(peer);
+    const channel = channels.getOrCreate(peer);
     // If the peer also knows this node only by its address, it will close this connection. Learn its key now: there is
     // no later chance.
     if (this.#checkKey(session, channel) === "pin" && !peering.keys.has(peer)) this.#learnKey(peer, session.key);
@@ -106,7 +106,7 @@ export class Introductions {
       executed,
       options: { peering },
     } = this.#kernel;
-    const channel = channels.demand(peer);
+    const channel = channels.getOrCreate(peer);
     if (channel.key === key) return;
     channels.pin(channel, key, executed);
     const given = peering.keys.has(peer);
@@ -138,7 +138,7 @@ export class Introductions {
    * peer that it has talked with if it has lost data.
    */
   isSettled(peer: string): boolean {
-    return !this.#learning.has(peer) && this.#kernel.channels.demand(peer).metTurn <= this.#kernel.durable;
+    return !this.#learning.has(peer) && this.#kernel.channels.getOrCreate(peer).metTurn <= this.#kernel.durable;
   }
 
   /**
@@ -147,9 +147,13 @@ export class Introductions {
    */
   greet(session: Session): void {
     const { channels, state, options, limits } = this.#kernel;
-    const channel = channels.demand(session.peer!);
+    const channel = channels.getOrCreate(session.peer!);
     const incarnation = incarnationTowards(state, channel.peer);
-    if (session.said?.incarnation === incarnation && session.said.knownIncarnation === channel.incarnation) return;
+    if (
+      session.ownGreeting?.incarnation === incarnation &&
+      session.ownGreeting.knownIncarnation === channel.incarnation
+    )
+      return;
     session.hello({
       version: protocolVersion,
       node: options.name,
@@ -179,7 +183,7 @@ export class Introductions {
     if (session.dialled === undefined && !this.isListed(peer))
       throw new MaceKenError("MK_PEER_REFUSED", `${peer} is not listed as a peer of ${options.name}`);
     session.peer = peer;
-    const channel = channels.demand(peer);
+    const channel = channels.getOrCreate(peer);
     const verdict = this.#checkKey(session, channel);
     if (verdict === "wait" || restarts.isUnderWay(channel)) return "close";
     if (!this.isSettled(peer)) return "hold";

@@ -65,7 +65,7 @@ export class OutboxStorage {
    * Called before a snapshot, which should contain only small outboxes: writes one block of any outbox that holds much.
    * Returns false if there is no such outbox, or if no block can be written now.
    */
-  lighten(outboxes: Iterable<Outbox>): boolean {
+  spillMessages(outboxes: Iterable<Outbox>): boolean {
     if (this.#watch.limits.memoryBytes === Infinity || this.#now() < this.#notBefore) return false;
     for (const outbox of outboxes) if (outbox.memoryBytes > lightBytes && this.#write(outbox)) return true;
     return false;

@@ -200,7 +200,7 @@ export class Peers {
       reader.expectEnd();
       // A second greeting: what the two nodes know of each other has changed since the first.
       if (session.isOpen) return this.#close(session);
-      session.heard = hello;
+      session.peerGreeting = hello;
       this.#welcome(session, hello, false);
       return;
     }
@@ -222,7 +222,7 @@ export class Peers {
     }
     const channel = session.channel;
     if (channel === undefined)
-      return session.heard === undefined ? reader.fail("a frame before the greeting") : this.#close(session);
+      return session.peerGreeting === undefined ? reader.fail("a frame before the greeting") : this.#close(session);
     if (session.peerSkips === "unknown") {
       this.#touched.add(session);
       session.peerSkips = saysItSkips(type, reader) ? "yes" : "no";
@@ -307,7 +307,7 @@ export class Peers {
     for (const session of this.#held) {
       if (!this.#introductions.isSettled(session.peer!)) continue;
       this.#held.delete(session);
-      this.#guarded(session, () => this.#welcome(session, session.heard!, true));
+      this.#guarded(session, () => this.#welcome(session, session.peerGreeting!, true));
     }
   }
 
@@ -317,7 +317,7 @@ export class Peers {
     if (answer === "hold") return void this.#held.add(session);
     this.#touched.add(session);
     if (answer === "wait") return;
-    const channel = this.#kernel.channels.demand(session.peer!);
+    const channel = this.#kernel.channels.getOrCreate(session.peer!);
     const existing = this.#open.get(channel.peer);
     if (existing !== undefined && existing !== session) {
       if (this.#introductions.isKept(session, hello, existing)) {

@@ -56,7 +56,7 @@ export class ChannelTable {
     return this.#byPeer.size;
   }
 
-  demand(peer: string): Channel {
+  getOrCreate(peer: string): Channel {
     let channel = this.#byPeer.get(peer);
     if (channel === undefined) {
       channel = new Channel(peer, this.#watch, this.inboxes);
@@ -138,7 +138,7 @@ export class ChannelTable {
   }
 
   applyIntroduction({ index, peer, incarnation, key, reset }: RecordHead["peers"][number]): void {
-    const channel = this.demand(peer);
+    const channel = this.getOrCreate(peer);
     assert(channel.recordIndex < 0 || channel.recordIndex === index, "a channel keeps its index");
     channel.recordIndex = index;
     this.#byIndex[index] = channel;

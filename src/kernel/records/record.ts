@@ -8,7 +8,7 @@ import { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { RecordNames } from "./record-names.ts";
-import { readLifeEvent, writeLifeEvent, type LifeEvent } from "./run-ledger.ts";
+import { readRunEvent, writeRunEvent, type RunEvent } from "./run-ledger.ts";
 import type { StoredBlock } from "../../protocol/outbox-block.ts";
 
 /**
@@ -25,9 +25,9 @@ const flag = {
   lastId: 8,
   skew: 16,
   format: 32,
-  life: 64,
+  run: 64,
   acknowledged: 128,
-  what: 256,
+  label: 256,
 } as const;
 const allFlags = 511;
 
@@ -75,9 +75,9 @@ export interface RecordHead {
    * do not say so.
    */
   readonly acknowledged: readonly { readonly index: number; readonly upTo: number }[];
-  readonly life: LifeEvent | undefined;
+  readonly run: RunEvent | undefined;
   /** For people: the name of what ran, if nothing else in the record shows it. */
-  readonly what: string | undefined;
+  readonly label: string | undefined;
 }
 
 const prefixBytes = 8;
@@ -95,7 +95,7 @@ export function beginRecord(writer: Writer): number {
 
 export function endRecord(writer: Writer, start: number, head: RecordHead, names: RecordNames): void {
   writer.patchU32(start + 4, writer.length - start - prefixBytes);
-  const { format, lastId, skew, peers, consumed, sent, acknowledged, life, what } = head;
+  const { format, lastId, skew, peers, consumed, sent, acknowledged, run, label } = head;
   writer.uint(
     (consumed === undefined ? 0 : flag.consumed) |
       (sent.length === 0 ? 0 : flag.sent) |
@@ -104,8 +104,8 @@ export function endRecord(writer: Writer, start: number, head: RecordHead, names
       (skew === undefined ? 0 : flag.skew) |
       (format === undefined ? 0 : flag.format) |
       (acknowledged.length === 0 ? 0 : flag.acknowledged) |
-      (life === undefined ? 0 : flag.life) |
-      (what === undefined ? 0 : flag.what),
+      (run === undefined ? 0 : flag.run) |
+      (label === undefined ? 0 : flag.label),
   );
   if (format !== undefined) writer.uint(format);
   writer.uint(head.turn);
@@ -136,8 +136,8 @@ export function endRecord(writer: Writer, start: number, head: RecordHead, names
       writer.uint(upTo);
     }
   }
-  if (life !== undefined) writeLifeEvent(writer, life);
-  if (what !== undefined) names.write(writer, what);
+  if (run !== undefined) writeRunEvent(writer, run);
+  if (label !== undefined) names.write(writer, label);
   writer.patchU32(start, writer.length - start - 4);
 }
 
@@ -211,9 +211,9 @@ function readRecordHead(reader: Reader, names: RecordNames): RecordHead {
     const count = reader.count(2);
     for (let i = 0; i < count; i++) acknowledged.push({ index: reader.uint(), upTo: reader.uint() });
   }
-  const life = (flags & flag.life) === 0 ? undefined : readLifeEvent(reader);
-  const what = (flags & flag.what) === 0 ? undefined : names.read(reader);
-  return { format, turn, elapsedMs, lastId, skew, peers, consumed, sent, acknowledged, life, what };
+  const run = (flags & flag.run) === 0 ? undefined : readRunEvent(reader);
+  const label = (flags & flag.label) === 0 ? undefined : names.read(reader);
+  return { format, turn, elapsedMs, lastId, skew, peers, consumed, sent, acknowledged, run, label };
 }
 
 export function writeChannel(writer: Writer, { peer, incarnation, key, recordIndex, executed, outbox }: Channel): void {

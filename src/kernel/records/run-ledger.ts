@@ -9,7 +9,7 @@ import type { Writer } from "../../codec/writer.ts";
 import type { Attempt } from "../contract/crash-note.ts";
 
 /** An event of the process that a record may contain besides its turn. */
-export type LifeEvent =
+export type RunEvent =
   /** The node was stopped cleanly. Only the next run of the process writes more records. */
   | { readonly kind: "ended" }
   /** The first turn after a recovery. `counts`: the previous run of the process ended because of what it was trying. */
@@ -25,7 +25,7 @@ export type LifeEvent =
   | { readonly kind: "parked"; readonly attempt: Attempt };
 
 /** A run of the process that lasted this long is not part of a crash loop. */
-export const longLifeMs = 60_000;
+export const longRunMs = 60_000;
 /**
  * How many inputs are remembered because they have ended a process or may have. Inputs that never come again must not
  * stay for ever.
@@ -34,7 +34,7 @@ const maxRemembered = 1_000;
 
 const codes = { ended: 0, began: 1, attempt: 2, over: 3, parked: 4 } as const;
 
-export class LifeLedger {
+export class RunLedger {
   /** The last run of the process was stopped cleanly. False while one is going on. */
   ended = false;
   /** How many short runs of the process in a row were not stopped cleanly. */
@@ -47,7 +47,7 @@ export class LifeLedger {
   readonly deaths = new Map<string, number>();
 
   /** Called for each record, written or recovered. `now`: node time of the record; `before`: of the one before it. */
-  note(event: LifeEvent | undefined, now: number, before: number): void {
+  note(event: RunEvent | undefined, now: number, before: number): void {
     const { attempt } = this;
     if (event === undefined && attempt === undefined) return;
     this.attempt = event?.kind === "attempt" ? event.attempt : undefined;
@@ -66,7 +66,7 @@ export class LifeLedger {
   }
 
   #begin(fatal: Attempt | undefined, now: number, before: number): void {
-    if (!this.ended) this.uncleanStops = before - this.beganAt >= longLifeMs ? 1 : this.uncleanStops + 1;
+    if (!this.ended) this.uncleanStops = before - this.beganAt >= longRunMs ? 1 : this.uncleanStops + 1;
     this.ended = false;
     this.beganAt = now;
     if (fatal === undefined) return;
@@ -107,13 +107,13 @@ export class LifeLedger {
 
 // ---- in a record
 
-export function writeLifeEvent(writer: Writer, event: LifeEvent): void {
+export function writeRunEvent(writer: Writer, event: RunEvent): void {
   writer.u8(codes[event.kind]);
   if (event.kind === "began") writer.u8(event.counts ? 1 : 0);
   if (event.kind === "attempt" || event.kind === "parked") writeAttempt(writer, event.attempt);
 }
 
-export function readLifeEvent(reader: Reader): LifeEvent {
+export function readRunEvent(reader: Reader): RunEvent {
   const code = reader.u8();
   switch (code) {
     case codes.ended:

@@ -11,7 +11,7 @@ import { inWords, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { OutgoingMessage } from "../../turn/running/turn-outputs.ts";
 import type { ChannelTable } from "./channel-table.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
-import type { LifeEvent } from "./run-ledger.ts";
+import type { RunEvent } from "./run-ledger.ts";
 import { RecordNames } from "./record-names.ts";
 import { beginRecord, endRecord, recordFormat, type RecordHead } from "./record.ts";
 
@@ -23,20 +23,20 @@ export class TurnCommit {
   readonly writer = new Writer(4 * 1024);
   readonly #channels: ChannelTable;
   readonly #clock: KernelClock;
-  readonly #holdChannel: (channel: Channel) => void;
+  readonly #addChannel: (channel: Channel) => void;
   #now = 0;
   #skew = 0;
   #lastId = 0;
   #start = -1;
   #saidFormat = false;
-  #what: string | undefined;
+  #label: string | undefined;
   readonly #names = new RecordNames();
 
-  /** `holdChannel` is called for each channel on which a turn sends or consumes. */
-  constructor(channels: ChannelTable, clock: KernelClock, holdChannel: (channel: Channel) => void) {
+  /** `addChannel` is called for each channel on which a turn sends or consumes. */
+  constructor(channels: ChannelTable, clock: KernelClock, addChannel: (channel: Channel) => void) {
     this.#channels = channels;
     this.#clock = clock;
-    this.#holdChannel = holdChannel;
+    this.#addChannel = addChannel;
   }
 
   /** Called after recovery, with the values from the last record. */
@@ -60,7 +60,7 @@ export class TurnCommit {
   /** `input`: the input that the turn consumes, so that the record can say in words what ran. */
   begin(input?: TurnInput): void {
     assert(this.#start < 0, "one record at a time");
-    this.#what = input === undefined ? undefined : inWords(input);
+    this.#label = input === undefined ? undefined : inWords(input);
     this.#start = beginRecord(this.writer);
   }
 
@@ -70,24 +70,24 @@ export class TurnCommit {
     this.#start = -1;
   }
 
-  /** `consumed`: the channel whose message this turn has consumed (K3). `life`: see run-ledger.ts. */
+  /** `consumed`: the channel whose message this turn has consumed (K3). `run`: see run-ledger.ts. */
   commit(
     turn: number,
     lastId: number,
     messages: readonly OutgoingMessage[],
     consumed: Channel | undefined,
-    life?: LifeEvent,
+    run?: RunEvent,
   ): void {
     const channels = this.#channels;
     let sent: RecordHead["sent"] = none;
     for (const { node, payload, trace } of messages) {
-      const channel = channels.demand(node);
+      const channel = channels.getOrCreate(node);
       sent = appended(sent, { index: channels.indexOf(channel), payload });
       const number = channel.outbox.push(payload);
       if (trace !== undefined) channel.traces.sent.set(number, trace);
-      this.#holdChannel(channel);
+      this.#addChannel(channel);
     }
-    if (consumed !== undefined) this.#holdChannel(consumed);
+    if (consumed !== undefined) this.#addChannel(consumed);
     const clock = this.#clock;
     const acknowledged = channels.takeAcknowledged();
     const head: RecordHead = {
@@ -100,8 +100,8 @@ export class TurnCommit {
       sent,
       peers: channels.takeIntroductions(),
       acknowledged,
-      life,
-      what: this.#what,
+      run,
+      label: this.#label,
     };
     this.#saidFormat = true;
     this.#now = clock.now;

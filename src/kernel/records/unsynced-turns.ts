@@ -39,9 +39,9 @@ export class UnsyncedTurns<Output> {
   }
 
   /** A turn of this step has sent a message on the channel, or consumed one. */
-  holdChannel(channel: Channel): void {
-    if (channel.isHeld) return;
-    channel.isHeld = true;
+  addChannel(channel: Channel): void {
+    if (channel.hasNewMarks) return;
+    channel.hasNewMarks = true;
     this.#channels = appended(this.#channels, channel);
   }
 
@@ -58,7 +58,7 @@ export class UnsyncedTurns<Output> {
   /** Called at the end of a step: the records of its turns, up to this one, are on their way to the disk. */
   appended(turn: number, bytes: number): void {
     assert(this.#newest === undefined || turn > this.#newest.turn, "turns are appended in order (K7)");
-    const marks = this.#channels.length === 0 ? none : this.#channels.map((channel) => channel.hold());
+    const marks = this.#channels.length === 0 ? none : this.#channels.map((channel) => channel.takeMarks());
     this.#newest = { turn, bytes, marks, outputs: this.#outputs };
     this.#steps.push(this.#newest);
     this.#bytes += bytes;

@@ -14,7 +14,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import {
   answersInFile,
   decodeAnswer,
-  demandAnswers,
+  getOrCreateAnswers,
   encodeAnswer,
   keepLongAnswer,
   longAnswerBytes,
@@ -182,7 +182,7 @@ export class AnswerStorage {
 
   #move({ file, answers: moving, bytes }: Writing): void {
     const state = this.#ports.state();
-    const answers = touch(demandAnswers(state));
+    const answers = touch(getOrCreateAnswers(state));
     let live = 0;
     for (const [at, answer] of moving.entries()) {
       const entry = state.keys.get(answer.key);
@@ -237,7 +237,7 @@ export class AnswerStorage {
   /** Returns whether that was all. */
   #sortSome(unsorted: Iterator<[string, KeyState]>): boolean {
     const state = this.#ports.state();
-    const answers = demandAnswers(state);
+    const answers = getOrCreateAnswers(state);
     const until = answers.memoryBytes + fileBytes;
     for (let visited = 0; visited < visitedPerTurn && answers.memoryBytes < until; visited++) {
       const next = unsorted.next();

@@ -39,7 +39,7 @@ const sessionWindow = 100_000;
 
 const scratch = new Writer(1024);
 
-export class ExternalRequests {
+export class ClientRequests {
   readonly queue = new Queue<ExternalRequest>();
   readonly #waiters = new Map<string, number[]>();
   readonly #limits: ExternalLimits;

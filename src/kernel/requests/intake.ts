@@ -14,7 +14,7 @@ export class Intake {
   readonly #note: (note: Note) => void;
   #stopping = false;
   /** Why there is no memory for more requests; undefined while there is. */
-  lack: string | undefined;
+  memoryShortage: string | undefined;
   /** Outboxes that were reported as too full. */
   readonly #full = new Set<Outbox>();
 
@@ -31,7 +31,7 @@ export class Intake {
   /** Why a request is refused when `waiting` others wait for their turns; undefined when it is accepted. */
   refusal(waiting: number): string | undefined {
     if (this.#stopping) return "the node is stopping";
-    if (this.lack !== undefined) return this.lack;
+    if (this.memoryShortage !== undefined) return this.memoryShortage;
     return waiting < this.#maxWaiting ? undefined : `${waiting} requests wait for their turns`;
   }
 

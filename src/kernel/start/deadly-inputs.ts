@@ -11,11 +11,11 @@ import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isWorthwhile, type Attempt, type CrashNote } from "../contract/crash-note.ts";
 import { nameOf } from "../waiting/input-names.ts";
-import { longLifeMs, type LifeEvent, type LifeLedger } from "../records/run-ledger.ts";
+import { longRunMs, type RunEvent, type RunLedger } from "../records/run-ledger.ts";
 import type { NextTurn, TurnQueue } from "../waiting/turn-queue.ts";
 
 /** Stands before the queue after a start. */
-export interface TurnGuard {
+export interface StartGuard {
   /** The input that may run now; undefined when none may. */
   next(): NextTurn | undefined;
   /** Called when the turn of that input is over. */
@@ -26,9 +26,9 @@ export interface TurnGuard {
   readonly isWaiting: boolean;
 }
 
-export interface GuardPorts {
+export interface WatchPorts {
   readonly queue: TurnQueue;
-  readonly ledger: LifeLedger;
+  readonly ledger: RunLedger;
   readonly state: NodeState;
   readonly clock: { readonly now: number };
   readonly executed: number;
@@ -36,11 +36,11 @@ export interface GuardPorts {
   readonly lastId: number;
   readonly limits: { readonly deathsBeforeParked: number; readonly guardedInputs: number };
   /** Writes a record that contains only this event. */
-  noteLife(event: LifeEvent): void;
+  noteRun(event: RunEvent): void;
   /** Consumes the input without running it, and keeps it as a dead letter. */
   parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void;
   /** Undefined once nothing has to be written down any more. */
-  guard: TurnGuard | undefined;
+  guard: StartGuard | undefined;
 }
 
 /** With each further unclean stop in a row, so many times as many inputs are written down. */
@@ -49,10 +49,10 @@ const growth = 4;
 const slower = 10;
 
 /** The guard of a node that is stopped: nothing runs any more. */
-export const nothingRuns: TurnGuard = { next: () => undefined, ran: () => {}, rests: () => {}, isWaiting: true };
+export const nothingRuns: StartGuard = { next: () => undefined, ran: () => {}, rests: () => {}, isWaiting: true };
 
-export class DeadlyInputs implements TurnGuard {
-  readonly #ports: GuardPorts;
+export class DeadlyInputs implements StartGuard {
+  readonly #ports: WatchPorts;
   readonly #note: CrashNote | undefined;
   /** No turn runs before this one is durable. At first it is the record that says that this run of the process has begun. */
   #waitsFor: number;
@@ -66,7 +66,7 @@ export class DeadlyInputs implements TurnGuard {
   #executedBefore = 0;
 
   /** `note`: undefined after a clean stop. */
-  constructor(ports: GuardPorts, note: CrashNote | undefined) {
+  constructor(ports: WatchPorts, note: CrashNote | undefined) {
     this.#ports = ports;
     const { uncleanStops } = ports.ledger;
     this.#note = note !== undefined && isWorthwhile(note, uncleanStops) ? note : undefined;
@@ -104,7 +104,7 @@ export class DeadlyInputs implements TurnGuard {
       }
       if (deaths !== undefined) {
         // If its turn leaves a record, that follows this one, and it is not counted any more.
-        this.#ports.noteLife({ kind: "attempt", attempt });
+        this.#ports.noteRun({ kind: "attempt", attempt });
         this.#executedBefore = this.#ports.executed;
       }
       this.#left--;
@@ -130,7 +130,7 @@ export class DeadlyInputs implements TurnGuard {
   ran(): void {
     const { ledger, executed } = this.#ports;
     if (this.#executedBefore === 0) return;
-    if (executed === this.#executedBefore) this.#ports.noteLife({ kind: "over" });
+    if (executed === this.#executedBefore) this.#ports.noteRun({ kind: "over" });
     else ledger.note(undefined, 0, 0);
     this.#executedBefore = 0;
   }
@@ -144,6 +144,6 @@ export class DeadlyInputs implements TurnGuard {
   /** What has ended a process may come again, but after so long a run it is no part of a crash loop. */
   get #isOver(): boolean {
     const { clock, ledger } = this.#ports;
-    return clock.now - ledger.beganAt >= longLifeMs || (this.#left <= 0 && ledger.deaths.size === 0);
+    return clock.now - ledger.beganAt >= longRunMs || (this.#left <= 0 && ledger.deaths.size === 0);
   }
 }

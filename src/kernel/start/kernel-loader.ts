@@ -124,7 +124,7 @@ export class KernelLoader {
     const { channels, storage } = this.#kernel;
     const count = reader.count();
     for (let i = 0; i < count; i++) {
-      const channel = readChannel(reader, (peer) => channels.demand(peer));
+      const channel = readChannel(reader, (peer) => channels.getOrCreate(peer));
       channels.restore(channel);
       this.#channelTurns.set(channel, turn);
       for (const { block } of channel.outbox.blocks) storage.lastBlock = Math.max(storage.lastBlock, block);
@@ -143,7 +143,7 @@ export class KernelLoader {
     const behind = (channel: Channel): Channel | undefined =>
       (this.#channelTurns.get(channel) ?? 0) < turn ? channel : undefined;
     for (const introduction of peers)
-      if (behind(channels.demand(introduction.peer)) !== undefined) channels.applyIntroduction(introduction);
+      if (behind(channels.getOrCreate(introduction.peer)) !== undefined) channels.applyIntroduction(introduction);
     if (consumed !== undefined) behind(channels.at(consumed)!)?.restoreConsumed();
     for (const { index, upTo } of acknowledged) behind(channels.at(index)!)?.outbox.restoreAcknowledged(upTo);
     for (const { index, payload } of sent) behind(channels.at(index)!)?.outbox.restoreSent(payload.slice());
@@ -160,7 +160,7 @@ export class KernelLoader {
       if (head.turn > upTo) return;
       assert(head.turn === kernel.executed + 1, "recovered turns have no gap (K1)");
       kernel.executed = head.turn;
-      kernel.ledger.note(head.life, this.#now + head.elapsedMs, this.#now);
+      kernel.ledger.note(head.run, this.#now + head.elapsedMs, this.#now);
       this.#now += head.elapsedMs;
       if (head.lastId !== undefined) kernel.lastId = head.lastId;
       if (head.skew !== undefined) this.#skew = head.skew;
@@ -265,7 +265,7 @@ export class KernelLoader {
           if (outdated.grown.length > 0) touch(state).grown = outdated.grown.map(({ stored }) => stored);
           else if (state.grown !== undefined) delete touch(state).grown;
         },
-        beginNewLife: () =>
+        adoptIncarnation: () =>
           void (kernel.options.restoredAs !== undefined && kernel.restarts.restoredAs(kernel.options.restoredAs)),
       },
     );

@@ -9,7 +9,7 @@ import type { NextTurn } from "./turn-queue.ts";
 
 /** Returns undefined for what the system itself does, which never ends the process. */
 export function nameOf({ input, channel }: Pick<NextTurn, "input" | "channel">): string | undefined {
-  if (input.kind === "system" || input.kind === "nothing") return undefined;
+  if (input.kind === "system" || input.kind === "unusable") return undefined;
   // Message numbers start again at 1 with each incarnation of a peer.
   if (channel !== undefined)
     return `message ${channel.executed + 1} of ${channel.peer} (${channel.incarnation.slice(0, 8)})`;

@@ -37,7 +37,7 @@ interface Group {
   readonly weights: Queue<number>;
 }
 
-export class SetAside {
+export class RetryLanes {
   readonly #groups = new Map<string, Group>();
   readonly #ports: SetAsidePorts;
   #length = 0;

@@ -14,11 +14,11 @@ import { readPayload } from "../../turn/state/payload.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnWatch } from "../../turn/running/active-turn.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
-import type { ExternalRequests } from "../requests/client-requests.ts";
+import type { ClientRequests } from "../requests/client-requests.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import { Lanes, makeLane, type Lane } from "./lanes.ts";
-import { keptFor, SetAside, stepAside } from "./retry-lanes.ts";
+import { keptFor, RetryLanes, stepAside } from "./retry-lanes.ts";
 import { TimerQueue } from "./timer-queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
 
@@ -36,7 +36,7 @@ export interface NextTurn {
 }
 
 export interface TurnQueuePorts {
-  readonly external: ExternalRequests;
+  readonly external: ClientRequests;
   readonly watch: TurnWatch | undefined;
   /**
    * False while there is no memory for requests of peers. These then stay in the node's inboxes and, when those are
@@ -60,7 +60,7 @@ export class TurnQueue {
   readonly #timers = new TimerQueue();
   readonly #localIds = new Queue<number>();
   readonly #deferred: DeferredRequests;
-  readonly #aside: SetAside;
+  readonly #aside: RetryLanes;
   readonly #effectOutcomes = new Queue<Extract<TurnInput, { kind: "effect" }>>();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   readonly #channelLanes = new Map<Channel, Lane>();
@@ -104,7 +104,7 @@ export class TurnQueue {
   constructor(ports: TurnQueuePorts) {
     this.#ports = ports;
     this.#deferred = new DeferredRequests(ports);
-    this.#aside = new SetAside({
+    this.#aside = new RetryLanes({
       ...ports,
       guardHolds: (request) => this.#deferred.mayRun(ports.state(), request),
       emptied: () => this.wakeChannels(),
@@ -282,7 +282,7 @@ export class TurnQueue {
         code: "MK_FRAME_MALFORMED",
         message: `a message from ${channel.peer} could not be read and was dropped: ${error.message}`,
       });
-      return { kind: "nothing", what: "bytes that cannot be read" };
+      return { kind: "unusable", what: "bytes that cannot be read" };
     }
   }
 

@@ -27,7 +27,7 @@ const copyingFileSystems = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e, 0x3434])
 
 export class NodeDisk implements Disk {
   #zeros = new Uint8Array(0);
-  readonly #heldDirectories = new Map<string, number>();
+  readonly #claimedDirectories = new Map<string, number>();
 
   open(path: string, mode: "read" | "write"): DiskFile {
     return attempt("open", path, () => new NodeFile(path, fs.openSync(path, mode === "read" ? "r" : "r+")));
@@ -139,7 +139,7 @@ export class NodeDisk implements Disk {
   syncDirectory(path: string, callback: DiskCallback): void {
     const synced = (error: Error | null): void =>
       callback(error === null || noDirectorySync(error) ? null : asDiskError(error, "sync-directory", path));
-    const held = this.#heldDirectories.get(path);
+    const held = this.#claimedDirectories.get(path);
     if (held !== undefined) return fs.fsync(held, synced);
     fs.open(path, "r", (openError, fd) => {
       if (openError !== null) callback(asDiskError(openError, "open", path));
@@ -148,7 +148,7 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectoryNow(path: string): void {
-    const held = this.#heldDirectories.get(path);
+    const held = this.#claimedDirectories.get(path);
     const fd = held ?? attempt("open", path, () => fs.openSync(path, "r"));
     try {
       fs.fsyncSync(fd);
@@ -159,14 +159,14 @@ export class NodeDisk implements Disk {
     }
   }
 
-  holdDirectory(path: string): () => void {
+  claimDirectory(path: string): () => void {
     const fd = attempt("open", path, () => fs.openSync(path, "r"));
-    this.#heldDirectories.set(path, fd);
+    this.#claimedDirectories.set(path, fd);
     let isOpen = true;
     return () => {
       if (!isOpen) return;
       isOpen = false;
-      if (this.#heldDirectories.get(path) === fd) this.#heldDirectories.delete(path);
+      if (this.#claimedDirectories.get(path) === fd) this.#claimedDirectories.delete(path);
       closeDirectory(fd);
     };
   }

@@ -3,12 +3,12 @@
  * its descriptor could otherwise already belong to another file. The whole log is closed only when no callback is due
  * any more.
  */
-import type { ArchiveHold } from "./archive-hold.ts";
+import type { KeptForArchive } from "./kept-for-archive.ts";
 import { closeFile, DiskError, type Disk, type DiskCallback, type DiskFile } from "./disk.ts";
 
 export class DiskWork {
   readonly #disk: Disk;
-  readonly #archive: ArchiveHold | undefined;
+  readonly #archive: KeptForArchive | undefined;
   readonly #lastGroup: () => number;
   readonly #inFlight = new Map<DiskFile, number>();
   readonly #closing = new Set<DiskFile>();
@@ -16,7 +16,7 @@ export class DiskWork {
   #whenIdle: (() => void) | null = null;
 
   /** `lastGroup`: the last group of the log. */
-  constructor(disk: Disk, archive?: ArchiveHold, lastGroup: () => number = () => 0) {
+  constructor(disk: Disk, archive?: KeptForArchive, lastGroup: () => number = () => 0) {
     this.#disk = disk;
     this.#archive = archive;
     this.#lastGroup = lastGroup;

@@ -86,7 +86,7 @@ export interface Disk {
   /**
    * Keeps the directory open, so that syncing it needs no further file descriptor. Returns a function that closes it.
    */
-  holdDirectory(path: string): () => void;
+  claimDirectory(path: string): () => void;
   /** Bytes that can still be written there, if overwriting takes new space as it does on btrfs and ZFS; elsewhere Infinity. */
   spareBytes(path: string): number;
   /** CRC-32 (as in zlib) of bytes[start, end), continued from `seed`. */

@@ -236,8 +236,8 @@ export class MirroredDisk implements Disk {
     this.#disk.makeDirectory(path);
   }
 
-  holdDirectory(path: string): () => void {
-    return this.#disk.holdDirectory(path);
+  claimDirectory(path: string): () => void {
+    return this.#disk.claimDirectory(path);
   }
 
   freeBytes(path: string): number {

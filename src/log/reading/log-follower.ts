@@ -1,6 +1,6 @@
 /**
  * Reads a log while another process or thread writes it: the newest snapshot, the appends after it, and then, call by call, what has been appended
- * since. Changes nothing. A snapshot of the writer frees segments, unless somebody keeps them (archive-hold.ts): `seesSnapshot` finds out. Whether a
+ * since. Changes nothing. A snapshot of the writer frees segments, unless somebody keeps them (kept-for-archive.ts): `seesSnapshot` finds out. Whether a
  * log is damaged is decided by recovery (recover.ts): what cannot be read here counts as not written yet.
  */
 import { MaceKenError } from "../../base/error.ts";

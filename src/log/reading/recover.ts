@@ -82,7 +82,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
   const blocks = blockSizes(disk, directory, new Set([...(snapshot?.blocks ?? []), ...(options.blocks ?? [])]));
 
   const begin = (): TurnLog => {
-    const letGo = disk.holdDirectory(directory);
+    const letGo = disk.claimDirectory(directory);
     let begun: BegunSegment;
     try {
       // Blocks that no snapshot names are not needed: the log contains their messages.

@@ -13,7 +13,7 @@ const unevenShare = 4;
 /** A group costs the thread, and peers that get its messages, some time of their own: for a shorter sync, another one is not worth it. */
 const leastSyncMs = 0.3;
 
-export class GroupHalves {
+export class GroupTiming {
   /** How long a sync takes when the thread does not keep it waiting. */
   #syncMs = Infinity;
   #half = Infinity;

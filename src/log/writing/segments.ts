@@ -4,7 +4,7 @@
  * does).
  */
 import { assert } from "../../base/assert.ts";
-import type { ArchiveHold } from "../disk/archive-hold.ts";
+import type { KeptForArchive } from "../disk/kept-for-archive.ts";
 import { DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { freeName, segmentName } from "../disk/file-names.ts";
@@ -36,7 +36,7 @@ export class Segments {
   readonly #work: DiskWork;
   readonly #directory: string;
   readonly #segmentBytes: number;
-  readonly #archive: ArchiveHold | undefined;
+  readonly #archive: KeptForArchive | undefined;
   #current: CurrentSegment;
   #closed: ClosedSegment[];
 
@@ -48,7 +48,7 @@ export class Segments {
     closed: ClosedSegment[],
     free: string[],
     options: ReserveOptions,
-    archive?: ArchiveHold,
+    archive?: KeptForArchive,
   ) {
     this.#disk = disk;
     this.#work = work;

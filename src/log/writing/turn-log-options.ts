@@ -2,7 +2,7 @@
  * The options of a turn log with their defaults, its starting point after recovery, and its counters.
  */
 import type { MaceKenError } from "../../base/error.ts";
-import type { ArchiveHold } from "../disk/archive-hold.ts";
+import type { KeptForArchive } from "../disk/kept-for-archive.ts";
 import type { ClosedSegment, CurrentSegment } from "./segments.ts";
 import type { SyncPolicy } from "./sync-policy.ts";
 
@@ -31,7 +31,7 @@ export interface TurnLogOptions {
   readonly sliceBytes?: number;
   readonly syncPolicy?: SyncPolicy;
   /** An archive that reads the log beside the node. */
-  readonly archive?: ArchiveHold | undefined;
+  readonly archive?: KeptForArchive | undefined;
 }
 
 export interface TurnLogCounters {

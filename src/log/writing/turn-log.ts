@@ -12,11 +12,11 @@
 import { Histogram } from "../../base/histogram.ts";
 import { assert } from "../../base/assert.ts";
 import type { MaceKenError } from "../../base/error.ts";
-import type { ArchiveProgress } from "../disk/archive-hold.ts";
+import type { ArchiveProgress } from "../disk/kept-for-archive.ts";
 import { DiskError, mayPass, pathIn, type Disk } from "../disk/disk.ts";
 import { DiskWork } from "../disk/disk-work.ts";
 import { GroupBuffer } from "./group-buffer.ts";
-import { GroupHalves } from "./group-timing.ts";
+import { GroupTiming } from "./group-timing.ts";
 import { frameHeaderBytes } from "../format/group-format.ts";
 import { GroupWriter, type Flight } from "./group-writer.ts";
 import { isExhaustion, logFailure } from "../disk/log-error.ts";
@@ -60,7 +60,7 @@ export class TurnLog {
   readonly #writer: GroupWriter;
   readonly #policy: SyncPolicy;
   readonly #pending: GroupBuffer;
-  readonly #halves = new GroupHalves();
+  readonly #halves = new GroupTiming();
   readonly #snapshots: string[];
   #snapshotSequence: number;
   #snapshot: SnapshotWriter | null = null;

@@ -9,7 +9,7 @@ import { stackOf } from "../../base/error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../base/timers-node.ts";
 import type { Attempt, CrashNote, Ending } from "../../kernel/contract/crash-note.ts";
 import { runOf } from "../../kernel/waiting/input-names.ts";
-import { longLifeMs } from "../../kernel/records/run-ledger.ts";
+import { longRunMs } from "../../kernel/records/run-ledger.ts";
 
 interface EffectRun {
   readonly key: string;
@@ -68,7 +68,7 @@ export class EffectWatch implements CrashNote {
     this.#end = setTimeout(() => {
       this.#isWatching = false;
       if (this.#watched === 0) this.stop();
-    }, longLifeMs).unref();
+    }, longRunMs).unref();
   }
 
   /** Calls the function of an effect. In normal operation this costs next to nothing. */

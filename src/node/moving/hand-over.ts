@@ -155,7 +155,7 @@ export class HandOver {
     while (kernel.durable < kernel.executed && driver.failure === undefined) await this.#nextRound(http);
     // The node is ending, with this error.
     if (driver.failure !== undefined) return this.#channel.close();
-    driver.rest();
+    driver.suspend();
     await this.#node.letGo();
     this.#phase = "ended";
     if (!this.#channel.isOpen) return this.#isAlone();

@@ -8,7 +8,7 @@ import { pending } from "../../async/durable-promise.ts";
 import { firstLine } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import type { ArchiveProgress } from "../../log/disk/archive-hold.ts";
+import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";

@@ -26,7 +26,7 @@ export interface LateHttpOptions
   dashboard?(): Omit<DashboardOptions, "kernel" | "figures" | "refuses">;
 }
 
-export class LateHttp {
+export class LazyHttp {
   readonly #options: LateHttpOptions;
   #loaded: Promise<NodeHttp> | undefined;
   #dashboard: Dashboard | undefined;

@@ -16,7 +16,7 @@ import type { TcpTransport } from "../../transport/tcp-transport.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CheckedOptions } from "./checked-options.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
-import { LateHttp } from "./lazy-http.ts";
+import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
 import { openControl, type Commands } from "./open-control.ts";
 import type { OpenedParts } from "../process/opened-parts.ts";
@@ -47,7 +47,7 @@ export class RunningNode {
   readonly kernel: Kernel;
   readonly driver: Driver;
   readonly effects: OutsideEffects;
-  readonly http: LateHttp;
+  readonly http: LazyHttp;
   /** Where it listens. */
   address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort } = {};
   /** True if this start created the node, in a directory that contained none. */
@@ -73,9 +73,9 @@ export class RunningNode {
     this.http = this.#makeHttp(parts);
   }
 
-  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer }: NodeParts): LateHttp {
+  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer }: NodeParts): LazyHttp {
     const { old } = storage;
-    return new LateHttp({
+    return new LazyHttp({
       app: kernel.options.app,
       kernel,
       submit: (request, answered) => this.#ask(request, answered, true),
@@ -207,7 +207,7 @@ export class RunningNode {
   async takeBack(): Promise<void> {
     const log = await this.#parts.lockedLog.takeBack(this.kernel);
     if (this.address.listen !== undefined) await this.#parts.transport.listen(this.address.listen);
-    this.driver.goOn(log);
+    this.driver.resume(log);
     this.openControl();
   }
 

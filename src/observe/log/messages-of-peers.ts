@@ -23,8 +23,8 @@ export class MessagesOfPeers implements LogWatch {
   image(): void {}
   entry(): void {}
 
-  turn({ consumed, what }: RecordHead): void {
-    const name = consumed === undefined ? undefined : /^(?:set aside )?(\S+\.\S+)$/.exec(what ?? "")?.[1];
+  turn({ consumed, label }: RecordHead): void {
+    const name = consumed === undefined ? undefined : /^(?:set aside )?(\S+\.\S+)$/.exec(label ?? "")?.[1];
     if (name === undefined) return;
     const channels = this.#seen.get(name);
     if (channels === undefined) this.#seen.set(name, [consumed!]);

@@ -8,7 +8,7 @@ import { operation } from "../../heap/changes/keyed-changes.ts";
 import type { LogWatch } from "../../kernel/start/kernel-loader.ts";
 import { span } from "../../base/span.ts";
 import type { Attempt } from "../../kernel/contract/crash-note.ts";
-import type { LifeEvent } from "../../kernel/records/run-ledger.ts";
+import type { RunEvent } from "../../kernel/records/run-ledger.ts";
 import type { RecordHead } from "../../kernel/records/record.ts";
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import {
@@ -89,7 +89,7 @@ export class TurnWords extends PatchWords implements LogWatch {
     const changes = this.take((object, entries, before) => words.take(object, entries, before));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
       this.paths.name(service, name);
-    const input = born ? "birth" : lifeText(head.life, words.input ?? this.#otherInput(head, words));
+    const input = born ? "birth" : runText(head.run, words.input ?? this.#otherInput(head, words));
     this.#tell({
       turn: head.turn,
       atMs: now,
@@ -105,9 +105,9 @@ export class TurnWords extends PatchWords implements LogWatch {
   }
 
   /** The input of a turn that removed nothing from a table. */
-  #otherInput({ consumed, what }: RecordHead, { keyed }: SystemWords): string {
-    if (consumed !== undefined) return `message from ${this.#peer(consumed)}${what === undefined ? "" : `: ${what}`}`;
-    return keyed ?? what ?? "request";
+  #otherInput({ consumed, label }: RecordHead, { keyed }: SystemWords): string {
+    if (consumed !== undefined) return `message from ${this.#peer(consumed)}${label === undefined ? "" : `: ${label}`}`;
+    return keyed ?? label ?? "request";
   }
 
   /** The names of the node's services, as they are now. */
@@ -319,7 +319,7 @@ class SystemWords {
 }
 
 /** The input of a turn, with the start, stop or attempt that its record reports. `consumed` is the input itself. */
-function lifeText(event: LifeEvent | undefined, consumed: string): string {
+function runText(event: RunEvent | undefined, consumed: string): string {
   switch (event?.kind) {
     case undefined:
       return consumed;

@@ -211,7 +211,7 @@ function logMetrics(
   );
 }
 
-type Channel = ReturnType<Kernel["channels"]["demand"]>;
+type Channel = ReturnType<Kernel["channels"]["getOrCreate"]>;
 
 /** Where any node may connect, strangers do not take the places of the peers that the operator has listed. */
 function* listedFirst({ channels, options }: Kernel): Iterable<Channel> {

@@ -10,7 +10,7 @@ import { Writer } from "../../codec/writer.ts";
 import { HeapLoader } from "../../heap/loading/heap-loader.ts";
 import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import { Heap } from "../../heap/images/heap.ts";
-import { expireKeys, ExternalRequests, type AnswerPlaces } from "../../kernel/requests/client-requests.ts";
+import { expireKeys, ClientRequests, type AnswerPlaces } from "../../kernel/requests/client-requests.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { declareTables, labelsOfRoot, NodeState, ReplyState } from "../../turn/state/node-state.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -19,7 +19,7 @@ import { readPayload } from "../../turn/state/payload.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { graphDifference } from "./graph-difference.ts";
 import { valuesOf } from "../world/message-copies.ts";
-import { guardTurn } from "../time/turn-guards.ts";
+import { trapTurn } from "../time/turn-traps.ts";
 import type { Consumed, RecordedTurn } from "./turn-history.ts";
 
 /** The arguments of a client's calls, as bytes. */
@@ -104,7 +104,7 @@ class ReferenceNode {
   readonly #calls: EncodedCalls;
   #heap: Heap;
   #executor: TurnExecutor;
-  #external: ExternalRequests;
+  #external: ClientRequests;
   #randoms: readonly number[] = [];
   #nextRandom = 0;
 
@@ -112,7 +112,7 @@ class ReferenceNode {
     this.#name = name;
     this.#app = app;
     this.#calls = calls;
-    this.#external = new ExternalRequests(defaultLimits, answersInMemory, app);
+    this.#external = new ClientRequests(defaultLimits, answersInMemory, app);
     [this.#heap, this.#executor] = this.#empty();
   }
 
@@ -153,7 +153,7 @@ class ReferenceNode {
     if (consumed.kind === "restart") this.#reload();
     const input =
       consumed.kind === "birth" || consumed.kind === "restart" ? undefined : this.#inputOf(consumed, clock.now);
-    guardTurn({ wallMs, random: () => this.#random() });
+    trapTurn({ wallMs, random: () => this.#random() });
     try {
       if (parked !== undefined && input !== undefined)
         return this.#executor.park(input, parked.outcome, writer, clock, parked.options);
@@ -162,7 +162,7 @@ class ReferenceNode {
     } catch (error) {
       return { kind: "failed", error, outputs: turn.outputs };
     } finally {
-      guardTurn(undefined);
+      trapTurn(undefined);
     }
   }
 
@@ -178,7 +178,7 @@ class ReferenceNode {
         unset: new Map(),
         resumed: [],
         bringUpToDate() {},
-        beginNewLife() {},
+        adoptIncarnation() {},
       });
     executor.watchFromHere();
     return result;
@@ -191,7 +191,7 @@ class ReferenceNode {
     while (!snapshot.done) chunks.push(snapshot.slice(1, Infinity).slice());
     snapshot.end();
     [this.#heap, this.#executor] = this.#empty();
-    this.#external = new ExternalRequests(defaultLimits, answersInMemory, this.#app);
+    this.#external = new ClientRequests(defaultLimits, answersInMemory, this.#app);
     const loader = new HeapLoader(this.#heap);
     for (const chunk of chunks) loader.snapshotChunk(new Reader(chunk));
     const waiting: ReplyState[] = [];
@@ -269,6 +269,6 @@ function messageInput(from: string, bytes: Uint8Array): TurnInput {
     case "outcome":
       return { kind: "outcome", call: payload.call, outcome: payload.outcome, node: from };
     case "failure":
-      return { kind: "nothing", what: payload.what };
+      return { kind: "unusable", what: payload.what };
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Observes a kernel from outside: which turn consumed which input, with which clock and random numbers, and with which
  * result. It wraps the kernel's own methods, so the kernel need not know about it. It changes nothing, but also tells
- * the guards (turn-guards.ts) when a turn runs.
+ * the guards (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
 import type { TimeOfStep } from "../../kernel/time/kernel-clock.ts";
@@ -13,7 +13,7 @@ import type { TurnClock } from "../../turn/running/active-turn.ts";
 import type { TurnResult } from "../../turn/executor.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
-import { guardTurn, type GuardedTurn } from "../time/turn-guards.ts";
+import { trapTurn, type TrappedTurn } from "../time/turn-traps.ts";
 import type { Consumed, RecordedTurn } from "../judges/turn-history.ts";
 
 export interface TapListener {
@@ -45,7 +45,7 @@ export class KernelTap {
   readonly #kernel: Kernel;
   readonly #listener: TapListener;
   readonly #wallMs: () => number;
-  readonly #guarded: GuardedTurn;
+  readonly #guarded: TrappedTurn;
   readonly #random: () => number;
   #randoms: number[] = [];
   #turnWallMs = 0;
@@ -114,11 +114,11 @@ export class KernelTap {
     // Guards of deferred messages are evaluated here. They are code of the program, so they get the same protection as
     // turns.
     this.#turnWallMs = this.#wallMs();
-    guardTurn(this.#guarded);
+    trapTurn(this.#guarded);
     try {
       return queue();
     } finally {
-      guardTurn(undefined);
+      trapTurn(undefined);
     }
   }
 
@@ -179,12 +179,12 @@ export class KernelTap {
     this.#turnWallMs = this.#wallMs();
     if (this.#randoms.length > 0) this.#randoms = [];
     this.#isRunning = true;
-    guardTurn(this.#guarded);
+    trapTurn(this.#guarded);
     try {
       return run();
     } finally {
       this.#isRunning = false;
-      guardTurn(undefined);
+      trapTurn(undefined);
     }
   }
 

@@ -285,7 +285,7 @@ export class MemoryDisk implements Disk {
   }
 
   /** This disk has no file descriptors that could run out. */
-  holdDirectory(): () => void {
+  claimDirectory(): () => void {
     return () => {};
   }
 

@@ -330,7 +330,7 @@ export class SimulatedMachine {
         this.#startAgain(process, "has stopped cleanly");
       },
       (error: unknown) =>
-        process.guard(() => {
+        process.orFail(() => {
           throw error;
         }),
     );

@@ -181,8 +181,8 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const { disk } = log;
     // These callbacks come from promises, which would keep the crash of a process for themselves.
     const [sync, syncDirectory] = [disk.sync.bind(disk), disk.syncDirectory.bind(disk)];
-    disk.sync = (file, callback) => sync(file, (error) => this.guard(() => callback(error)));
-    disk.syncDirectory = (path, callback) => syncDirectory(path, (error) => this.guard(() => callback(error)));
+    disk.sync = (file, callback) => sync(file, (error) => this.orFail(() => callback(error)));
+    disk.syncDirectory = (path, callback) => syncDirectory(path, (error) => this.orFail(() => callback(error)));
   }
 
   #loading(): LoadingProcess {
@@ -311,7 +311,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       return diskFaults.fault(operation);
     };
     disk.onBlockingSync = () => this.stall(diskFaults.syncMs());
-    disk.schedule = (complete) => void timeline.after(diskFaults.syncMs(), this, () => this.guard(complete));
+    disk.schedule = (complete) => void timeline.after(diskFaults.syncMs(), this, () => this.orFail(complete));
   }
 
   /** Events that are scheduled here belong to this process, and are dropped when it dies. */
@@ -319,7 +319,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const { timeline, clock } = this.#ports;
     const nextRoundMs = this.#ports.roundMs ?? roundMs;
     const later = (delayMs: number, action: () => void): WorldEvent =>
-      timeline.after(delayMs, this, () => this.guard(action));
+      timeline.after(delayMs, this, () => this.orFail(action));
     return {
       nowMs: () => this.#nowMs,
       after: (delayMs, action) => later(delayMs / clock.rate, action),
@@ -332,7 +332,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   }
 
   /** In production, too, an uncaught error ends the process. */
-  guard(action: () => void): void {
+  orFail(action: () => void): void {
     try {
       action();
     } catch (error) {

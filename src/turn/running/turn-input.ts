@@ -64,7 +64,7 @@ export type TurnInput =
   /** A system turn: `run` writes the system's own tables. */
   | { readonly kind: "system"; readonly what: string; run(): void }
   /** A peer's message that could not be read, or a note that a one-way message failed: consumed, nothing runs. */
-  | { readonly kind: "nothing"; readonly what: string };
+  | { readonly kind: "unusable"; readonly what: string };
 
 /**
  * The input that a peer's message is for the turn that consumes it. `begun`: how often the peer's channel had been
@@ -87,7 +87,7 @@ export function messageInput(
     case "outcome":
       return { kind: "outcome", call: payload.call, outcome: payload.outcome, node: peer };
     case "failure":
-      return { kind: "nothing", what: `${payload.what} failed, and nobody waits for it` };
+      return { kind: "unusable", what: `${payload.what} failed, and nobody waits for it` };
   }
 }
 
@@ -155,7 +155,7 @@ export function inWords(input: TurnInput): string | undefined {
       return `${service}.${method}`.slice(0, longestWords);
     }
     case "system":
-    case "nothing":
+    case "unusable":
       return input.what.slice(0, longestWords);
     default:
       return undefined;

@@ -35,7 +35,7 @@ export interface KeptAnswers {
 }
 
 /** Returns the counts; makes them on first use. Only in a turn. */
-export function demandAnswers(state: NodeState): KeptAnswers {
+export function getOrCreateAnswers(state: NodeState): KeptAnswers {
   return (
     state.answers ??
     (touch(state).answers = {
@@ -76,7 +76,7 @@ export function decodeAnswer(bytes: Uint8Array): Outcome<unknown> {
 
 /** In a turn: keeps the answer of a key as bytes. */
 export function keepLongAnswer(state: NodeState, entry: KeyState, bytes: Uint8Array): void {
-  const answers = touch(demandAnswers(state));
+  const answers = touch(getOrCreateAnswers(state));
   const written = touch(entry);
   written.outcome = answers.elsewhere;
   written.answer = bytes;

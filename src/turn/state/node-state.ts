@@ -119,7 +119,7 @@ export class PeerHistory {
 }
 
 /** In a turn: returns the history of a peer; makes it on first use. */
-export function demandHistory(state: NodeState, peer: string): PeerHistory {
+export function getOrCreateHistory(state: NodeState, peer: string): PeerHistory {
   let { histories } = state;
   if (histories === undefined) touch(state).histories = histories = new Map();
   let history = histories.get(peer);

@@ -86,7 +86,7 @@ function* awaitedPromises({ calls, timers }: NodeState): Iterable<DurablePromise
 }
 
 /** The node's table of suspended calls; made on first use. */
-export function demandSuspended(state: NodeState, heap: Heap): Set<SuspendedCall> {
+export function getOrCreateSuspended(state: NodeState, heap: Heap): Set<SuspendedCall> {
   let { suspended } = state;
   if (suspended === undefined) {
     touch(state).suspended = suspended = new Set();

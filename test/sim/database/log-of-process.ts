@@ -108,14 +108,14 @@ export class LogOfProcess implements ReplicatedLog {
     return this.#log.lack;
   }
 
-  get isHeld(): boolean {
-    const { isHeld } = this.#log;
-    if (isHeld) this.#events.answers();
-    return isHeld;
+  get isOurs(): boolean {
+    const { isOurs } = this.#log;
+    if (isOurs) this.#events.answers();
+    return isOurs;
   }
 
-  whenHeld(action: () => void): void {
-    this.#log.whenHeld(() => {
+  whenOurs(action: () => void): void {
+    this.#log.whenOurs(() => {
       this.#events.answers();
       action();
     });

@@ -77,7 +77,7 @@ export class ProcessPorts {
     this.#timeline.after(delayMs, to === "server" ? undefined : this.process, () => {
       if (this.#held !== undefined) this.#held.push(() => this.send(to, action));
       else if (to === "server") action();
-      else this.process.guard(action);
+      else this.process.orFail(action);
     });
   }
 

@@ -9,22 +9,22 @@ import { createRequire, syncBuiltinESMExports } from "node:module";
 import { MaceKenError } from "../../base/error.ts";
 
 /** The values that a turn gets from the world. */
-export interface GuardedTurn {
+export interface TrappedTurn {
   readonly wallMs: number;
   random(): number;
 }
 
-let running: GuardedTurn | undefined;
+let running: TrappedTurn | undefined;
 let installations = 0;
 let remove: (() => void) | undefined;
 
 /** Sets the turn that runs now; undefined between turns. */
-export function guardTurn(turn: GuardedTurn | undefined): void {
+export function trapTurn(turn: TrappedTurn | undefined): void {
   running = turn;
 }
 
 /** Replaces the globals until the returned function is called. Calls may be nested. */
-export function installGuards(): () => void {
+export function installTraps(): () => void {
   if (installations++ === 0) remove = replaceAll();
   let isOver = false;
   return () => {
@@ -41,7 +41,7 @@ export function installGuards(): () => void {
  * Runs code that may run turns, while guards are installed. A test runner may have put its own clock in front of them
  * since; they are then in front of that until `run` returns.
  */
-export function withGuards<T>(run: () => T): T {
+export function withTraps<T>(run: () => T): T {
   if (inPlace.every(({ target, name, value }) => (target as Replaceable)[name] === value)) return run();
   const removeAgain = replaceAll();
   try {

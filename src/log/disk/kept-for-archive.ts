@@ -28,7 +28,7 @@ interface Held {
 
 const mostHeldBytes = 256 * 1024 * 1024;
 
-export class ArchiveHold {
+export class KeptForArchive {
   progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
   /** The log is open, or closed. */
   onOpen: () => void = () => {};

@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ArchiveHold } from "#maceken/log/disk/archive-hold.js";
+import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { LogFollower } from "#maceken/log/reading/log-follower.js";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf, directory, effort, generator, smallSegments, TestNode, testSeed } from "./harness.ts";
 
-function begin(hold: ArchiveHold): { readonly disk: MemoryDisk; readonly node: TestNode } {
+function begin(hold: KeptForArchive): { readonly disk: MemoryDisk; readonly node: TestNode } {
   const disk = new MemoryDisk();
   disk.makeDirectory(directory);
   disk.syncDirectoryNow("");
@@ -29,7 +29,7 @@ const progress = { turn: 0, waitingSinceMs: null, trouble: null };
 test("a reader gets every group, though snapshots replace the segments, also after crashes", () => {
   const random = generator(testSeed("archive hold"));
   for (let round = 0; round < 6 * effort; round++) {
-    const hold = new ArchiveHold();
+    const hold = new KeptForArchive();
     let { disk, node } = begin(hold);
     let log = new LogFollower(disk, directory, smallSegments.salt, 0);
     let group = 0;
@@ -62,7 +62,7 @@ test("a reader gets every group, though snapshots replace the segments, also aft
 });
 
 test("an archive that is away for too long gets a gap, and the space of the log stays bounded", () => {
-  const hold = new ArchiveHold(10 * smallSegments.segmentBytes);
+  const hold = new KeptForArchive(10 * smallSegments.segmentBytes);
   const { disk, node } = begin(hold);
   const log = new LogFollower(disk, directory, smallSegments.salt, 0);
   write(disk, node, 3);

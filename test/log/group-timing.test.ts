@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GroupHalves } from "#maceken/log/writing/group-timing.js";
+import { GroupTiming } from "#maceken/log/writing/group-timing.js";
 
 interface Flight {
   readonly turns: number;
@@ -15,7 +15,7 @@ const turnMs = 0.003;
 
 /** The share of its time in which the thread runs turns, in the second half of the groups. `first`: how many turns the first group has. */
 function busyShare(callers: number, syncMs: number, first: number, groups = 2_000): number {
-  const halves = new GroupHalves();
+  const halves = new GroupTiming();
   let [nowMs, busyMs, settledMs] = [0, 0, 0];
   let flight: Flight | undefined = { turns: first, beganMs: 0 };
   let pending = callers - first;
