@@ -4,11 +4,11 @@
  */
 import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { MaceKenError } from "#maceken/base/error.js";
-import type { CommandSpec } from "#maceken/cli/common/command.js";
+import type { CommandSpec } from "#maceken/cli/command/command.js";
 import { commands } from "#maceken/cli/commands.js";
-import { exitCode, exitCodeOf } from "#maceken/cli/common/exit-codes.js";
-import { optionHelp, optionUsage, usageOf } from "#maceken/cli/common/help.js";
-import { withLogOption } from "#maceken/cli/common/log-option.js";
+import { exitCode, exitCodeOf } from "#maceken/cli/command/exit-codes.js";
+import { optionHelp, optionUsage, usageOf } from "#maceken/cli/command/help.js";
+import { withLogOption } from "#maceken/cli/command/log-option.js";
 import { statusOf } from "#maceken/node/http/http-errors.js";
 import { metricsPage, standbyPage } from "./metrics-page.ts";
 import { publicEntries, type Entry, type PublicName } from "./public-names.ts";

@@ -1,5 +1,5 @@
 /** Every command of `maceken`, in the order of its help. The file of a command is only loaded when that command is used. */
-import type { CommandSpec } from "./common/command.ts";
+import type { CommandSpec } from "./command/command.ts";
 
 export const commands: Readonly<Record<string, () => Promise<{ readonly command: CommandSpec }>>> = {
   new: () => import("./run/new.ts"),

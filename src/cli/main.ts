@@ -4,17 +4,17 @@
  * a node begins here. The file of a command, with its imports, is only loaded when that command is used.
  */
 import { MaceKenError } from "../base/error.ts";
-import type { CommandSpec } from "./common/command.ts";
+import type { CommandSpec } from "./command/command.ts";
 import { commands } from "./commands.ts";
-import { exitCodeOf } from "./common/exit-codes.ts";
-import { withLogOption } from "./common/log-option.ts";
-import { print, printError } from "./common/output.ts";
-import { parseCommand, suggestion } from "./common/parse.ts";
+import { exitCodeOf } from "./command/exit-codes.ts";
+import { withLogOption } from "./command/log-option.ts";
+import { print, printError } from "./command/output.ts";
+import { parseCommand, suggestion } from "./command/parse.ts";
 
 async function main(args: readonly string[]): Promise<number> {
   const [name, ...rest] = args;
   if (name === undefined || name === "--help" || name === "-h" || name === "help") {
-    const { programHelp, commandHelp } = await import("./common/help.ts");
+    const { programHelp, commandHelp } = await import("./command/help.ts");
     const asked = rest[0];
     if (asked !== undefined) await print(commandHelp(await find(asked)));
     else
@@ -22,13 +22,13 @@ async function main(args: readonly string[]): Promise<number> {
     return name === undefined ? exitCodeOf(new MaceKenError("MK_USAGE", "")) : 0;
   }
   if (name === "--version" || name === "-v") {
-    const { version } = await import("./common/package-files.ts");
+    const { version } = await import("./command/package-files.ts");
     await print(`${version()}\n`);
     return 0;
   }
   const command = await find(name);
   if (rest.includes("--help") || rest.includes("-h")) {
-    const { commandHelp } = await import("./common/help.ts");
+    const { commandHelp } = await import("./command/help.ts");
     await print(commandHelp(command));
     return 0;
   }

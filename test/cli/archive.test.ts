@@ -7,7 +7,7 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, type Started } from "./harness.ts";
 
 const app = `import { app, ref, Service, type Messages } from "maceken";

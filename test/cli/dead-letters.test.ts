@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listText } from "#maceken/cli/operate/dead.js";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import type { DeadLetterReport } from "#maceken/node/operators/dead-letters.js";
 import { call, Folder, type Started } from "./harness.ts";
 

@@ -9,7 +9,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { bankApp, call, Folder, type Started } from "./harness.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, type Started } from "./harness.ts";
 
 const run = [

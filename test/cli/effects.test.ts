@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "./harness.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "./harness.ts";
 

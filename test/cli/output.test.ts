@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-const output = fileURLToPath(import.meta.resolve("#maceken/cli/common/output.js"));
+const output = fileURLToPath(import.meta.resolve("#maceken/cli/command/output.js"));
 const pages = 40;
 const program = `import { print } from ${JSON.stringify(output)};
 for (let page = 0; page < ${pages}; page++) await print("x".repeat(99_999) + "\\n");

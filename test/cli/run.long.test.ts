@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, withoutSlowTurns } from "./harness.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];

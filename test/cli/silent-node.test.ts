@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { ask, operate } from "#maceken/cli/operate/ask.js";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { lockDirectory, lockHolder } from "#maceken/log/disk/directory-lock-node.js";
 import { startControlSocket } from "#maceken/node/operators/control-socket.js";
 import { call, Folder, type Ended } from "./harness.ts";

@@ -8,7 +8,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import type { PostgresPair } from "../lib/postgres.ts";

@@ -8,8 +8,8 @@ import { test } from "node:test";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { startNode, type App } from "maceken";
-import type { CommandSpec } from "#maceken/cli/common/command.js";
-import { parseCommand } from "#maceken/cli/common/parse.js";
+import type { CommandSpec } from "#maceken/cli/command/command.js";
+import { parseCommand } from "#maceken/cli/command/parse.js";
 import { Folder } from "../cli/harness.ts";
 import { codeBlocks, documents, readDocument } from "../lib/markdown.ts";
 

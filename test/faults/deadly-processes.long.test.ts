@@ -5,7 +5,7 @@
 import { ofTheDay } from "../lib/of-the-day.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { Supervised } from "../lib/supervised.ts";
 
 const shop = `import { app, Service, type Messages } from "maceken";

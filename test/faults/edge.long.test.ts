@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";

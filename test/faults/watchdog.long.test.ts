@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { exitCode } from "#maceken/cli/common/exit-codes.js";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { turnTooLongExitCode } from "#maceken/node/process/watchdog.js";
 import { call, Folder, withoutSlowTurns, type Ended, type Started } from "../cli/harness.ts";
 

@@ -8,12 +8,12 @@ import type { TraceLine } from "../../sim/time/timeline.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { repeatingTest } from "../../testing/repeating-test.ts";
 import { unreachedInWords } from "./check-report.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { loadWorld } from "../common/load-world.ts";
-import { print, printJson, printNow } from "../common/output.ts";
-import { usage } from "../common/parse.ts";
-import { type ProgressLine, progressLine } from "../common/progress-line.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { loadWorld } from "../command/load-world.ts";
+import { print, printJson, printNow } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { type ProgressLine, progressLine } from "../command/progress-line.ts";
 
 const kinds: readonly FaultKind[] = [...maskedFaults, ...unmaskedFaults];
 

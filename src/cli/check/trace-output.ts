@@ -4,8 +4,8 @@ import { dirname, relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { traceFormat, writeTrace, type TraceFile } from "../../check/trace/trace-file.ts";
-import type { OptionSpec } from "../common/command.ts";
-import { version } from "../common/package-files.ts";
+import type { OptionSpec } from "../command/command.ts";
+import { version } from "../command/package-files.ts";
 
 export const exportOptions = {
   html: {

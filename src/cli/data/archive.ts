@@ -3,9 +3,9 @@ import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
 import { gapsBetween, type Stretch, stretchesIn } from "../../archive/stretches.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
-import { print, printError, printJson, table } from "../common/output.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
+import { print, printError, printJson, table } from "../command/output.ts";
 
 export const command: CommandSpec = {
   name: "archive",

@@ -13,8 +13,8 @@ import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { usage } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { usage } from "../command/parse.ts";
 
 /** How far the node and a peer had come with each other. */
 export interface PeerMarks {

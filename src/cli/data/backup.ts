@@ -16,10 +16,10 @@ import type { Manifest } from "../../log/disk/manifest.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson } from "../common/output.ts";
-import { usage } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
 import { demandDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {

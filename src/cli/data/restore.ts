@@ -18,13 +18,13 @@ import { randomName } from "../../node/process/random-name.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson } from "../common/output.ts";
-import { logOption } from "../common/log-option.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
+import { logOption } from "../command/log-option.ts";
 import { demandDirectory, readDirectory } from "../../observe/log/read-directory.ts";
-import { usage } from "../common/parse.ts";
-import { type TargetDirectory, withTarget } from "../common/target-directory.ts";
+import { usage } from "../command/parse.ts";
+import { type TargetDirectory, withTarget } from "../command/target-directory.ts";
 
 export const command: CommandSpec = {
   name: "restore",

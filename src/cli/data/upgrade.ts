@@ -1,11 +1,11 @@
 /** `maceken upgrade --dry-run`: shows how another version of an app would change a node's data, without changing them. */
 import { resolve } from "node:path";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
-import { loadApp } from "../common/load-app.ts";
-import { print, printError, printJson } from "../common/output.ts";
-import { usage } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
+import { loadApp } from "../command/load-app.ts";
+import { print, printError, printJson } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
 import { suspendedFateText } from "../../observe/log/suspended-fates.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";

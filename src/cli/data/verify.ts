@@ -1,9 +1,9 @@
 /** `maceken verify`: reads everything in a data directory's log and reports any damage. Changes nothing. */
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { verifyLog, type FileReport } from "../../log/reading/verify.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
-import { print, printError, printJson, table } from "../common/output.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
+import { print, printError, printJson, table } from "../command/output.ts";
 import { demandDirectory } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {

@@ -14,7 +14,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import type { LogPlace, StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/process/directory-owner.ts";
-import { loadApp } from "../common/load-app.ts";
+import { loadApp } from "../command/load-app.ts";
 
 /** By directory: the logs in databases of which it has only a copy (log-option.ts). */
 export const copiedLogs = new Map<string, Extract<LogPlace, { readonly url: string }>>();

@@ -12,10 +12,10 @@ import type {
 import { letterText } from "../../observe/words/letter-text.ts";
 import { printView } from "../../observe/words/print-view.ts";
 import { ask, operate, type Order, whether } from "./ask.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson, table } from "../common/output.ts";
-import { usage, wholeNumber } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson, table } from "../command/output.ts";
+import { usage, wholeNumber } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "dead",

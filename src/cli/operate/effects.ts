@@ -3,10 +3,10 @@ import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-comm
 import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { ask, operate, whether } from "./ask.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson, table } from "../common/output.ts";
-import { usage, wholeNumber } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson, table } from "../command/output.ts";
+import { usage, wholeNumber } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "effects",

@@ -1,11 +1,11 @@
 /** `maceken explain`: prints the meaning of an error code and how to fix the error, from the pages in docs/errors. */
 import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson } from "../common/output.ts";
-import { errorPage } from "../common/package-files.ts";
-import { suggestion } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
+import { errorPage } from "../command/package-files.ts";
+import { suggestion } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "explain",

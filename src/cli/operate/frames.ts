@@ -5,10 +5,10 @@ import {
   type SuspendedCallReports,
 } from "../../observe/state/suspended.ts";
 import { ask, operate, whether } from "./ask.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson } from "../common/output.ts";
-import { usage, wholeNumber } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
+import { usage, wholeNumber } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "frames",

@@ -4,9 +4,9 @@ import { printPending } from "../../observe/state/pending.ts";
 import { printService, printView } from "../../observe/words/print-view.ts";
 import { deepest } from "../../observe/words/view.ts";
 import { ask } from "./ask.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson } from "../common/output.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
 
 export const command: CommandSpec = {
   name: "inspect",

@@ -9,11 +9,11 @@ import type { Change } from "../../observe/state/patch-words.ts";
 import { Phrase } from "../../observe/words/phrase.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { loadApp } from "../common/load-app.ts";
-import { print } from "../common/output.ts";
-import { suggestion } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { loadApp } from "../command/load-app.ts";
+import { print } from "../command/output.ts";
+import { suggestion } from "../command/parse.ts";
 import { demandDirectory } from "../../observe/log/read-directory.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
 

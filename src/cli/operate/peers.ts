@@ -1,10 +1,10 @@
 /** `maceken peers`: lists the peers with which a node has channels, or forgets one for good. */
 import type { PeerReport } from "../../observe/state/peers.ts";
 import { ask, operate, whether } from "./ask.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson, table } from "../common/output.ts";
-import { usage } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson, table } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "peers",

@@ -9,11 +9,11 @@ import { printView } from "../../observe/words/print-view.ts";
 import { csvLine, itemsOf, plainOf, rowsOf } from "../../observe/state/query-rows.ts";
 import { viewOf } from "../../observe/words/view.ts";
 import { allServices } from "../../turn/state/service-table.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { loadApp } from "../common/load-app.ts";
-import { print, printJson, table } from "../common/output.ts";
-import { usage } from "../common/parse.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { loadApp } from "../command/load-app.ts";
+import { print, printJson, table } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
 import { evaluate } from "./query-expression.ts";
 import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 

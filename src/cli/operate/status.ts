@@ -3,9 +3,9 @@ import { showHostPort } from "../../node/process/host-port.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfHolder } from "../../log/disk/directory-lock-node.ts";
 import { ask } from "./ask.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson } from "../common/output.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
 
 export const command: CommandSpec = {
   name: "status",

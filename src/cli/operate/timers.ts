@@ -1,9 +1,9 @@
 /** `maceken timers`: lists the durable timers of a node. */
 import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/state/timers.ts";
 import { ask } from "./ask.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson, table } from "../common/output.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson, table } from "../command/output.ts";
 
 export const command: CommandSpec = {
   name: "timers",

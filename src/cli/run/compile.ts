@@ -4,9 +4,9 @@ import { relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { compileAhead } from "../../compile/loader/ahead-of-time.ts";
 import { cacheDirectory } from "../../compile/loader/cache.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { print, printJson } from "../common/output.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
 
 export const command: CommandSpec = {
   name: "compile",

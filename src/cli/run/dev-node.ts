@@ -9,10 +9,10 @@ import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
 import { nodeInternals } from "../../node/node.ts";
 import { exampleCalls } from "./example-calls.ts";
-import { exitCodeOf } from "../common/exit-codes.ts";
-import { demandFile } from "../common/load-app.ts";
-import { printError } from "../common/output.ts";
-import { parseCommand } from "../common/parse.ts";
+import { exitCodeOf } from "../command/exit-codes.ts";
+import { demandFile } from "../command/load-app.ts";
+import { printError } from "../command/output.ts";
+import { parseCommand } from "../command/parse.ts";
 import { command, runNode } from "./run.ts";
 import { stopRequested } from "./stop-request.ts";
 

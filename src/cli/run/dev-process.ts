@@ -5,7 +5,7 @@
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { type DevChild, startDevChild } from "./dev-child.ts";
 import type { Ready } from "./dev-node.ts";
-import { exitCode } from "../common/exit-codes.ts";
+import { exitCode } from "../command/exit-codes.ts";
 import { FileWatch } from "./file-watch.ts";
 
 /** The pause before a process that was killed starts again. It doubles until the node is ready. */

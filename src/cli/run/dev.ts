@@ -6,13 +6,13 @@ import { createServer } from "node:net";
 import { basename, extname, join } from "node:path";
 import { styleText } from "node:util";
 import { isName } from "../../base/address.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { DevProcess } from "./dev-process.ts";
-import { exitCode } from "../common/exit-codes.ts";
+import { exitCode } from "../command/exit-codes.ts";
 import { nodeKey } from "./key.ts";
-import { demandFile } from "../common/load-app.ts";
-import { print } from "../common/output.ts";
-import { usage } from "../common/parse.ts";
+import { demandFile } from "../command/load-app.ts";
+import { print } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
 import { stopRequested } from "./stop-request.ts";
 
 const defaultHttpPort = 8080;

@@ -9,11 +9,11 @@ import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory, readManifest, refuseStrangers } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode } from "../common/exit-codes.ts";
-import { logOption } from "../common/log-option.ts";
-import { print, printJson } from "../common/output.ts";
-import { withTarget } from "../common/target-directory.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { logOption } from "../command/log-option.ts";
+import { print, printJson } from "../command/output.ts";
+import { withTarget } from "../command/target-directory.ts";
 
 export const command: CommandSpec = {
   name: "key",

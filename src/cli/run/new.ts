@@ -1,7 +1,7 @@
 /** `maceken new`: makes a new project, with the same program as `npm create maceken`. */
 import { pathToFileURL } from "node:url";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { packageFile } from "../common/package-files.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { packageFile } from "../command/package-files.ts";
 
 export const command: CommandSpec = {
   name: "new",

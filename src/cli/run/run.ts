@@ -9,13 +9,13 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import { parseHostPort, showHostPort } from "../../node/process/host-port.ts";
 import { parsePeerAddress } from "../../node/process/peer-address.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import type { CommandInput, CommandSpec } from "../common/command.ts";
-import { exitCode, exitCodeOf } from "../common/exit-codes.ts";
-import { demandFile, loadApp } from "../common/load-app.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
+import { demandFile, loadApp } from "../command/load-app.ts";
 import { notesToStderr } from "../../observe/words/note-output.ts";
 import { programFrames } from "../../observe/words/program-frames.ts";
-import { printError, printNow } from "../common/output.ts";
-import { usage } from "../common/parse.ts";
+import { printError, printNow } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
 import { stopRequested } from "./stop-request.ts";
 
 const megabyte = 1024 * 1024;
