@@ -10,9 +10,9 @@ import type { SearchEnd } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
 import type { SearchFigures } from "./search/searches.ts";
 import type { StoredNode } from "./node/stored-node.ts";
-import type { TraceStep } from "./world/trace.ts";
+import type { PropertyViolation } from "./world/trace.ts";
 
-export type { SentMessage, TraceStep } from "./world/trace.ts";
+export type { PropertyViolation, SentMessage, TraceStep } from "./world/trace.ts";
 export { violationInWords } from "./trace/trace-table.ts";
 export { CallHistory } from "../sim/world/call-history.ts";
 export { closure } from "../sim/world/closure.ts";
@@ -111,32 +111,6 @@ export interface CheckProgress extends SearchFigures {
   readonly nodeStates: number;
   /** The number of cores that take part in the search. */
   readonly cores: number;
-}
-
-/**
- * A property that does not hold, and the steps that lead there.
- * @group Supporting types
- */
-export interface PropertyViolation {
-  /** The name that the world gives it. */
-  readonly property: string;
-  /** What is wrong, as the property says it. */
-  readonly what: string;
-  /**
-   * The steps that lead to the violation. If every state is explored and the property is an `always` property, no trace
-   * is shorter. Empty for a `sometimes` property, which nothing leads to.
-   */
-  readonly trace: readonly TraceStep[];
-  /**
-   * For liveness properties: the last step leads back to the state after this one, so the steps in between can repeat
-   * for ever. If this is undefined, nothing can happen after the last step, or random walks from there did not make the
-   * property true.
-   */
-  readonly circleFrom?: number;
-  /** The critical transition: the step after which the property can no longer come true. */
-  readonly criticalAt?: number;
-  /** It was found by a search with the option `closely`. */
-  readonly closely?: true;
 }
 
 /**

@@ -5,13 +5,12 @@
 import { seededChance } from "../sim/time/seeded-chance.ts";
 import { installTraps } from "../sim/time/turn-traps.ts";
 import { hasToBeReached, type WorldDefinition } from "../sim/world/world-definition.ts";
-import type { AppModel } from "./world/app-model.ts";
+import { AppModel } from "./world/app-model.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
 import { canBeShared, SearchOnCores, type Cores } from "./cores/cores.ts";
 import { EveryState, Walks, type Found, type SearchFigures } from "./search/searches.ts";
 import { stateDifference } from "./node/state-difference.ts";
 import { traceOf } from "./world/trace.ts";
-import { modelOf } from "./search/trace-walk.ts";
 
 const progressEveryMs = 200;
 /** How many states are looked at closely when nothing was found. */
@@ -106,7 +105,7 @@ async function onOneCore(
   watch: Watch,
   mostStates: number,
 ): Promise<CheckResult | undefined> {
-  const model = modelOf(definition, options);
+  const model = new AppModel(definition, options);
   const { walk, maxStates = Infinity, maxDepth = Infinity } = options;
   const search =
     walk === undefined
@@ -137,12 +136,7 @@ async function onCores(
   cores: Cores,
 ): Promise<CheckResult> {
   const { maxStates = Infinity, maxDepth = Infinity, persistence, faults, crashes, closely } = options;
-  const settings = {
-    ...(persistence === undefined ? {} : { persistence }),
-    ...(faults === undefined ? {} : { faults }),
-    ...(crashes === undefined ? {} : { crashes }),
-    ...(closely === undefined ? {} : { closely }),
-  };
+  const settings = { persistence, faults, crashes, closely };
   const search = new SearchOnCores(definition, settings, { maxStates, maxDepth }, cores);
   try {
     const progress = (): CheckProgress => {

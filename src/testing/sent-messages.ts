@@ -5,12 +5,12 @@
 import type { Address } from "../base/address.ts";
 import { classOfService } from "../service/service-class.ts";
 import { bytesOf, valuesOf } from "../sim/world/message-copies.ts";
-import type { RecordedTurn } from "../sim/judges/turn-history.ts";
 import { entryOf } from "../turn/running/dispatch.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import { readPayload } from "../turn/state/payload.ts";
 import { findService } from "../turn/state/service-table.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
+import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
 
 interface SentMessage {
   /** The node whose turn sent it, or received it from outside; and the number of that turn. */
@@ -39,7 +39,7 @@ export class SentMessages {
   }
 
   /** A turn has ended. */
-  ran(node: string, turn: number, { messages, localIds }: RecordedTurn["outputs"], state: NodeState): void {
+  ran(node: string, turn: number, { messages, localIds }: TurnOutputs, state: NodeState): void {
     for (const { node: peer, payload } of messages) {
       const read = readPayload(payload);
       if (read.kind !== "request") continue;

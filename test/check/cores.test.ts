@@ -10,7 +10,8 @@ import type { WorldDefinition } from "#maceken/check/check.js";
 import type { Cores, HelperThread } from "#maceken/check/cores/cores.js";
 import { explore as exploreShared } from "#maceken/check/explore.js";
 import { traceOf } from "#maceken/check/world/trace.js";
-import { modelOf, walkActions } from "#maceken/check/search/trace-walk.js";
+import { AppModel } from "#maceken/check/world/app-model.js";
+import { walkActions } from "#maceken/check/search/trace-walk.js";
 import { coresFor } from "#maceken/cli/check/check-cores.js";
 import { checkedWorlds } from "../examples/checked-worlds.ts";
 import { explore } from "../examples/explore.ts";
@@ -63,7 +64,7 @@ test("a violation that a thread has found is walked again from the beginning", a
   const world = await load(file);
   for (let time = 0; time < 2; time++) {
     const { violation } = await exploreShared(world, {}, shared(3)(file));
-    const model = modelOf(world, {});
+    const model = new AppModel(world, {});
     const again = traceOf(
       model,
       walkActions(

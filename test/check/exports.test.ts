@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { violationInWords } from "#maceken/check/check.js";
-import { messageWays, type Counterexample } from "#maceken/check/trace/counterexample.js";
+import { messagePaths, type Counterexample } from "#maceken/check/trace/counterexample.js";
 import { replayTrace } from "#maceken/check/trace/replay.js";
 import { readTrace, writeTrace, type TraceFile } from "#maceken/check/trace/trace-file.js";
 import { traceAsMermaid } from "#maceken/check/trace/trace-mermaid.js";
@@ -56,7 +56,7 @@ test("messages sent at birth, and what a handler threw", async () => {
   const born = counterexample.steps[0]!;
   assert.deepEqual(born.sent, [{ from: "a", to: "b", what: 'echo.say("hello")' }]);
   assert.equal(
-    messageWays(counterexample.steps)[0]!.consumedAt,
+    messagePaths(counterexample.steps)[0]!.consumedAt,
     counterexample.steps.findIndex(({ sentBy }) => sentBy === 0),
   );
   assert.match(counterexample.steps.at(-1)!.threw!, /^RangeError: too much:$/);
@@ -65,7 +65,7 @@ test("messages sent at birth, and what a handler threw", async () => {
 
 test("a message has one consumer at most, and each consumer one message, in the order of its channel", async () => {
   for (const { steps } of [await hasty(), await circle(), await gossip(30), await thrown()]) {
-    const ways = messageWays(steps);
+    const ways = messagePaths(steps);
     const consumed = ways.flatMap(({ consumedAt }) => consumedAt ?? []).sort((a, b) => a - b);
     assert.deepEqual(
       consumed,
@@ -104,7 +104,7 @@ test("without Ken, what a crash took is marked as lost", async () => {
   const at = counterexample.steps.findIndex(({ isCrash }) => isCrash === true);
   assert.ok(at > 0, JSON.stringify(counterexample.steps));
   const { node } = counterexample.steps[at]!;
-  for (const { from, to, sentAt, consumedAt, isLost } of messageWays(counterexample.steps))
+  for (const { from, to, sentAt, consumedAt, isLost } of messagePaths(counterexample.steps))
     assert.equal(isLost, consumedAt === undefined && sentAt < at && (from === node || to === node));
 });
 
@@ -161,7 +161,7 @@ test("Mermaid: an arrow for each message, where it is consumed; nothing in a tex
   );
   assert.equal(
     lines.filter((line) => /^n\d--xn\d: .*\(not consumed\)$/.test(line)).length,
-    messageWays(counterexample.steps).filter(({ consumedAt }) => consumedAt === undefined).length,
+    messagePaths(counterexample.steps).filter(({ consumedAt }) => consumedAt === undefined).length,
   );
   assert.match(traceAsMermaid(await lost()), /Note over n0,n2: the critical transition/);
   const hostile = traceAsMermaid(await thrown("a;b #1 %%{init}%% <b>\nend"));
@@ -214,7 +214,7 @@ test("ShiViz: one event happened before another exactly when a way of messages a
     const next = events.findIndex((later, index) => index > at && later.host === host);
     if (next >= 0) edges[at]!.push(next);
   });
-  for (const { from, to, sentAt, consumedAt } of messageWays(counterexample.steps))
+  for (const { from, to, sentAt, consumedAt } of messagePaths(counterexample.steps))
     if (consumedAt !== undefined) edges[find(sentAt, from)]!.push(find(consumedAt, to));
   counterexample.steps.forEach(({ node, client, answered }, step) => {
     const host = (name: string): string => `client:${name.replaceAll(" ", "_")}`;

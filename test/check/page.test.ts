@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { messageWays, type Counterexample } from "#maceken/check/trace/counterexample.js";
+import { messagePaths, type Counterexample } from "#maceken/check/trace/counterexample.js";
 import { traceAsHtml } from "#maceken/check/trace/trace-html.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
@@ -60,7 +60,7 @@ describe("in a browser", {
 
   test("a dot for each turn, an arrow for each message, and the violation chosen", async () => {
     const counterexample = await hasty();
-    const ways = messageWays(counterexample.steps);
+    const ways = messagePaths(counterexample.steps);
     await open(counterexample);
     assert.equal(await count("circle"), counterexample.steps.length - 1);
     assert.equal(await count(".way:not(.under)"), ways.filter(({ consumedAt }) => consumedAt !== undefined).length);

@@ -5,11 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BreadthFirst } from "#maceken/check/search/breadth-first.js";
-import { FoundWays } from "#maceken/check/tables/found-paths.js";
+import { FoundPaths } from "#maceken/check/tables/found-paths.js";
 import { Frontier } from "#maceken/check/tables/frontier.js";
-import type { SearchRules } from "#maceken/check/search/state-layers.js";
+import { type SearchRules, hashHigh, hashLow, type Model, type Successors } from "#maceken/check/tables/model.js";
 import { VisitedStates } from "#maceken/check/tables/visited-states.js";
-import { hashHigh, hashLow, type Model, type Successors } from "#maceken/check/tables/model.js";
 import { TwoPhaseCommitSpecification } from "./two-phase-commit-specification.ts";
 
 const nothing: SearchRules = { violation: () => undefined, isExpanded: () => true };
@@ -89,14 +88,14 @@ test("bounds: states, depth, and a constraint", () => {
 });
 
 test("no two states of a million that look alike share a fingerprint, and a state costs 17 bytes or little more", (t) => {
-  const visited = new VisitedStates(new FoundWays());
+  const visited = new VisitedStates(new FoundPaths());
   const side = 1000;
   for (let x = 0; x < side; x++) {
     for (let y = 0; y < side; y++)
       assert.equal(visited.add(hashLow(0, x) ^ hashLow(1, y), hashHigh(0, x) ^ hashHigh(1, y), x, y), x * side + y);
   }
   assert.equal(visited.add(hashLow(0, 17) ^ hashLow(1, 4), hashHigh(0, 17) ^ hashHigh(1, 4), 0, 0), -1);
-  assert.deepEqual([visited.ways.parentOf(17_004), visited.ways.actionOf(17_004)], [17, 4]);
+  assert.deepEqual([visited.paths.parentOf(17_004), visited.paths.actionOf(17_004)], [17, 4]);
   assert.ok(visited.has(hashLow(0, 5) ^ hashLow(1, 5), hashHigh(0, 5) ^ hashHigh(1, 5)));
   assert.ok(!visited.has(hashLow(0, 5) ^ hashLow(1, side), hashHigh(0, 5) ^ hashHigh(1, side)));
   t.diagnostic(`${visited.bytesPerState.toFixed(1)} bytes a state`);
@@ -104,7 +103,7 @@ test("no two states of a million that look alike share a fingerprint, and a stat
 });
 
 test("the fingerprint that stands for an empty place is a state like any other", () => {
-  const visited = new VisitedStates(new FoundWays());
+  const visited = new VisitedStates(new FoundPaths());
   assert.equal(visited.add(0, 0, -1, 0), 0);
   assert.equal(visited.add(0, 0, -1, 0), -1);
 });

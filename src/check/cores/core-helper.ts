@@ -11,24 +11,24 @@ import type { SearchBounds } from "../search/breadth-first.ts";
 import { SharedNames } from "../tables/naming.ts";
 import { PartSearch, type PartMemory, type PartViolation } from "./part-search.ts";
 import { SharedLog } from "../tables/shared-log.ts";
-import { modelOf, type WalkOptions } from "../search/trace-walk.ts";
+import { AppModel, type ModelOptions } from "../world/app-model.ts";
 
 /** What a thread gets when it starts. It can be cloned. */
 export interface HelperStart {
   readonly part: number;
   readonly memory: PartMemory;
   readonly bounds: SearchBounds;
-  readonly options: Pick<WalkOptions, "persistence" | "faults" | "crashes">;
+  readonly options: Omit<ModelOptions, "from">;
 }
 
 /** Sent by the main thread to ask how the state with this number was reached. */
-export interface AskForWay {
+export interface AskForPath {
   readonly state: number;
 }
 
 export type FromHelper =
   | { readonly kind: "done"; readonly violation: PartViolation | undefined }
-  | { readonly kind: "way"; readonly source: number; readonly parent: number; readonly action: number }
+  | { readonly kind: "path"; readonly source: number; readonly parent: number; readonly action: number }
   | {
       readonly kind: "failed";
       readonly error: unknown;
@@ -39,7 +39,7 @@ export type FromHelper =
 /** The thread's end of its channel to the main thread, as in `node:worker_threads`. */
 export interface HelperPort {
   postMessage(message: FromHelper): void;
-  on(event: "message", listener: (message: AskForWay) => void): unknown;
+  on(event: "message", listener: (message: AskForPath) => void): unknown;
 }
 
 /**
@@ -54,10 +54,10 @@ export async function helpSearch(
   const remove = installTraps();
   try {
     const names = new SharedNames(new SharedLog(memory.names));
-    const search = new PartSearch(modelOf(definition, options, names), names, bounds, memory, part);
+    const search = new PartSearch(new AppModel(definition, options, names), names, bounds, memory, part);
     await search.begin();
     while ((await search.round()) === undefined);
-    port.on("message", ({ state }) => port.postMessage({ kind: "way", ...search.wayTo(state) }));
+    port.on("message", ({ state }) => port.postMessage({ kind: "path", ...search.pathTo(state) }));
     port.postMessage({ kind: "done", violation: search.violation });
   } finally {
     remove();

@@ -6,18 +6,19 @@
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { SearchBounds, SearchEnd } from "../search/breadth-first.ts";
-import { errorOf, type AskForWay, type FromHelper, type HelperStart } from "./core-helper.ts";
+import { errorOf, type AskForPath, type FromHelper, type HelperStart } from "./core-helper.ts";
 import { CoreRounds } from "./core-rounds.ts";
 import { SharedNames } from "../tables/naming.ts";
 import { PartExchange } from "./part-exchange.ts";
 import { PartSearch, type PartMemory, type PartViolation } from "./part-search.ts";
 import type { Found, SearchFigures } from "../search/searches.ts";
 import { SharedLog } from "../tables/shared-log.ts";
-import { modelOf, walkActions, type WalkOptions } from "../search/trace-walk.ts";
+import { AppModel, type ModelOptions } from "../world/app-model.ts";
+import { walkActions } from "../search/trace-walk.ts";
 
 /** A worker thread, as in `node:worker_threads`. */
 export interface HelperThread {
-  postMessage(message: AskForWay): void;
+  postMessage(message: AskForPath): void;
   on(event: "message", listener: (message: FromHelper) => void): unknown;
   on(event: "error", listener: (error: unknown) => void): unknown;
   on(event: "exit", listener: (code: number) => void): unknown;
@@ -40,7 +41,7 @@ export interface Cores {
  * Whether several cores can search this world. They cannot if nodes are interchangeable (`symmetric`) or start with
  * stored data, or if there are properties of more than single states.
  */
-export function canBeShared({ properties, symmetric }: WorldDefinition, { from }: WalkOptions): boolean {
+export function canBeShared({ properties, symmetric }: WorldDefinition, { from }: ModelOptions): boolean {
   return properties.every(isOfStates) && symmetric.length === 0 && (from?.size ?? 0) === 0;
 }
 
@@ -69,26 +70,21 @@ class Helper {
 export class SearchOnCores {
   readonly #names: SharedNames;
   readonly #part: PartSearch;
-  readonly #model: ReturnType<typeof modelOf>;
+  readonly #model: AppModel;
   readonly #helpers: readonly Helper[];
   #failure: { readonly error: unknown } | undefined;
   #isEnded = false;
   #tellFailed!: () => void;
   readonly #failed = new Promise<void>((resolve) => (this.#tellFailed = resolve));
 
-  constructor(
-    definition: WorldDefinition,
-    options: Pick<WalkOptions, "persistence" | "faults" | "crashes">,
-    bounds: SearchBounds,
-    cores: Cores,
-  ) {
+  constructor(definition: WorldDefinition, options: Omit<ModelOptions, "from">, bounds: SearchBounds, cores: Cores) {
     const memory: PartMemory = {
       names: SharedLog.memory(),
       exchange: PartExchange.memory(cores.count),
       rounds: CoreRounds.memory(cores.count),
     };
     const names = (this.#names = new SharedNames(new SharedLog(memory.names)));
-    this.#model = modelOf(definition, options, names);
+    this.#model = new AppModel(definition, options, names);
     this.#part = new PartSearch(this.#model, names, bounds, memory, 0);
     this.#helpers = Array.from({ length: cores.count - 1 }, (_, at) =>
       this.#start(cores, { part: at + 1, memory, bounds, options }),
@@ -133,7 +129,7 @@ export class SearchOnCores {
     };
   }
 
-  get model(): ReturnType<typeof modelOf> {
+  get model(): AppModel {
     return this.#model;
   }
 
@@ -174,19 +170,19 @@ export class SearchOnCores {
   async #actionsTo(part: number, state: number): Promise<number[]> {
     const actions: number[] = [];
     while (state >= 0) {
-      const way = part === 0 ? this.#part.wayTo(state) : await this.#ask(part, state);
-      actions.push(way.action);
-      part = way.source;
-      state = way.parent;
+      const path = part === 0 ? this.#part.pathTo(state) : await this.#ask(part, state);
+      actions.push(path.action);
+      part = path.source;
+      state = path.parent;
     }
     return actions.reverse();
   }
 
-  async #ask(part: number, state: number): Promise<ReturnType<PartSearch["wayTo"]>> {
+  async #ask(part: number, state: number): Promise<ReturnType<PartSearch["pathTo"]>> {
     const helper = this.#helpers[part - 1]!;
     helper.thread.postMessage({ state });
     const said = await helper.next();
-    if (said.kind !== "way")
+    if (said.kind !== "path")
       throw new MaceKenError("MK_CORE_FAILED", "a worker thread of the search sent an unexpected answer");
     return said;
   }

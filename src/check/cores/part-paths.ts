@@ -4,23 +4,23 @@
  * each state that says in which part its parent is.
  */
 import { assert } from "../../base/assert.ts";
-import { FoundWays, type Ways } from "../tables/found-paths.ts";
+import { FoundPaths, type Paths } from "../tables/found-paths.ts";
 
 const pieceLength = 1 << 12;
 /** At most this many bytes are counted through to find an entry. */
 const mark = 1 << 10;
 
-export class PartWays implements Ways {
+export class PartPaths implements Paths {
   count = 0;
   /** The part of the next state's parent. */
   source = 0;
-  readonly #from: readonly FoundWays[];
+  readonly #from: readonly FoundPaths[];
   readonly #sources: Uint8Array[] = [];
   /** For every `mark`th state and each part, how many of the states before it have their parent there. */
   readonly #marks: number[] = [];
 
   constructor(parts: number) {
-    this.#from = Array.from({ length: parts }, () => new FoundWays());
+    this.#from = Array.from({ length: parts }, () => new FoundPaths());
   }
 
   get byteLength(): number {
@@ -40,14 +40,14 @@ export class PartWays implements Ways {
    * How a state was found: the part of its parent, the parent's number there, and which of the parent's actions led
    * here.
    */
-  wayTo(number: number): { readonly source: number; readonly parent: number; readonly action: number } {
+  pathTo(number: number): { readonly source: number; readonly parent: number; readonly action: number } {
     assert(number < this.count, "the state is of this part");
     const source = this.#sourceOf(number);
     const first = Math.floor(number / mark) * mark;
     let at = this.#marks[(first / mark) * this.#from.length + source]!;
     for (let before = first; before < number; before++) if (this.#sourceOf(before) === source) at++;
-    const ways = this.#from[source]!;
-    return { source, parent: ways.parentOf(at), action: ways.actionOf(at) };
+    const paths = this.#from[source]!;
+    return { source, parent: paths.parentOf(at), action: paths.actionOf(at) };
   }
 
   #sourceOf(number: number): number {

@@ -10,7 +10,7 @@ import type { SearchBounds, SearchEnd } from "../search/breadth-first.ts";
 import { CoreRounds, type RoundsMemory } from "./core-rounds.ts";
 import type { SharedNames } from "../tables/naming.ts";
 import { PartExchange, type ExchangeMemory } from "./part-exchange.ts";
-import { PartWays } from "./part-paths.ts";
+import { PartPaths } from "./part-paths.ts";
 import type { SharedLogMemory } from "../tables/shared-log.ts";
 import { StateLayers } from "../search/state-layers.ts";
 import { WorldRules } from "../world/world-rules.ts";
@@ -38,8 +38,8 @@ export class PartSearch {
   readonly #names: SharedNames;
   readonly #bounds: SearchBounds;
   readonly #exchange: PartExchange;
-  readonly #ways: PartWays;
-  readonly #layers: StateLayers<PartWays>;
+  readonly #paths: PartPaths;
+  readonly #layers: StateLayers<PartPaths>;
   readonly #part: number;
   readonly #rules: WorldRules;
 
@@ -51,9 +51,9 @@ export class PartSearch {
     this.#part = part;
     this.rounds = new CoreRounds(memory.rounds, part);
     this.#exchange = new PartExchange(memory.exchange, part, { width: model.width, deciding: model.nodes.length });
-    this.#ways = new PartWays(memory.exchange.length);
+    this.#paths = new PartPaths(memory.exchange.length);
     this.#rules = new WorldRules(model);
-    this.#layers = new StateLayers(model, this.#rules, { ways: this.#ways, others: this.#exchange, naming: names });
+    this.#layers = new StateLayers(model, this.#rules, { paths: this.#paths, others: this.#exchange, naming: names });
   }
 
   get depth(): number {
@@ -69,8 +69,8 @@ export class PartSearch {
     return violation === undefined ? undefined : { property: this.#rules.broken, ...violation };
   }
 
-  wayTo(state: number): ReturnType<PartWays["wayTo"]> {
-    return this.#ways.wayTo(state);
+  pathTo(state: number): ReturnType<PartPaths["pathTo"]> {
+    return this.#paths.pathTo(state);
   }
 
   /** To be called once, before the first round. Errors: MK_CORE_FAILED. */
@@ -89,7 +89,7 @@ export class PartSearch {
     const { rounds } = this;
     const layers = this.#layers;
     const { maxStates, maxDepth } = this.#bounds;
-    this.#ways.source = this.#part;
+    this.#paths.source = this.#part;
     for (let i = 0; i < statesPerRound && layers.layerLength > 0; i++) layers.expand();
     rounds.say({ waits: this.#exchange.flush() ? 1 : 0, layer: layers.layerLength });
     await rounds.meet();
@@ -97,7 +97,7 @@ export class PartSearch {
     const isStopped = rounds.isStopped;
     this.#names.catchUp();
     this.#exchange.receive((state, { low, high, parent, action, word }, from) => {
-      this.#ways.source = from;
+      this.#paths.source = from;
       layers.receive(state, low, high, parent, action, word);
     });
     this.#say();

@@ -3,10 +3,10 @@
  * shortest trace. Runs in slices, so that the caller can show progress and stop it. Several cores share the work in
  * part-search.ts.
  */
-import { FoundWays } from "../tables/found-paths.ts";
-import type { Model } from "../tables/model.ts";
+import { FoundPaths } from "../tables/found-paths.ts";
+import type { Model, SearchRules } from "../tables/model.ts";
 import type { StateGraph } from "../tables/state-graph.ts";
-import { StateLayers, type SearchRules, type StateViolation } from "./state-layers.ts";
+import { StateLayers, type StateViolation } from "./state-layers.ts";
 import { walkActions } from "./trace-walk.ts";
 import type { VisitedStates } from "../tables/visited-states.ts";
 
@@ -20,13 +20,13 @@ export type SearchEnd = "complete" | "violated" | "states" | "depth";
 export class BreadthFirst {
   readonly #model: Model;
   readonly #bounds: SearchBounds;
-  readonly #layers: StateLayers<FoundWays>;
+  readonly #layers: StateLayers<FoundPaths>;
 
   /** `graph`: where every transition is recorded, if liveness properties need that. */
   constructor(model: Model, rules: SearchRules, bounds: Partial<SearchBounds> = {}, graph?: StateGraph) {
     this.#model = model;
     this.#bounds = { maxStates: Infinity, maxDepth: Infinity, ...bounds };
-    this.#layers = new StateLayers(model, rules, { ways: new FoundWays(), graph });
+    this.#layers = new StateLayers(model, rules, { paths: new FoundPaths(), graph });
     this.#layers.begin();
   }
 
@@ -76,12 +76,12 @@ export class BreadthFirst {
   }
 
   /**
-   * The states on the way from an initial state to this one, each with the number of the action that leads to it, and `then` one more action. Only
+   * The states on the path from an initial state to this one, each with the number of the action that leads to it, and `then` one more action. Only
    * the actions are stored, so they are taken again.
    */
   trace(number: number, then?: number): { readonly state: Int32Array; readonly action: number }[] {
     const actions: number[] = then === undefined ? [] : [then];
-    for (let at = number; at >= 0; at = this.visited.ways.parentOf(at)) actions.push(this.visited.ways.actionOf(at));
+    for (let at = number; at >= 0; at = this.visited.paths.parentOf(at)) actions.push(this.visited.paths.actionOf(at));
     actions.reverse();
     return walkActions(this.#model, actions);
   }

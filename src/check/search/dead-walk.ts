@@ -5,8 +5,7 @@
  * a property can come true is certain, because a walk has shown it; that it cannot is certain only where nothing more
  * can happen.
  */
-import type { Choose, Model } from "../tables/model.ts";
-import { Successors } from "../tables/model.ts";
+import { type Choose, type Model, Successors } from "../tables/model.ts";
 import { takeByChance } from "./random-walk.ts";
 
 export interface DeadWalkOptions {

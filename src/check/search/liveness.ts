@@ -1,5 +1,5 @@
 /**
- * Checks liveness properties exactly, on the whole graph of a finite world. A path (`way` in the code) that violates
+ * Checks liveness properties exactly, on the whole graph of a finite world. A path that violates
  * one either ends in a state where nothing more can happen, or repeats a circle for ever and is fair: it does not pass
  * over any source of actions that could always act. (Components as in Lichtenstein and Pnueli, POPL 1985. Fairness is
  * weak and by source: model.ts.)
@@ -9,7 +9,7 @@ import { unfair } from "../tables/model.ts";
 import type { StateGraph } from "../tables/state-graph.ts";
 import { strongComponents } from "../tables/strong-components.ts";
 
-export interface LivenessProperty {
+export interface GraphProperty {
   readonly kind: "eventually" | "eventuallyAlways" | "leadsTo";
   /** Whether the property's predicate holds in the state with this number. */
   holds(state: number): boolean;
@@ -19,14 +19,14 @@ export interface LivenessProperty {
 
 export interface LivenessViolation {
   /** The numbers of the states on the path, from an initial one. */
-  readonly way: readonly number[];
+  readonly path: readonly number[];
   /**
-   * Index in `way` of the state where the circle begins; the last state of `way` is that state again. Undefined if
+   * Index in `path` of the state where the circle begins; the last state of `path` is that state again. Undefined if
    * nothing can happen after the last state.
    */
   readonly circleFrom: number | undefined;
   /**
-   * Index in `way` of the first state from which the property can no longer come true: the critical transition leads to
+   * Index in `path` of the first state from which the property can no longer come true: the critical transition leads to
    * it. Undefined if there is none, and always for `eventuallyAlways`.
    */
   readonly criticalAt: number | undefined;
@@ -40,7 +40,7 @@ export function livenessViolation(
   graph: StateGraph,
   states: number,
   initial: number,
-  property: LivenessProperty,
+  property: GraphProperty,
 ): LivenessViolation | undefined {
   const bad = (state: number): boolean => !property.holds(state);
   // `starts`: states from which on a path may violate the property. `isPart`: the states that the path may visit from
@@ -55,21 +55,21 @@ export function livenessViolation(
   const reached = reach(graph, from, isPart);
   const ending = firstEnding(graph, reached.states, bad, isPart);
   if (ending === undefined) return undefined;
-  const tail = reached.wayTo(ending.states[0]!);
+  const tail = reached.pathTo(ending.states[0]!);
   const begin = tail[0]!;
   const lead =
     begin < initial
       ? []
       : reach(graph, range(initial), () => true)
-          .wayTo(begin)
+          .pathTo(begin)
           .slice(0, -1);
   const circle =
     ending.sources === undefined ? [] : circleThrough(graph, ending.states, ending.states[0]!, ending.sources);
-  const way = [...lead, ...tail, ...circle];
+  const path = [...lead, ...tail, ...circle];
   return {
-    way,
+    path,
     circleFrom: ending.sources === undefined ? undefined : lead.length + tail.length - 1,
-    criticalAt: criticalAt(graph, states, way, property),
+    criticalAt: criticalAt(graph, states, path, property),
   };
 }
 
@@ -82,7 +82,7 @@ function reach(
   graph: StateGraph,
   from: readonly number[],
   isPart: (state: number) => boolean,
-): { readonly states: readonly number[]; wayTo(state: number): number[] } {
+): { readonly states: readonly number[]; pathTo(state: number): number[] } {
   const before = new Map<number, number>();
   const states: number[] = [];
   for (const state of from) {
@@ -101,10 +101,10 @@ function reach(
   }
   return {
     states,
-    wayTo(state) {
-      const way: number[] = [];
-      for (let at = state; at >= 0; at = before.get(at)!) way.push(at);
-      return way.reverse();
+    pathTo(state) {
+      const path: number[] = [];
+      for (let at = state; at >= 0; at = before.get(at)!) path.push(at);
+      return path.reverse();
     },
   };
 }
@@ -166,7 +166,7 @@ function circleThrough(
   const circle: number[] = [];
   let at = start;
   const walk = (isEnd: (transition: number) => boolean): void => {
-    const steps = wayWithin(graph, members, at, isEnd);
+    const steps = pathWithin(graph, members, at, isEnd);
     circle.push(...steps);
     at = circle.at(-1)!;
   };
@@ -183,7 +183,7 @@ function circleThrough(
 /**
  * Finds a shortest path inside the component whose last transition satisfies `isEnd`. Returns the states after `from`.
  */
-function wayWithin(
+function pathWithin(
   graph: StateGraph,
   members: ReadonlySet<number>,
   from: number,
@@ -197,9 +197,9 @@ function wayWithin(
       const target = graph.target(transition);
       if (!members.has(target)) continue;
       if (isEnd(transition)) {
-        const way = [target];
-        for (let back = state; back !== from; back = before.get(back)!) way.unshift(back);
-        return way;
+        const path = [target];
+        for (let back = state; back !== from; back = before.get(back)!) path.unshift(back);
+        return path;
       }
       if (target === from || before.has(target)) continue;
       before.set(target, state);
@@ -216,12 +216,12 @@ function wayWithin(
 function criticalAt(
   graph: StateGraph,
   states: number,
-  way: readonly number[],
-  property: LivenessProperty,
+  path: readonly number[],
+  property: GraphProperty,
 ): number | undefined {
   if (property.kind === "eventuallyAlways") return undefined;
   const canStill = backwards(graph, states, (state) => property.holds(state) || !graph.isExpanded(state));
-  const at = way.findIndex((state) => !canStill.has(state));
+  const at = path.findIndex((state) => !canStill.has(state));
   return at < 0 ? undefined : at;
 }
 

@@ -2,14 +2,19 @@
  * The liveness properties of a world. While a search finds states, it is noted which predicates hold in each; when the
  * search is done, the properties are checked on the graph of all transitions.
  */
-import { isLiveness, type Predicate, type AnyProperty, type WayProperty } from "../../sim/world/world-definition.ts";
+import {
+  isLiveness,
+  type Predicate,
+  type AnyProperty,
+  type LivenessProperty,
+} from "../../sim/world/world-definition.ts";
 import { livenessViolation, type LivenessViolation } from "./liveness.ts";
 import { StateGraph } from "../tables/state-graph.ts";
 
-export class WayProperties {
+export class PathProperties {
   /** Undefined if there are no liveness properties. */
   readonly graph: StateGraph | undefined;
-  readonly #properties: readonly WayProperty[];
+  readonly #properties: readonly LivenessProperty[];
   /** By property and state, two bits: whether `holds` is true, and for `leadsTo` whether `from` is. */
   readonly #marks: Uint8Array[] = [];
   #count = 0;

@@ -3,8 +3,7 @@
  * Each walk starts in an initial state and takes one of the possible actions at random, until there is none or the walk
  * is long enough. Keeps only the current walk. Can find violations, but cannot show that there are none.
  */
-import { Successors, type Choose, type Model } from "../tables/model.ts";
-import type { SearchRules } from "./state-layers.ts";
+import { Successors, type Choose, type Model, type SearchRules } from "../tables/model.ts";
 
 /** Is notified when each walk begins and ends. */
 export interface WalkFollower {

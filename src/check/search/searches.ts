@@ -11,8 +11,8 @@ import { RandomWalk } from "./random-walk.ts";
 import { everythingEnds, isLiveness } from "../../sim/world/world-definition.ts";
 import { shorterWalk } from "./shorter-walk.ts";
 import type { StepTaken } from "../world/trace.ts";
-import { WalkWays, type Unmet } from "./walk-paths.ts";
-import { WayProperties } from "./path-properties.ts";
+import { WalkPaths, type Unmet } from "./walk-paths.ts";
+import { PathProperties } from "./path-properties.ts";
 import { WorldRules } from "../world/world-rules.ts";
 
 export interface Found {
@@ -47,19 +47,19 @@ const sliceStates = 2_000;
 
 export class EveryState implements Search {
   readonly #model: AppModel;
-  readonly #ways: WayProperties;
+  readonly #paths: PathProperties;
   readonly #rules: WorldRules;
   readonly #search: BreadthFirst;
   readonly #initial: number;
   /** At this many states, the liveness properties are looked at next. */
   #lookAt = firstLook;
-  #broken: ReturnType<WayProperties["violation"]>;
+  #broken: ReturnType<PathProperties["violation"]>;
 
   constructor(model: AppModel, bounds: Partial<SearchBounds>) {
     this.#model = model;
-    this.#ways = new WayProperties(model.definition.properties);
-    this.#rules = new WorldRules(model, this.#ways);
-    this.#search = new BreadthFirst(model, this.#rules, bounds, this.#ways.graph);
+    this.#paths = new PathProperties(model.definition.properties);
+    this.#rules = new WorldRules(model, this.#paths);
+    this.#search = new BreadthFirst(model, this.#rules, bounds, this.#paths.graph);
     this.#initial = this.#search.visited.count;
   }
 
@@ -70,9 +70,10 @@ export class EveryState implements Search {
   run(): SearchEnd | undefined {
     const end = this.#search.run(Math.min(sliceStates, this.#lookAt));
     const { count } = this.#search.visited;
-    if (this.#ways.graph === undefined || end === "violated" || (end === undefined && count < this.#lookAt)) return end;
+    if (this.#paths.graph === undefined || end === "violated" || (end === undefined && count < this.#lookAt))
+      return end;
     this.#lookAt = 2 * count;
-    this.#broken = this.#ways.violation(count, this.#initial);
+    this.#broken = this.#paths.violation(count, this.#initial);
     return this.#broken === undefined && this.#rules.stuck === undefined ? end : "violated";
   }
 
@@ -89,13 +90,13 @@ export class EveryState implements Search {
         what: violation.what,
         steps: this.#search.trace(violation.state, violation.action),
       };
-    const broken = this.#broken ?? this.#ways.violation(visited.count, this.#initial);
+    const broken = this.#broken ?? this.#paths.violation(visited.count, this.#initial);
     const { stuck } = this.#rules;
     if (broken === undefined)
       return stuck && { property: everythingEnds, what: stuck.what, steps: this.#search.trace(stuck.state) };
-    const steps = walkThrough(this.#model, broken.way.length, (at, state) => {
+    const steps = walkThrough(this.#model, broken.path.length, (at, state) => {
       const { low, high } = fingerprint(state);
-      return visited.numberOf(low, high) === broken.way[at];
+      return visited.numberOf(low, high) === broken.path[at];
     });
     return { ...broken, steps };
   }
@@ -110,7 +111,7 @@ const judgingWalks = 32;
 export class Walks implements Search {
   readonly #model: AppModel;
   readonly #rules: WorldRules;
-  readonly #ways: WalkWays;
+  readonly #paths: WalkPaths;
   readonly #walk: RandomWalk;
   readonly #steps: number;
   readonly #maxSteps: number;
@@ -130,10 +131,10 @@ export class Walks implements Search {
   ) {
     const { properties } = model.definition;
     this.#model = model;
-    this.#ways = new WalkWays(properties);
-    this.#rules = new WorldRules(model, this.#ways);
+    this.#paths = new WalkPaths(properties);
+    this.#rules = new WorldRules(model, this.#paths);
     const begun = (): void => {
-      this.#ways.begin();
+      this.#paths.begin();
       this.#rules.stuck = undefined;
     };
     const follower = { begun, ended: (isEnd: boolean) => this.#ended(isEnd) };
@@ -155,7 +156,7 @@ export class Walks implements Search {
    * half of `#maxSteps`.
    */
   #ended(isEnd: boolean): boolean {
-    for (const each of this.#ways.unmet(isEnd ? 0 : this.#maxSteps / 2)) {
+    for (const each of this.#paths.unmet(isEnd ? 0 : this.#maxSteps / 2)) {
       if (!isEnd && this.#judge.canComeTrue(this.#walk.last, (state) => this.#rules.holds(each.property.holds, state)))
         continue;
       this.#unmet = { ...each, isEnd };
@@ -240,7 +241,7 @@ function walkThrough(model: AppModel, length: number, isNext: (at: number, state
       successors.rows.slice(row * model.width, (row + 1) * model.width),
     );
     const action = rows.findIndex((row) => isNext(at, row));
-    assert(action >= 0, "each state of a way leads to the next");
+    assert(action >= 0, "each state of a path leads to the next");
     state = rows[action]!;
     steps.push({ state, action });
   }

@@ -10,7 +10,7 @@ interface Taken {
   readonly place: number;
 }
 
-interface Way {
+interface Path {
   readonly states: readonly Int32Array[];
   readonly taken: readonly Taken[];
 }
@@ -51,16 +51,16 @@ export function shorterWalk(
   };
 
   /** Takes the steps that are possible, up to the violation. */
-  const attempt = (wanted: readonly Taken[]): Way | undefined => {
-    const way = { states: [states[0]!], taken: [] as Taken[] };
+  const attempt = (wanted: readonly Taken[]): Path | undefined => {
+    const path = { states: [states[0]!], taken: [] as Taken[] };
     for (const { source, place } of wanted) {
-      const from = way.states.at(-1)!;
+      const from = path.states.at(-1)!;
       if (!leadsOn(from)) return undefined;
       const found = next(from, (taken) => taken.source === source && taken.place === place);
       if (found === undefined) continue;
-      way.states.push(found.state);
-      way.taken.push(found.taken);
-      if (ends(from, found.state)) return way;
+      path.states.push(found.state);
+      path.taken.push(found.taken);
+      if (ends(from, found.state)) return path;
     }
     return undefined;
   };
@@ -69,7 +69,7 @@ export function shorterWalk(
     const found = next(states[at]!, (_, index) => row(index).every((value, place) => value === to[place]));
     return found!.taken;
   });
-  let best: Way = { states, taken };
+  let best: Path = { states, taken };
   for (let size = (taken.length + 1) >> 1; size > 0; ) {
     const { length } = best.taken;
     for (let at = best.taken.length - size; at > -size && steps < mostSteps; at -= size) {

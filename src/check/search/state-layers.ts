@@ -5,27 +5,13 @@
  * parts, and gets those of its own part from the other cores. The caller decides when a layer is over and when the
  * search ends.
  */
-import type { Ways } from "../tables/found-paths.ts";
+import type { Paths } from "../tables/found-paths.ts";
 import { Frontier } from "../tables/frontier.ts";
-import { fingerprint, Successors, type Model } from "../tables/model.ts";
+import { fingerprint, Successors, type Model, type SearchRules } from "../tables/model.ts";
 import type { Naming } from "../tables/naming.ts";
 import { SleepSets } from "./sleep-sets.ts";
 import type { StateGraph } from "../tables/state-graph.ts";
 import { VisitedStates } from "../tables/visited-states.ts";
-
-export interface SearchRules {
-  /** What is wrong in a state; undefined if nothing is. Called once for each state, in the order of their numbers. */
-  violation(state: Int32Array): string | undefined;
-  /** Returns false if nothing is to be explored from this state. */
-  isExpanded(state: Int32Array): boolean;
-  /**
-   * Given if some property compares each state with the next ones: called with a state that is expanded, returns a function that says what is
-   * wrong with a step from there. Both states are overwritten afterwards.
-   */
-  readonly stepsFrom?: ((from: Int32Array) => (to: Int32Array) => string | undefined) | undefined;
-  /** Whether there is a constraint, because of which nothing is explored from some states. */
-  readonly isBounded?: boolean;
-}
 
 export interface StateViolation {
   readonly what: string;
@@ -57,15 +43,15 @@ export interface OtherParts {
   ): void;
 }
 
-export interface LayersOptions<W extends Ways> {
-  readonly ways: W;
+export interface LayersOptions<W extends Paths> {
+  readonly paths: W;
   /** Where every transition is recorded, for liveness properties. */
   readonly graph?: StateGraph | undefined;
   readonly others?: OtherParts;
   readonly naming?: Naming;
 }
 
-export class StateLayers<W extends Ways> {
+export class StateLayers<W extends Paths> {
   readonly visited: VisitedStates<W>;
   transitions = 0;
   /** Actions from the initial states to the layer being expanded. */
@@ -87,7 +73,7 @@ export class StateLayers<W extends Ways> {
   readonly #state: Int32Array;
   readonly #found: Int32Array;
 
-  constructor(model: Model, rules: SearchRules, { ways, graph, others, naming }: LayersOptions<W>) {
+  constructor(model: Model, rules: SearchRules, { paths, graph, others, naming }: LayersOptions<W>) {
     this.#graph = graph;
     this.#others = others;
     this.#sleep =
@@ -99,7 +85,7 @@ export class StateLayers<W extends Ways> {
         ? new SleepSets((source) => model.processOf!(source), naming)
         : undefined;
     this.visited = new VisitedStates(
-      ways,
+      paths,
       graph !== undefined ? "numbers" : this.#sleep !== undefined ? "words" : undefined,
     );
     this.#model = model;
@@ -225,7 +211,7 @@ export class StateLayers<W extends Ways> {
     const woken = sleep.meet(visited.word, word);
     visited.word = sleep.word;
     if (woken === 0) return;
-    const number = visited.ways.note(parent, action);
+    const number = visited.paths.note(parent, action);
     sleep.again.set(number, woken);
     this.#next.push(rows, from, number, low, high);
   }

@@ -2,29 +2,8 @@
  * Takes given actions in a world, one after the other, in a new model: this is how a trace is replayed. Does not search
  * and checks no properties.
  */
-import type { WorldDefinition } from "../../sim/world/world-definition.ts";
-import { AppModel } from "../world/app-model.ts";
-import type { CheckOptions } from "../check.ts";
 import { Successors, type Model } from "../tables/model.ts";
-import type { Naming } from "../tables/naming.ts";
 import type { StepTaken } from "../world/trace.ts";
-
-/** The options that decide, together with the world, which actions there are. */
-export type WalkOptions = Pick<CheckOptions, "persistence" | "faults" | "crashes" | "from" | "closely">;
-
-export function modelOf(
-  definition: WorldDefinition,
-  { persistence, faults = [], crashes = 1, from, closely = false }: WalkOptions,
-  naming?: Naming,
-): AppModel {
-  const kinds = new Set(persistence === "none" ? [...faults, "lost disk" as const] : faults);
-  return new AppModel(definition, {
-    naming,
-    isClose: closely,
-    losses: { kinds, most: kinds.size === 0 ? 0 : crashes },
-    ...(from === undefined ? {} : { from }),
-  });
-}
 
 /**
  * Takes these actions and returns the steps. These are fewer than the actions if one does not exist, because the world

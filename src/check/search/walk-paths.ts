@@ -2,16 +2,21 @@
  * Checks liveness properties along one random walk: which of them have not come true, and since when the walk waits for
  * them. dead-walk.ts judges whether they still can.
  */
-import { isLiveness, type Predicate, type AnyProperty, type WayProperty } from "../../sim/world/world-definition.ts";
+import {
+  isLiveness,
+  type Predicate,
+  type AnyProperty,
+  type LivenessProperty,
+} from "../../sim/world/world-definition.ts";
 
 export interface Unmet {
-  readonly property: WayProperty;
+  readonly property: LivenessProperty;
   /** The index of the state from which on the walk has waited for the property. */
   readonly since: number;
 }
 
-export class WalkWays {
-  readonly #properties: readonly WayProperty[];
+export class WalkPaths {
+  readonly #properties: readonly LivenessProperty[];
   /** By property, the index of the state from which on the walk waits for it; -1 if it does not. */
   readonly #since: number[];
   /** The number of states in the current walk so far. */

@@ -13,7 +13,7 @@ const mark = 1 << 10;
 const manyActions = 0xff;
 
 /** Where a search records how it found each state. */
-export interface Ways {
+export interface Paths {
   readonly byteLength: number;
   /**
    * Records that a new state was found from `parent` (-1 for an initial state) by `action`. Returns the new state's
@@ -22,7 +22,7 @@ export interface Ways {
   note(parent: number, action: number): number;
 }
 
-export class FoundWays implements Ways {
+export class FoundPaths implements Paths {
   count = 0;
   /** For each state, a zero for each number from the parent before it up to its own parent, then a one. */
   readonly #bits: Uint32Array[] = [];
@@ -37,7 +37,7 @@ export class FoundWays implements Ways {
     return this.#bits.length * pieceLength * Uint32Array.BYTES_PER_ELEMENT + this.#actions.length * pieceLength;
   }
 
-  /** As in `Ways`. `parent` must not be smaller than in the call before. */
+  /** As in `Paths`. `parent` must not be smaller than in the call before. */
   note(parent: number, action: number): number {
     assert(parent >= this.#lastParent, "states are expanded in the order of their numbers");
     const number = this.count++;

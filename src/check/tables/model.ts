@@ -42,6 +42,21 @@ export interface Model {
   expandOne?(state: Int32Array, successors: Successors, choose: Choose): void;
 }
 
+/** What a search checks in the states and steps of a model. */
+export interface SearchRules {
+  /** What is wrong in a state; undefined if nothing is. Called once for each state, in the order of their numbers. */
+  violation(state: Int32Array): string | undefined;
+  /** Returns false if nothing is to be explored from this state. */
+  isExpanded(state: Int32Array): boolean;
+  /**
+   * Given if some property compares each state with the next ones: called with a state that is expanded, returns a function that says what is
+   * wrong with a step from there. Both states are overwritten afterwards.
+   */
+  readonly stepsFrom?: ((from: Int32Array) => (to: Int32Array) => string | undefined) | undefined;
+  /** Whether there is a constraint, because of which nothing is explored from some states. */
+  readonly isBounded?: boolean;
+}
+
 /**
  * A fingerprint has 64 bits, in two halves. It is the exclusive or of a hash of each (place, value), so that updating
  * it takes only as long as the change is large.

@@ -4,7 +4,7 @@
  * if its number or a word is kept with it. The first bits of a fingerprint select one of many tables. Each table grows
  * on its own and by little, so only a small part of all is copied at a time.
  */
-import type { FoundWays, Ways } from "./found-paths.ts";
+import type { FoundPaths, Paths } from "./found-paths.ts";
 
 const shardBits = 8;
 /** The bits of a fingerprint's upper half that say where in its shard it belongs. */
@@ -30,9 +30,9 @@ class Shard {
   }
 }
 
-export class VisitedStates<W extends Ways = FoundWays> {
+export class VisitedStates<W extends Paths = FoundPaths> {
   count = 0;
-  readonly ways: W;
+  readonly paths: W;
   readonly #slotWidth: number;
   readonly #keepsNumbers: boolean;
   readonly #shards: readonly Shard[];
@@ -41,8 +41,8 @@ export class VisitedStates<W extends Ways = FoundWays> {
   #at = 0;
 
   /** `keeps`: what is kept with each fingerprint, the state's number or a word (sleep-sets.ts). Default: neither. */
-  constructor(ways: W, keeps?: "numbers" | "words") {
-    this.ways = ways;
+  constructor(paths: W, keeps?: "numbers" | "words") {
+    this.paths = paths;
     this.#keepsNumbers = keeps === "numbers";
     this.#slotWidth = keeps === undefined ? 2 : 3;
     this.#shards = Array.from({ length: 1 << shardBits }, () => new Shard(this.#slotWidth));
@@ -52,7 +52,7 @@ export class VisitedStates<W extends Ways = FoundWays> {
   /** Memory for each state, including the empty slots of all tables. */
   get bytesPerState(): number {
     return (
-      (this.#shards.reduce((sum, { slots }) => sum + slots.byteLength, 0) + this.ways.byteLength) /
+      (this.#shards.reduce((sum, { slots }) => sum + slots.byteLength, 0) + this.paths.byteLength) /
       Math.max(1, this.count)
     );
   }
@@ -66,7 +66,7 @@ export class VisitedStates<W extends Ways = FoundWays> {
     if (high === 0) high = 1;
     const shard = this.#shards[high >>> placeBits]!;
     if (this.#find(shard, low, high)) return -1;
-    const number = this.ways.note(parent, action);
+    const number = this.paths.note(parent, action);
     this.count++;
     this.#insert(shard, low, high, this.#keepsNumbers ? number : word);
     return number;

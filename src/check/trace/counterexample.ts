@@ -16,7 +16,7 @@ export interface Counterexample {
   readonly closely?: true;
 }
 
-export interface MessageWay {
+export interface MessagePath {
   readonly from: string;
   readonly to: string;
   readonly what: string;
@@ -31,7 +31,7 @@ export interface MessageWay {
  * The messages of a trace in the order in which they were sent. Those from one node to another are also consumed in
  * that order, as channels guarantee.
  */
-export function messageWays(steps: readonly TraceStep[]): MessageWay[] {
+export function messagePaths(steps: readonly TraceStep[]): MessagePath[] {
   const consumers = new Map<string, number[]>();
   steps.forEach(({ node, from, sentBy }, at) => {
     if (from === undefined || sentBy === undefined) return;

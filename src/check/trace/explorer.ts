@@ -2,9 +2,9 @@
 import { installTraps } from "../../sim/time/turn-traps.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { AppModel } from "../world/app-model.ts";
+import { AppModel, type ModelOptions } from "../world/app-model.ts";
 import { traceOf, type StepTaken, type TraceStep } from "../world/trace.ts";
-import { modelOf, walkActions, type WalkOptions } from "../search/trace-walk.ts";
+import { walkActions } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 
 export interface Explored {
@@ -24,9 +24,9 @@ export class Explorer {
   }
 
   /** Begins where every node is born. */
-  static from(definition: WorldDefinition, options: WalkOptions): Explorer {
+  static from(definition: WorldDefinition, options: ModelOptions): Explorer {
     return guarded(() => {
-      const model = modelOf(definition, options);
+      const model = new AppModel(definition, options);
       return new Explorer(model, walkActions(model, [0]));
     });
   }

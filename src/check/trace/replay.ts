@@ -6,11 +6,11 @@ import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { installTraps } from "../../sim/time/turn-traps.ts";
-import type { AppModel } from "../world/app-model.ts";
+import { AppModel } from "../world/app-model.ts";
 import type { StoredNode } from "../node/stored-node.ts";
 import { traceOf, type StepTaken, type TraceStep } from "../world/trace.ts";
 import type { TraceFile } from "./trace-file.ts";
-import { modelOf, walkActions } from "../search/trace-walk.ts";
+import { walkActions } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 
 export interface Replayed {
@@ -42,13 +42,7 @@ function replayTrapped(
   const names = [...definition.nodes.keys()];
   if (!isDeepStrictEqual(names, trace.nodes))
     throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
-  const model = modelOf(definition, {
-    ...(persistence === undefined ? {} : { persistence }),
-    ...(faults === undefined ? {} : { faults }),
-    ...(crashes === undefined ? {} : { crashes }),
-    ...(closely === undefined ? {} : { closely }),
-    ...(from === undefined ? {} : { from }),
-  });
+  const model = new AppModel(definition, { persistence, faults, crashes, closely, from });
   const taken = walkActions(
     model,
     steps.map(({ action }) => action),

@@ -5,10 +5,9 @@
  * The rows are in the file as text, so that they can be read and searched without a script; trace-page.ts draws the
  * arrows.
  */
-import { htmlText } from "../../base/html-text.ts";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { messageWays, type Counterexample } from "./counterexample.ts";
+import { messagePaths, type Counterexample } from "./counterexample.ts";
 import { pageStyle } from "./trace-html-style.ts";
 import type { PageStep, PageTrace, PageWay } from "./trace-page-data.ts";
 import { stepOutcome } from "./trace-table.ts";
@@ -137,7 +136,7 @@ function toPage(step: TraceStep, nodes: readonly string[]): PageStep {
 
 function waysOf(counterexample: Counterexample): PageWay[] {
   const number = (name: string): number => counterexample.nodes.indexOf(name);
-  return messageWays(counterexample.steps).map(({ from, to, what, sentAt, consumedAt, isLost }) => ({
+  return messagePaths(counterexample.steps).map(({ from, to, what, sentAt, consumedAt, isLost }) => ({
     from: number(from),
     to: number(to),
     what,
@@ -158,3 +157,16 @@ function asData(value: unknown): string {
 function hashOf(text: string): string {
   return `sha256-${createHash("sha256").update(text).digest("base64")}`;
 }
+
+/** Text as a part of an HTML page, also within an attribute. */
+function htmlText(text: string): string {
+  return text.replaceAll(/[&<>"']/g, (character) => entities[character]!);
+}
+
+const entities: Readonly<Record<string, string>> = {
+  "&": "&amp;",
+  "<": "&lt;",
+  ">": "&gt;",
+  '"': "&quot;",
+  "'": "&#39;",
+};

@@ -2,14 +2,14 @@
  * Writes a counterexample as a Mermaid sequence diagram, for documents that can show one. An arrow stands at the step
  * that consumes its message, because Mermaid cannot show a message that is on its way for several steps.
  */
-import { messageWays, type Counterexample } from "./counterexample.ts";
+import { messagePaths, type Counterexample } from "./counterexample.ts";
 
 export function traceAsMermaid(counterexample: Counterexample): string {
   const { nodes, clients, property, what, steps, circleFrom, criticalAt } = counterexample;
   const node = (name: string): string => `n${nodes.indexOf(name)}`;
   const client = (name: string): string => `c${clients.indexOf(name)}`;
   const everywhere = `${node(nodes[0]!)}${nodes.length > 1 ? `,${node(nodes.at(-1)!)}` : ""}`;
-  const ways = messageWays(steps);
+  const paths = messagePaths(steps);
   const lines = [
     "sequenceDiagram",
     ...clients.map((name) => `  participant ${client(name)} as ${escaped(name)}`),
@@ -32,7 +32,7 @@ export function traceAsMermaid(counterexample: Counterexample): string {
       );
   });
   if (circleFrom !== undefined) lines.push("  end");
-  for (const { from, to, what: message, consumedAt } of ways)
+  for (const { from, to, what: message, consumedAt } of paths)
     if (consumedAt === undefined) lines.push(`  ${node(from)}--x${node(to)}: ${escaped(message)} (not consumed)`);
   lines.push(`  Note over ${everywhere}: ${escaped(`${property}: ${what.split("\n", 1)[0]!}`)}`);
   return `${lines.join("\n")}\n`;

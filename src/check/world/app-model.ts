@@ -38,15 +38,13 @@ function unreachable(): Outcome<unknown> {
   return { ok: false, error: new MaceKenError("MK_CLIENT_UNREACHABLE", "the node crashed before it answered") };
 }
 
+/** What decides, together with the world, which actions there are. `CheckOptions` explains each. */
 export interface ModelOptions {
-  /** Faults in which a node loses state, and the most of them for all nodes together. Default: none. */
-  readonly losses?: { readonly kinds: ReadonlySet<LossKind>; readonly most: number };
-  /** Nodes that start with stored data. The others start as new ones. */
-  readonly from?: ReadonlyMap<string, StoredNode>;
-  /** Time passes when a timer fires, and the order of keys of Maps and Sets counts: there may be no end of states. */
-  readonly isClose?: boolean;
-  /** Given when several cores search, so that the models of all cores use the same numbers. */
-  readonly naming?: Naming | undefined;
+  readonly persistence?: "ken" | "none" | undefined;
+  readonly faults?: readonly LossKind[] | undefined;
+  readonly crashes?: number | undefined;
+  readonly from?: ReadonlyMap<string, StoredNode> | undefined;
+  readonly closely?: boolean | undefined;
 }
 
 /** A node starts again as a new one, or with the state of a backup. */
@@ -128,23 +126,27 @@ export class AppModel implements Model {
   readonly #initial: readonly Int32Array[];
   readonly symmetry: Symmetry | undefined;
 
-  readonly #losses: NonNullable<ModelOptions["losses"]>;
+  /** Faults in which a node loses state, and the most of them for all nodes together. */
+  readonly #losses: { readonly kinds: ReadonlySet<LossKind>; readonly most: number };
   readonly #lostEvents: readonly number[];
   /** The nodes that start with stored data. */
   readonly stored: readonly string[];
   /** The events that may happen next in the state that is being expanded. */
   readonly #open: number[] = [];
 
+  /** `naming`: given when several cores search, so that the models of all cores use the same numbers. */
   constructor(
     definition: WorldDefinition,
-    { losses = { kinds: new Set(), most: 0 }, from = new Map(), isClose = false, naming }: ModelOptions = {},
+    { persistence, faults = [], crashes = 1, from = new Map(), closely: isClose = false }: ModelOptions = {},
+    naming?: Naming,
   ) {
     this.definition = definition;
     this.notes = new SearchNotes(naming);
     this.messages = new MessageTable(naming);
     this.clients = new ClientStates(naming);
     this.#nameFailure = naming?.table((reader) => void this.#failures.push(reader.string()));
-    this.#losses = losses;
+    const kinds = new Set(persistence === "none" ? [...faults, "lost disk" as const] : faults);
+    this.#losses = { kinds, most: kinds.size === 0 ? 0 : crashes };
     const names = [...definition.nodes.keys()];
     names.forEach((name, number) => this.#nodeNumbers.set(name, number));
     const chance = new Chance();

@@ -4,7 +4,7 @@
  */
 import type { AppModel } from "./app-model.ts";
 import { AppView } from "./app-view.ts";
-import type { SearchRules } from "../search/state-layers.ts";
+import type { SearchRules } from "../tables/model.ts";
 import { PredicateMemory } from "./predicate-memory.ts";
 import { wrongStep } from "../../sim/world/value-words.ts";
 import {
@@ -17,7 +17,7 @@ import {
 } from "../../sim/world/world-definition.ts";
 
 /** Is notified of each state, in order, to check liveness properties. */
-export interface WayWatch {
+export interface PathWatch {
   look(state: { holds(predicate: Predicate): boolean }): void;
   /** Called in place of `look` for a state that a handler's error led to. */
   skip(): void;
@@ -29,9 +29,9 @@ export class WorldRules implements SearchRules {
   readonly isBounded: boolean;
   readonly stepsFrom: SearchRules["stepsFrom"];
   readonly #model: AppModel;
-  readonly #ways: WayWatch | undefined;
+  readonly #paths: PathWatch | undefined;
   readonly #memory: PredicateMemory;
-  readonly #hasWays: boolean;
+  readonly #hasLiveness: boolean;
   readonly #always: readonly StateProperty[];
   /** The `sometimes` properties that have not held yet. */
   #unreached: readonly StateProperty[];
@@ -43,13 +43,13 @@ export class WorldRules implements SearchRules {
    */
   stuck: { readonly state: number; readonly what: string } | undefined;
 
-  /** `ways`: is notified of every state, to check liveness properties. */
-  constructor(model: AppModel, ways?: WayWatch) {
+  /** `paths`: is notified of every state, to check liveness properties. */
+  constructor(model: AppModel, paths?: PathWatch) {
     const { properties, constraint } = model.definition;
     this.#model = model;
-    this.#ways = ways;
+    this.#paths = paths;
     this.isBounded = constraint !== undefined;
-    this.#hasWays = properties.some(isLiveness);
+    this.#hasLiveness = properties.some(isLiveness);
     const ofStates = properties.filter(isOfStates);
     this.#always = ofStates.filter(({ kind }) => kind === "always");
     this.#unreached = ofStates.filter(({ kind }) => kind === "sometimes");
@@ -69,12 +69,12 @@ export class WorldRules implements SearchRules {
     this.#looked++;
     const failure = this.#model.failureIn(state);
     if (failure !== undefined) {
-      this.#ways?.skip();
+      this.#paths?.skip();
       return this.#broke("no handler throws", failure);
     }
     const memory = this.#memory;
     memory.turnTo(state);
-    this.#ways?.look(memory);
+    this.#paths?.look(memory);
     for (const { name, holds } of this.#always) if (!memory.holds(holds)) return this.#broke(name, memory.wrong(holds));
     for (const property of this.#unreached) {
       if (!memory.holds(property.holds)) continue;
@@ -89,7 +89,7 @@ export class WorldRules implements SearchRules {
     }
     const what = this.#model.waitsForEver(state);
     if (what === undefined) return undefined;
-    if (this.#hasWays) {
+    if (this.#hasLiveness) {
       this.stuck ??= { state: this.#looked - 1, what };
       return undefined;
     }

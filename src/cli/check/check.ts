@@ -240,13 +240,14 @@ async function walkedAgain(
   options: CheckOptions,
   violation: PropertyViolation,
 ): Promise<PropertyViolation> {
-  const [{ traceOf }, { modelOf, walkActions }, { installTraps }] = await Promise.all([
+  const [{ traceOf }, { AppModel }, { walkActions }, { installTraps }] = await Promise.all([
     import("../../check/world/trace.ts"),
+    import("../../check/world/app-model.ts"),
     import("../../check/search/trace-walk.ts"),
     import("../../sim/time/turn-traps.ts"),
   ]);
   const remove = installTraps();
-  const model = modelOf(definition, { ...options, closely: violation.closely === true });
+  const model = new AppModel(definition, { ...options, closely: violation.closely === true });
   const trace = traceOf(
     model,
     walkActions(

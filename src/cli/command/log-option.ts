@@ -2,8 +2,11 @@
  * Gives each command that takes a data directory the option --log: the node's name then stands in place of DIR, and the
  * command reads a copy of the log, or asks the node if it runs on this machine.
  */
-import { copiedLogs } from "../operate/ask.ts";
 import type { CommandSpec, OptionSpec } from "./command.ts";
+import type { LogPlace } from "../../node/stopped-node.ts";
+
+/** By directory: the logs in databases of which it has only a copy. */
+export const copiedLogs = new Map<string, Extract<LogPlace, { readonly url: string }>>();
 
 export const logOption: OptionSpec = {
   type: "string",

@@ -12,12 +12,10 @@ import { lockHolder, nameOfHolder } from "../../log/disk/directory-lock-node.ts"
 import type { Holder } from "../../log/disk/shared-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
-import type { LogPlace, StoppedNode } from "../../node/stopped-node.ts";
+import type { StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/process/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
-
-/** By directory: the logs in databases of which it has only a copy (log-option.ts). */
-export const copiedLogs = new Map<string, Extract<LogPlace, { readonly url: string }>>();
+import { copiedLogs } from "../command/log-option.ts";
 
 /** A node takes commands a moment after it is ready, and later where the machine is busy. */
 const reachableMs = 5_000;

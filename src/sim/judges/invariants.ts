@@ -8,11 +8,14 @@ import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { TurnClock } from "../../turn/running/active-turn.ts";
 import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
-import type { TapListener } from "../machines/kernel-tap.ts";
+import type { TapListener, Consumed, TappedTurn } from "../machines/kernel-tap.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { Timeline } from "../time/timeline.ts";
-import type { ChannelHistory, Consumed, NodeHistory, RecordedTurn, TurnHistory } from "./turn-history.ts";
-import { inputInWords, outputsInWords } from "../machines/turn-in-words.ts";
+import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { readPayload } from "../../turn/state/payload.ts";
+import { outcomeInWords, valuesInWords } from "../world/value-words.ts";
+import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 
 export interface InvariantPorts {
   readonly timeline: Timeline;
@@ -120,7 +123,7 @@ export class InvariantWatch implements TapListener {
       );
   }
 
-  ran(ran: Omit<RecordedTurn, "order" | "node">): void {
+  ran(ran: TappedTurn): void {
     const { history, timeline } = this.#ports;
     const { name } = this.#machine;
     const { clock, wallMs, randoms, consumed, outputs, parked } = ran;
@@ -177,4 +180,43 @@ export class InvariantWatch implements TapListener {
   settled(): void {
     this.#ports.settled();
   }
+}
+
+/** The input of a turn for the trace, such as `bank.transfer("ann", 5) from shop`. */
+function inputInWords(input: TurnInput, consumed: Consumed, state: NodeState): string {
+  const handler = handlerOf(input, state);
+  switch (consumed.kind) {
+    case "message": {
+      const payload = readPayload(consumed.payload);
+      if (payload.kind === "request") return `${handler}(${valuesInWords(payload.args)}) from ${consumed.from}`;
+      return payload.kind === "outcome"
+        ? `${handler} gets ${outcomeInWords(payload.outcome)} from ${consumed.from}`
+        : `${consumed.from}: ${payload.what} failed`;
+    }
+    case "call":
+      return `${handler}(${input.kind === "request" ? valuesInWords(input.request.args) : ""}), call ${consumed.number} of ${consumed.client}`;
+    case "timer":
+      return `${handler} by its timer`;
+    case "local":
+      return `${handler} by itself`;
+    case "deferred":
+      return `${handler}, deferred before`;
+    case "effect":
+      return `${handler} gets ${outcomeInWords(consumed.outcome)} from an effect`;
+    case "system":
+      return consumed.what;
+    default:
+      return consumed.kind;
+  }
+}
+
+/** The outputs of a turn for the trace, such as ` -> shop.paid to shop, answers 5`. */
+function outputsInWords({ messages, answers, effectKeys }: TurnOutputs): string {
+  const parts = messages.map(({ node, payload }) => {
+    const read = readPayload(payload);
+    return read.kind === "request" ? `${read.service}.${read.method} to ${node}` : `${read.kind} to ${node}`;
+  });
+  for (const { outcome } of answers) parts.push(`answers ${outcomeInWords(outcome)}`);
+  if (effectKeys.length > 0) parts.push(`${effectKeys.length} effects`);
+  return parts.length === 0 ? "" : ` -> ${parts.join(", ")}`;
 }

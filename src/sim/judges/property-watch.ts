@@ -12,13 +12,13 @@ import {
   type Predicate,
   type StateProperty,
   type StepProperty,
-  type WayProperty,
+  type LivenessProperty,
   type AnyProperty,
   type WorldView,
 } from "../world/world-definition.ts";
 
 interface Watched {
-  readonly property: WayProperty;
+  readonly property: LivenessProperty;
   /** The property has held at least once. For "leadsTo": `holds` has followed each time that `from` held. */
   isMet: boolean;
 }
@@ -49,7 +49,7 @@ export class PropertyWatch {
   #unreached: readonly StateProperty[];
   readonly #steps: readonly WatchedStep[];
   readonly #linearizable: readonly LinearizableProperty[];
-  readonly #ways: Watched[];
+  readonly #liveness: Watched[];
   readonly #listener: PropertyListener;
 
   constructor(properties: readonly AnyProperty[], view: WorldView, listener: PropertyListener) {
@@ -62,7 +62,9 @@ export class PropertyWatch {
       .filter((property) => property.kind === "step")
       .map((property) => ({ property, before: undefined }));
     this.#linearizable = properties.filter((property) => property.kind === "linearizable");
-    this.#ways = properties.filter(isLiveness).map((property) => ({ property, isMet: property.kind === "leadsTo" }));
+    this.#liveness = properties
+      .filter(isLiveness)
+      .map((property) => ({ property, isMet: property.kind === "leadsTo" }));
   }
 
   /** Call it after each turn and each answer to a client. */
@@ -77,7 +79,7 @@ export class PropertyWatch {
       this.#unreached = this.#unreached.filter((each) => each !== property);
       this.#listener.reached(property.name);
     }
-    for (const watched of this.#ways) {
+    for (const watched of this.#liveness) {
       const { property } = watched;
       if (property.kind === "leadsTo") {
         if (watched.isMet && this.#ask(property.from) === true) watched.isMet = false;
@@ -103,7 +105,7 @@ export class PropertyWatch {
 
   /** Whether some property still has to come true. */
   get isOwed(): boolean {
-    return this.#ways.some(({ property, isMet }) =>
+    return this.#liveness.some(({ property, isMet }) =>
       property.kind === "eventuallyAlways" ? this.#ask(property.holds) !== true : !isMet,
     );
   }
@@ -113,7 +115,7 @@ export class PropertyWatch {
     // This is the first check for a world that has had no turns except births.
     this.look();
     for (const { name, model } of this.#linearizable) this.#judge(name, model);
-    for (const { property, isMet } of this.#ways) {
+    for (const { property, isMet } of this.#liveness) {
       if (property.kind === "eventuallyAlways") {
         const answer = this.#ask(property.holds);
         if (answer !== true)

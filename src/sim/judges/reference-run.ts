@@ -20,7 +20,8 @@ import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { graphDifference } from "./graph-difference.ts";
 import { valuesOf } from "../world/message-copies.ts";
 import { trapTurn } from "../time/turn-traps.ts";
-import type { Consumed, RecordedTurn } from "./turn-history.ts";
+import type { Consumed } from "../machines/kernel-tap.ts";
+import type { RecordedTurn } from "./turn-history.ts";
 
 /** The arguments of a client's calls, as bytes. */
 export type EncodedCalls = ReadonlyMap<

@@ -3,40 +3,12 @@
  * reference run repeats these turns, and invariants.ts checks running turns against them. A turn that a crash has
  * undone is removed.
  */
-import type { Outcome } from "../../base/rejection.ts";
-import type { TurnClock } from "../../turn/running/active-turn.ts";
-import type { ParkOptions } from "../../turn/executor.ts";
-import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import type { TappedTurn } from "../machines/kernel-tap.ts";
 
-/** The input that a turn has consumed. */
-export type Consumed =
-  | { readonly kind: "birth"; readonly incarnation: string }
-  | { readonly kind: "restart" }
-  | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
-  /** The `number`-th call of a client. `request` is the number that the driver gave to it. */
-  | {
-      readonly kind: "call";
-      readonly client: string;
-      readonly number: number;
-      readonly acknowledged: number;
-      readonly request: number;
-    }
-  | { readonly kind: "local" | "deferred" | "timer"; readonly id: number }
-  | { readonly kind: "effect"; readonly key: string; readonly outcome: Outcome<unknown>; readonly isDeadly: boolean }
-  | { readonly kind: "system"; readonly what: string };
-
-export interface RecordedTurn {
+export interface RecordedTurn extends TappedTurn {
   /** The position among all turns of the world. */
   readonly order: number;
   readonly node: string;
-  readonly clock: TurnClock;
-  readonly wallMs: number;
-  /** The random numbers that the turn got. */
-  readonly randoms: readonly number[];
-  readonly consumed: Consumed;
-  readonly outputs: TurnOutputs;
-  /** Set if the input was consumed without running its handler, or if this outcome replaced the work of the handler. */
-  readonly parked: { readonly outcome: Outcome<unknown>; readonly options: ParkOptions } | undefined;
 }
 
 interface Sent {

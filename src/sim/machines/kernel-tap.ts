@@ -10,11 +10,41 @@ import type { KernelInput } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { NextTurn } from "../../kernel/waiting/turn-queue.ts";
 import type { TurnClock } from "../../turn/running/active-turn.ts";
-import type { TurnResult } from "../../turn/executor.ts";
+import type { TurnResult, ParkOptions } from "../../turn/executor.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
 import { trapTurn, type TrappedTurn } from "../time/turn-traps.ts";
-import type { Consumed, RecordedTurn } from "../judges/turn-history.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+
+/** The input that a turn has consumed. */
+export type Consumed =
+  | { readonly kind: "birth"; readonly incarnation: string }
+  | { readonly kind: "restart" }
+  | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
+  /** The `number`-th call of a client. `request` is the number that the driver gave to it. */
+  | {
+      readonly kind: "call";
+      readonly client: string;
+      readonly number: number;
+      readonly acknowledged: number;
+      readonly request: number;
+    }
+  | { readonly kind: "local" | "deferred" | "timer"; readonly id: number }
+  | { readonly kind: "effect"; readonly key: string; readonly outcome: Outcome<unknown>; readonly isDeadly: boolean }
+  | { readonly kind: "system"; readonly what: string };
+
+/** A turn with everything that it depends on, and what it has caused. */
+export interface TappedTurn {
+  readonly clock: TurnClock;
+  readonly wallMs: number;
+  /** The random numbers that the turn got. */
+  readonly randoms: readonly number[];
+  readonly consumed: Consumed;
+  readonly outputs: TurnOutputs;
+  /** Set if the input was consumed without running its handler, or if this outcome replaced the work of the handler. */
+  readonly parked: { readonly outcome: Outcome<unknown>; readonly options: ParkOptions } | undefined;
+}
 
 export interface TapListener {
   /** The kernel has run the first turn of this process. */
@@ -24,7 +54,7 @@ export interface TapListener {
   /** Called before the turn, while its input is still in the queue. */
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void;
   /** The executor has committed the turn; the kernel has not recorded it yet. */
-  ran(turn: Omit<RecordedTurn, "order" | "node">): void;
+  ran(turn: TappedTurn): void;
   /** The kernel has accepted a peer's word that it has consumed the messages up to this one. */
   acknowledged(peer: string, number: number): void;
   /** The handler threw, and its turn was undone. */
@@ -188,7 +218,7 @@ export class KernelTap {
     }
   }
 
-  #ran(consumed: Consumed, clock: TurnClock, result: TurnResult, parked: RecordedTurn["parked"]): void {
+  #ran(consumed: Consumed, clock: TurnClock, result: TurnResult, parked: TappedTurn["parked"]): void {
     // A request without a key that has changed nothing: no other turn depends on it, and the next one has its number.
     if (result.kind === "read") return;
     assert(result.kind === "committed", "a failed turn is undone");

@@ -111,7 +111,7 @@ export interface WorldView {
 export type Predicate = (world: WorldView) => boolean | string;
 
 /** A liveness property: it is about whole runs, not about single states. */
-export type WayProperty =
+export type LivenessProperty =
   | { readonly kind: "eventually" | "eventuallyAlways"; readonly name: string; readonly holds: Predicate }
   | { readonly kind: "leadsTo"; readonly name: string; readonly from: Predicate; readonly holds: Predicate };
 
@@ -139,7 +139,7 @@ export interface StateProperty {
  * What `always`, `sometimes`, `eventually`, `eventuallyAlways` and `leadsTo` return.
  * @group Supporting types
  */
-export type Property = StateProperty | WayProperty;
+export type Property = StateProperty | LivenessProperty;
 /**
  * Any property that a world can declare.
  * @group Supporting types
@@ -156,7 +156,7 @@ export function hasToBeReached(kind: AnyProperty["kind"]): boolean {
   return kind === "sometimes" || kind === "linearizable";
 }
 
-export function isLiveness(property: AnyProperty): property is WayProperty {
+export function isLiveness(property: AnyProperty): property is LivenessProperty {
   return property.kind === "eventually" || property.kind === "eventuallyAlways" || property.kind === "leadsTo";
 }
 
