@@ -3,12 +3,12 @@
  * sources give classes the same names and can open each other's data. The plugins contain everything that is specific
  * to a bundler.
  */
-import { classPathOf } from "./text/class-path.ts";
-import { compileModule, type CompileInput, type CompiledModule } from "./module/compile-module.ts";
-import { decoratorsOf } from "./text/decorators.ts";
-import { detectFormat } from "./module/detect-format.ts";
-import { declaredFormat, isCompilable } from "./text/module-format.ts";
 import { isRuntimeFile } from "./loader/runtime-files.ts";
+import { type CompiledModule, type CompileInput, compileModule } from "./module/compile-module.ts";
+import { detectFormat } from "./module/detect-format.ts";
+import { classPathOf } from "./text/class-path.ts";
+import { decoratorsOf } from "./text/decorators.ts";
+import { declaredFormat, isCompilable } from "./text/module-format.ts";
 import { isMisread } from "./text/source-encoding.ts";
 
 /** The module that a bundle must load before its first compiled statement. */

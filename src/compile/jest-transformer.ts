@@ -8,13 +8,13 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import remapping, { type SourceMapInput } from "@jridgewell/remapping";
-import { classPathOf } from "./text/class-path.ts";
 import { runtimeModule } from "./compile-for-bundler.ts";
+import { isRuntimeFile } from "./loader/runtime-files.ts";
 import { compileModule } from "./module/compile-module.ts";
 import { detectFormat } from "./module/detect-format.ts";
+import { classPathOf } from "./text/class-path.ts";
 import { earlierMapOf } from "./text/earlier-map.ts";
 import { isCompilable } from "./text/module-format.ts";
-import { isRuntimeFile } from "./loader/runtime-files.ts";
 
 interface TransformOptions {
   readonly config: { readonly rootDir: string };

@@ -4,14 +4,14 @@
  */
 import { barrier } from "./changes/barrier.ts";
 import { borrowed, installBorrowedApply } from "./changes/borrowed-methods.ts";
-import { registerClass } from "./classes/class-registry.ts";
-import { registerModule } from "./classes/constants.ts";
-import { noteModuleWrite, noteStaticWrite } from "./module-writes.ts";
-import { noteConstructors } from "./classes/constructor-functions.ts";
 import { installNativeWriters } from "./changes/native-writers.ts";
 import { privateCell, withSideTables } from "./changes/side-tables.ts";
-import { noteArrow } from "./classes/stored-arrows.ts";
 import { trackSubclass } from "./changes/tracked-collections.ts";
+import { registerClass } from "./classes/class-registry.ts";
+import { registerModule } from "./classes/constants.ts";
+import { noteConstructors } from "./classes/constructor-functions.ts";
+import { noteArrow } from "./classes/stored-arrows.ts";
+import { noteModuleWrite, noteStaticWrite } from "./module-writes.ts";
 
 const name = "__macekenBarrier";
 

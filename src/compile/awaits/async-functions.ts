@@ -3,20 +3,20 @@
  * function keeps its text and also gets steps. Every call decides which of the two runs. This happens before the write
  * barrier is added, which then sees ordinary functions. docs/internals/durable-await.md shows the result.
  */
-import { bare, forEachChild, isClass, isFunction, type Node, suspends } from "../text/ast.ts";
+import { bare, forEachChild, isClass, isFunction, namesIn, type Node, suspends } from "../text/ast.ts";
+import { Refusal } from "../text/compile-error.ts";
+import { contentHash } from "../text/content-hash.ts";
+import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
+import { structureOf } from "../text/structure.ts";
 import { AsyncNames, choosePrefix, runtime } from "./async-names.ts";
 import { isDurable, Storage } from "./async-storage.ts";
 import { AwaitPlaces } from "./await-places.ts";
 import { lowerFunction } from "./await-statements.ts";
-import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
-import { Refusal } from "../text/compile-error.ts";
-import { contentHash } from "../text/content-hash.ts";
-import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
-import { type OutputPiece, outputOf } from "./step-output.ts";
+import { outputOf, type OutputPiece } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
-import { structureOf } from "../text/structure.ts";
 import { renderFunction } from "./untouched-text.ts";
-import { namesIn, Variables } from "./variables.ts";
+import { Variables } from "./variables.ts";
 
 /**
  * Part of every function's hash, so that a stored frame never continues in steps with another layout. Raise it when

@@ -7,7 +7,7 @@
 import { bare, chainNext, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import type { Piece, Slot } from "./step-text.ts";
-import { use, type StepWriter } from "./step-writer.ts";
+import { type StepWriter, use } from "./step-writer.ts";
 import { isSteady, render } from "./untouched-text.ts";
 
 /**

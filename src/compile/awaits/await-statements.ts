@@ -3,14 +3,14 @@
  * blocks. A statement with an await becomes labels and jumps, but only its outer structure: the parts without an await
  * stay whole.
  */
-import { bare, type Node } from "../text/ast.ts";
-import { lower } from "./await-expressions.ts";
-import { runtime } from "./async-names.ts";
+import { bare, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
+import { runtime } from "./async-names.ts";
+import { lower } from "./await-expressions.ts";
 import type { Label, Piece, Slot } from "./step-text.ts";
 import { type Finally, type StepWriter, use } from "./step-writer.ts";
 import { render } from "./untouched-text.ts";
-import { namesIn, type Scope, Variable } from "./variables.ts";
+import { type Scope, Variable } from "./variables.ts";
 
 export function lowerFunction(writer: StepWriter): void {
   const { node } = writer;

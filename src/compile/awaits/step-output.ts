@@ -3,14 +3,15 @@
  * needed, it is inside a loop, which jumps go through, and a `try`, which finds the handler of an error. Also writes
  * the class of the function's frames.
  */
-import { runtime } from "./async-names.ts";
 import { type AwaitPlace, sparesField } from "../../base/frame-class.ts";
+import type { TextRange } from "../text/ast.ts";
+import { runtime } from "./async-names.ts";
 import { Flow, type WaitFacts } from "./live-slots.ts";
-import { type Instruction, type Label, labelsOf, type Piece, type Slot, type SourceRange } from "./step-text.ts";
+import { type Instruction, type Label, labelsOf, type Piece, type Slot } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
 
 /** Generated text, a range of the source, or a name that stands for a place in the source. */
-export type OutputPiece = string | SourceRange | { readonly name: string; readonly at: number };
+export type OutputPiece = string | TextRange | { readonly name: string; readonly at: number };
 
 export interface StepOutput {
   /** An expression: the function that makes a frame. */

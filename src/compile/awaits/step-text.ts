@@ -2,7 +2,7 @@
  * The data from which a step's text is made. Pieces are generated text, ranges of the source, and uses of the step's
  * own variables and labels. Instructions are pieces together with what control flow does there. Makes no decisions.
  */
-import type { Node } from "../text/ast.ts";
+import type { Node, TextRange } from "../text/ast.ts";
 import type { Scope, Variable } from "./variables.ts";
 
 /** A value that the step keeps for itself: `role` says which of those that it has for `node`. */
@@ -52,11 +52,6 @@ export class Label {
   }
 }
 
-export interface SourceRange {
-  readonly start: number;
-  readonly end: number;
-}
-
 export interface SlotUse {
   readonly slot: Slot;
   /** The use is inside a function, which may be called later. */
@@ -73,7 +68,7 @@ export interface LabelUse {
   readonly sets?: readonly Slot[];
 }
 
-export type Piece = string | SourceRange | SlotUse | LabelUse;
+export type Piece = string | TextRange | SlotUse | LabelUse;
 
 export interface Instruction {
   /**

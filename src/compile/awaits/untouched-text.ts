@@ -3,13 +3,13 @@
  * for names of variables that are now kept elsewhere, jumps to places that are now part of the step, inner async
  * functions, and `Promise`.
  */
-import { bare, forEachChild, isFunction, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isFunction, namesIn, type Node } from "../text/ast.ts";
+import { Refusal } from "../text/compile-error.ts";
 import { runtime } from "./async-names.ts";
 import { isDurable } from "./async-storage.ts";
-import { Refusal } from "../text/compile-error.ts";
 import type { Piece } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
-import { namesIn, Scope } from "./variables.ts";
+import { Scope } from "./variables.ts";
 
 interface Replacement {
   readonly start: number;

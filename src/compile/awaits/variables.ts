@@ -3,7 +3,7 @@
  * use it. Also finds where `break` and `continue` lead, and which nodes wait. Covers one outermost function with
  * everything inside. Does not decide how anything is compiled.
  */
-import { forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
+import { forEachChild, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 
 type Kind = "var" | "let" | "const" | "parameter" | "function" | "catch" | "arguments";
@@ -323,28 +323,4 @@ function isPlainFunction(node: Node): boolean {
   let inner = node;
   while (inner.type === "ParenthesizedExpression") inner = inner["expression"];
   return isFunction(inner);
-}
-
-/** The identifiers to which a pattern assigns a value. Members such as `o.x` are not included. */
-export function namesIn(pattern: Node): Node[] {
-  switch (pattern.type) {
-    case "Identifier":
-      return [pattern];
-    case "ParenthesizedExpression":
-      return namesIn(pattern["expression"]);
-    case "AssignmentPattern":
-      return namesIn(pattern["left"]);
-    case "RestElement":
-      return namesIn(pattern["argument"]);
-    case "ArrayPattern":
-      return (pattern["elements"] as (Node | null)[]).flatMap((element) => (element === null ? [] : namesIn(element)));
-    case "ObjectPattern":
-      return (pattern["properties"] as Node[]).flatMap((property) =>
-        namesIn(property.type === "RestElement" ? property["argument"] : property["value"]),
-      );
-    case "VariableDeclaration":
-      return (pattern["declarations"] as { id: Node }[]).flatMap(({ id }) => namesIn(id));
-    default:
-      return [];
-  }
 }

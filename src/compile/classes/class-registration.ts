@@ -5,13 +5,13 @@
  * inferred.
  */
 import { bare, isFunction, type Node } from "../text/ast.ts";
-import { bareVariables, constructorOf, type FieldStatement } from "./constructor-fields.ts";
-import type { ConstructorWrites } from "./constructor-writes.ts";
 import type { EditsMark } from "../text/edits.ts";
 import type { FlatText } from "../text/flat-text.ts";
 import { freeNames, localNames } from "../text/free-names.ts";
-import type { LoweredModule } from "./lowered-module.ts";
 import type { ModuleState } from "../writes/module-state.ts";
+import { bareVariables, constructorOf, type FieldStatement } from "./constructor-fields.ts";
+import type { ConstructorWrites } from "./constructor-writes.ts";
+import type { LoweredModule } from "./lowered-module.ts";
 import type { SideTable, SideTables } from "./side-tables.ts";
 import { isUniform } from "./uniform-values.ts";
 import { mentionsSuper, type VolatileField } from "./volatile-fields.ts";

@@ -2,9 +2,8 @@
  * What a module tells about the compiler that made it: whether that turned the fields of classes into statements, and
  * what its helpers do. Everything is found out when it is first asked for, because few modules need it.
  */
-import { bare, expressionsOf, forEachChild, isFunction, type Node } from "../text/ast.ts";
+import { bare, expressionsOf, forEachChild, isFunction, namesIn, type Node } from "../text/ast.ts";
 import { localNames } from "../text/free-names.ts";
-import { namesIn } from "../awaits/variables.ts";
 
 /** Modules of the usual compilers' helpers, whose functions cannot be looked into from here. */
 const helperPackages = /^(?:tslib|@swc\/helpers|@babel\/runtime|@oxc-project\/runtime)(?:$|\/)/;

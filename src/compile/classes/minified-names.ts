@@ -3,11 +3,9 @@
  * be stored under them. A module counts as minified only if everything in it speaks for that: a class `A` that somebody
  * wrote is left alone.
  */
-import { forEachChild, isFunction, type Node } from "../text/ast.ts";
-import { privateMembers } from "./class-registration.ts";
+import { forEachChild, isFunction, namesIn, type Node, type TextRange } from "../text/ast.ts";
 import { classNamesOf } from "./class-names.ts";
-import type { TextRange } from "../text/flat-text.ts";
-import { namesIn } from "../awaits/variables.ts";
+import { privateMembers } from "./class-registration.ts";
 
 export interface BundledClass {
   readonly definition: Node;

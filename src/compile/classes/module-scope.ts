@@ -3,8 +3,7 @@
  * variables of the module, objects that these hold, or static fields. Such changes are not part of a node's state, so
  * the runtime warns if a turn makes one. Does not decide how anything is compiled.
  */
-import { bare, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
-import { namesIn } from "../awaits/variables.ts";
+import { bare, forEachChild, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
 
 /** A place that changes something at module scope. */
 export interface ModuleWrite {

@@ -5,8 +5,8 @@
 import { extname } from "node:path";
 import { parseSync } from "oxc-parser";
 import { forEachChild, type Node } from "../text/ast.ts";
-import { type ClassName, classNamesOf } from "./class-names.ts";
 import { Lines } from "../text/lines.ts";
+import { type ClassName, classNamesOf } from "./class-names.ts";
 
 interface OriginalClass {
   /** Where its declaration begins, with `export` and decorators. */

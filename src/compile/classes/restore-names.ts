@@ -4,15 +4,14 @@
  * names a minifier has chosen, and the heap refuses to store objects of these classes.
  */
 import MagicString from "magic-string";
-import { bare, forEachChild, isClass, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isClass, type Node, type TextRange } from "../text/ast.ts";
 import { classPathOf } from "../text/class-path.ts";
-import { constructorOf } from "./constructor-fields.ts";
 import { earlierMapOf } from "../text/earlier-map.ts";
-import type { TextRange } from "../text/flat-text.ts";
-import { bundledClasses } from "./minified-names.ts";
-import { OriginalClasses } from "./original-classes.ts";
 import { BundleMap, type OriginalPlace } from "../text/source-map.ts";
 import type { StrippedModule } from "../text/strip-types.ts";
+import { constructorOf } from "./constructor-fields.ts";
+import { bundledClasses } from "./minified-names.ts";
+import { OriginalClasses } from "./original-classes.ts";
 
 /** What is known about a class of a bundle. */
 export interface ClassNote {

@@ -5,10 +5,10 @@
  * stays as it is.
  */
 import { bare, called, expressionsOf, forEachChild, isClass, isFunction, type Node, rootOf } from "../text/ast.ts";
-import { constructorOf, directEntry, fieldStatement, type FieldStatement } from "./constructor-fields.ts";
 import { localNames } from "../text/free-names.ts";
-import type { LoweredModule } from "./lowered-module.ts";
 import type { ModuleState } from "../writes/module-state.ts";
+import { constructorOf, directEntry, fieldStatement, type FieldStatement } from "./constructor-fields.ts";
+import type { LoweredModule } from "./lowered-module.ts";
 
 /** One WeakMap or WeakSet, as one class uses it. */
 export interface SideTable {

@@ -5,10 +5,10 @@
  */
 import { bare, expressionsOf, forEachChild, isFunction, type Node, rootOf } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
-import { constructorOf, fieldStatement } from "./constructor-fields.ts";
 import { freeNames, localNames } from "../text/free-names.ts";
-import type { LoweredModule } from "./lowered-module.ts";
 import { isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import { constructorOf, fieldStatement } from "./constructor-fields.ts";
+import type { LoweredModule } from "./lowered-module.ts";
 import type { SideTable, SideTables } from "./side-tables.ts";
 
 export interface VolatileField {

@@ -1,8 +1,8 @@
 /**
  * Fills the cache of compiled modules before the program's first start, such as while an image is built.
  */
-import { CompileCache } from "./cache.ts";
 import { declaredFormat } from "../text/module-format.ts";
+import { CompileCache } from "./cache.ts";
 import { reachableModules } from "./reachable-modules.ts";
 import { compilerVersion, SourceCompiler } from "./source-compiler.ts";
 

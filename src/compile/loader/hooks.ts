@@ -6,12 +6,12 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { LoadFnOutput, LoadHookContext, ResolveFnOutput, ResolveHookContext } from "node:module";
 import { fileURLToPath } from "node:url";
+import { declaredFormat, isCompilable, isRetired } from "../text/module-format.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { CompileCache } from "./cache.ts";
-import { declaredFormat, isCompilable, isRetired } from "../text/module-format.ts";
 import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
 import { isRuntimeFile } from "./runtime-files.ts";
-import { SourceCompiler, withoutWarnings, type SourceCompilerOptions } from "./source-compiler.ts";
+import { SourceCompiler, type SourceCompilerOptions, withoutWarnings } from "./source-compiler.ts";
 
 let compiler: SourceCompiler;
 

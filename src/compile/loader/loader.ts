@@ -5,7 +5,7 @@
  */
 import Module, { register } from "node:module";
 import { dirname } from "node:path";
-import { CompileCache, cacheDirectory } from "./cache.ts";
+import { cacheDirectory, CompileCache } from "./cache.ts";
 import { installCommonJs } from "./commonjs.ts";
 import { canLoadOnMainThread, installMainThreadLoads } from "./main-thread-loads.ts";
 import { compilerVersion, SourceCompiler } from "./source-compiler.ts";

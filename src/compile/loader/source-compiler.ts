@@ -6,14 +6,14 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename } from "node:path";
 import { buildUrl } from "../../base/package-place-node.ts";
-import type { CompileCache } from "./cache.ts";
-import { classPathOf } from "../text/class-path.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
+import { classPathOf } from "../text/class-path.ts";
 import { contentHash } from "../text/content-hash.ts";
 import { decoratorsOf } from "../text/decorators.ts";
 import { earlierMapOf, mapChecksum } from "../text/earlier-map.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
 import { isMisread } from "../text/source-encoding.ts";
+import type { CompileCache } from "./cache.ts";
 
 type Compiler = typeof import("./compiler.ts");
 

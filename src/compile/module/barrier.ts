@@ -3,25 +3,25 @@
  * order (outer before inner, as edits.ts requires). The rewriting itself is in write-targets.ts, mutator-calls.ts,
  * class-registration.ts and class-revival.ts. Reads, declarations of variables and most literals stay unchanged.
  */
-import { afterDirectives, bare, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
 import { type ClassName, classNamesOf } from "../classes/class-names.ts";
 import { classInfo, persistentFields, privateMembers } from "../classes/class-registration.ts";
 import { guardForRevival } from "../classes/class-revival.ts";
-import { Refusal } from "../text/compile-error.ts";
 import { firstStatements } from "../classes/constructor-fields.ts";
-import { constantsOf, constructorWrites, noConstructorWrites } from "../classes/constructor-writes.ts";
 import { ConstructorFunctions } from "../classes/constructor-functions.ts";
-import type { Edits } from "../text/edits.ts";
-import { FlatText, type TextRange } from "../text/flat-text.ts";
+import { constantsOf, constructorWrites, noConstructorWrites } from "../classes/constructor-writes.ts";
 import { LoweredModule } from "../classes/lowered-module.ts";
-import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
-import { moduleScopeOf, type ModuleOwner, type ModuleScope, type ModuleWrite } from "../classes/module-scope.ts";
-import { ModuleState } from "../writes/module-state.ts";
+import { type ModuleOwner, type ModuleScope, moduleScopeOf, type ModuleWrite } from "../classes/module-scope.ts";
 import { type ClassNote, noteOf } from "../classes/restore-names.ts";
-import { callExpression, taggedTemplate } from "../writes/mutator-calls.ts";
-import { chooseNames, preludeText } from "../writes/prelude.ts";
 import { SideTables } from "../classes/side-tables.ts";
 import { misplaced, volatileFields } from "../classes/volatile-fields.ts";
+import { afterDirectives, bare, forEachChild, isClass, isFunction, type Node, type TextRange } from "../text/ast.ts";
+import { Refusal } from "../text/compile-error.ts";
+import type { Edits } from "../text/edits.ts";
+import { FlatText } from "../text/flat-text.ts";
+import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import { ModuleState } from "../writes/module-state.ts";
+import { callExpression, taggedTemplate } from "../writes/mutator-calls.ts";
+import { chooseNames, preludeText } from "../writes/prelude.ts";
 import { assignmentTarget, deleteTarget, patternTargets, updateTarget } from "../writes/write-targets.ts";
 
 export interface BarrierInput {

@@ -6,19 +6,19 @@
 import remapping, { type SourceMapInput } from "@jridgewell/remapping";
 import MagicString from "magic-string";
 import { parseSync } from "oxc-parser";
-import type { Node } from "../text/ast.ts";
 import { makeDurable } from "../awaits/async-functions.ts";
-import { barrierName } from "../writes/barrier-contract.ts";
-import { writeBarrier } from "./barrier.ts";
+import { restoreNames } from "../classes/restore-names.ts";
+import { retireModule } from "../classes/retired-module.ts";
+import type { Node } from "../text/ast.ts";
 import { compileError, Refusal } from "../text/compile-error.ts";
 import type { Decorators } from "../text/decorators.ts";
 import { Edits } from "../text/edits.ts";
 import { Lines } from "../text/lines.ts";
 import { isDependency, isTypeScript } from "../text/module-format.ts";
-import { retireModule } from "../classes/retired-module.ts";
-import { restoreNames } from "../classes/restore-names.ts";
 import { notUtf8, refuseUtf16, replacement } from "../text/source-encoding.ts";
 import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip-types.ts";
+import { barrierName } from "../writes/barrier-contract.ts";
+import { writeBarrier } from "./barrier.ts";
 
 export type { SourceMapV3 } from "../text/strip-types.ts";
 

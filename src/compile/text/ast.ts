@@ -4,11 +4,14 @@
  */
 import { visitorKeys } from "oxc-parser";
 
-/** Loosely typed on purpose: the walker reads nodes generically, and ESTree's union would need a cast at every step. */
-export interface Node {
-  readonly type: string;
+export interface TextRange {
   readonly start: number;
   readonly end: number;
+}
+
+/** Loosely typed on purpose: the walker reads nodes generically, and ESTree's union would need a cast at every step. */
+export interface Node extends TextRange {
+  readonly type: string;
   // biome-ignore lint/suspicious/noExplicitAny: see above
   readonly [field: string]: any;
 }
@@ -118,4 +121,28 @@ export function expressionsOf(body: readonly Node[]): Node[] {
     if (isEvaluated && expression !== null && expression !== undefined) add(expression);
   }
   return found;
+}
+
+/** The identifiers to which a pattern assigns a value. Members such as `o.x` are not included. */
+export function namesIn(pattern: Node): Node[] {
+  switch (pattern.type) {
+    case "Identifier":
+      return [pattern];
+    case "ParenthesizedExpression":
+      return namesIn(pattern["expression"]);
+    case "AssignmentPattern":
+      return namesIn(pattern["left"]);
+    case "RestElement":
+      return namesIn(pattern["argument"]);
+    case "ArrayPattern":
+      return (pattern["elements"] as (Node | null)[]).flatMap((element) => (element === null ? [] : namesIn(element)));
+    case "ObjectPattern":
+      return (pattern["properties"] as Node[]).flatMap((property) =>
+        namesIn(property.type === "RestElement" ? property["argument"] : property["value"]),
+      );
+    case "VariableDeclaration":
+      return (pattern["declarations"] as { id: Node }[]).flatMap(({ id }) => namesIn(id));
+    default:
+      return [];
+  }
 }

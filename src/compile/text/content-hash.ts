@@ -1,3 +1,5 @@
+/** Hashes that tell texts apart and detect damage: for the names of cache entries and of call frames, and for cached bytes. */
+
 /**
  * A 128-bit hash of text, after MurmurHash3's x86_128 (Austin Appleby, public domain) but over UTF-16 code units. It
  * distinguishes contents and detects damage. It does not protect against attackers, and need not: anyone who can write
@@ -59,4 +61,13 @@ function mix(value: number): number {
 
 function hex(value: number): string {
   return (value >>> 0).toString(16).padStart(8, "0");
+}
+
+/** Differs if a single bit differs. Takes four bytes at a time, because it runs for every module of a start. */
+export function checksum(bytes: Buffer, from: number): number {
+  const words = new Int32Array(bytes.buffer, bytes.byteOffset + from, (bytes.length - from) >> 2);
+  let sum = bytes.length - from;
+  for (let i = 0; i < words.length; i++) sum = Math.imul(sum ^ words[i]!, 0x9e3779b1);
+  for (let i = from + words.length * 4; i < bytes.length; i++) sum = Math.imul(sum ^ bytes[i]!, 0x9e3779b1);
+  return sum >>> 0;
 }

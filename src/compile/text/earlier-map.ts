@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { checksum } from "../loader/cache.ts";
+import { checksum } from "./content-hash.ts";
 
 export interface EarlierMap {
   /** The map as JSON. */

@@ -3,12 +3,7 @@
  * not move the lines below it. Comments are removed. Line breaks become spaces, or escapes within templates. If a line
  * break ended a statement, the code that joins the pieces must add a semicolon (edits.ts).
  */
-import { forEachChild, type Node } from "./ast.ts";
-
-export interface TextRange {
-  readonly start: number;
-  readonly end: number;
-}
+import { forEachChild, type Node, type TextRange } from "./ast.ts";
 
 interface Replaced extends TextRange {
   readonly text: string;

@@ -2,8 +2,7 @@
  * Finds the names that a piece of code uses but does not declare, and the names that a function declares. Together they
  * show whether code of a function can be repeated outside of it.
  */
-import { forEachChild, isClass, isFunction, type Node } from "./ast.ts";
-import { namesIn } from "../awaits/variables.ts";
+import { forEachChild, isClass, isFunction, namesIn, type Node } from "./ast.ts";
 
 /** Includes `arguments` and `new.target` if the code uses those of the function around it. */
 export function freeNames(code: Node): ReadonlySet<string> {

@@ -2,8 +2,8 @@
  * Builds a text from generated text and ranges of a source, with a source map that shows where each part came from. For
  * code whose order differs from its source, which a list of edits could not describe.
  */
+import type { TextRange } from "./ast.ts";
 import { Lines } from "./lines.ts";
-import type { SourceRange } from "../awaits/step-text.ts";
 
 /**
  * For each line of the result, entries of [column, 0, line in the source, column in the source], as in decoded source
@@ -41,7 +41,7 @@ export class MappedText {
   }
 
   /** Copies a range of the source and maps it word by word. */
-  copy({ start, end }: SourceRange): void {
+  copy({ start, end }: TextRange): void {
     const word = /[\w$]+|\n/g;
     word.lastIndex = start;
     let from = start;

@@ -5,8 +5,8 @@
  */
 import { assert } from "../../base/assert.ts";
 import { bare, chainNext, isClass, isFunction, type Node, suspends } from "../text/ast.ts";
-import type { ChainCut } from "./chain-cut.ts";
 import type { Edits, Insertion } from "../text/edits.ts";
+import type { ChainCut } from "./chain-cut.ts";
 import type { PreludeNames, RuntimeName } from "./prelude.ts";
 
 /** One function, or the module itself, with its temporaries. */

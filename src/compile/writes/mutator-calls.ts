@@ -6,8 +6,8 @@
  */
 import { bare, isFunction, lastOptionalLink, type Node } from "../text/ast.ts";
 import { mutatorNames } from "./barrier-contract.ts";
-import { callHint } from "./keyed-touch.ts";
 import { continuationArrow } from "./continuation-arrows.ts";
+import { callHint } from "./keyed-touch.ts";
 import type { ModuleState } from "./module-state.ts";
 import { rewriteChain } from "./optional-chains.ts";
 import { superKey } from "./write-targets.ts";

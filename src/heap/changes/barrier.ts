@@ -11,22 +11,27 @@
 import { MaceKenError } from "../../base/error.ts";
 import { oneCopyRemedy } from "../../base/other-copy.ts";
 import { noteComputedName, noteIntendedPrototype } from "../../codec/turned-objects.ts";
+import { reviving } from "../classes/class-registry.ts";
+import { noteOddKey, notePrototype, noteUnusual, unusualness } from "../classes/unusual-objects.ts";
+import { constantShape, type HeldConstants, sharedShape } from "../objects/held-constants.ts";
+import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
+import type { Shape, ShapeOwner } from "../objects/shapes.ts";
+import { noteSharedWrite } from "../objects/shared-objects.ts";
 import { ArrayChanges } from "./array-changes.ts";
 import { captureBefore, ownBefore } from "./before-image.ts";
-import { pageBytes, type ByteChanges } from "./byte-changes.ts";
-import { reviving } from "../classes/class-registry.ts";
+import { type ByteChanges, pageBytes } from "./byte-changes.ts";
 import { DictionaryChanges } from "./dictionary-changes.ts";
-import type { Heap } from "../images/heap.ts";
-import { constantShape, type HeldConstants, sharedShape } from "../objects/held-constants.ts";
 import type { KeyedChanges } from "./keyed-changes.ts";
-import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
-import type { Shape } from "../objects/shapes.ts";
-import { noteSharedWrite } from "../objects/shared-objects.ts";
-import { noteOddKey, notePrototype, noteUnusual, unusualness } from "../classes/unusual-objects.ts";
 import { writtenBytes } from "./written-bytes.ts";
 
-/** The heap whose turn is running. */
-let current: Heap | undefined;
+/** What the barrier needs to know about the heap whose turn is running. */
+export interface RunningHeap extends ShapeOwner {
+  readonly constants: HeldConstants;
+  /** Whether the turn is the first one after a start, which may set up what lies outside of the heap. */
+  readonly isStarting: boolean;
+}
+
+let current: RunningHeap | undefined;
 
 /**
  * The object written last, if its further writes in this turn need no announcement. So the common case costs one
@@ -90,12 +95,12 @@ export function isTurnOpen(): boolean {
 }
 
 /** The heap whose turn is running, if it should report what the turn changes outside of it. */
-export function runningHeap(): Heap | undefined {
+export function runningHeap(): RunningHeap | undefined {
   return current?.isStarting === true ? undefined : current;
 }
 
 /** From here on writes to the heap's objects belong to its turn. */
-export function openTurn(heap: Heap): void {
+export function openTurn(heap: RunningHeap): void {
   turns++;
   current = heap;
   forgetLast();

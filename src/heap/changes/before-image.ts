@@ -5,14 +5,14 @@
  * announces: Map, Set and dictionary (keyed-changes.ts), dense arrays (array-changes.ts), buffers (byte-changes.ts).
  */
 import { assert } from "../../base/assert.ts";
+import { OwnBefore, restoreUsual, usualBefore } from "../objects/own-before.ts";
+import { attributesOf, nativeSetPrototypeOf, ownNames } from "../objects/own-properties.ts";
+import { holdsOwn, isFixed, type Shape } from "../objects/shapes.ts";
 import { ArrayChanges } from "./array-changes.ts";
 import { ByteChanges } from "./byte-changes.ts";
 import { MapChanges, SetChanges } from "./collection-changes.ts";
 import { DictionaryChanges } from "./dictionary-changes.ts";
 import { KeyedChanges } from "./keyed-changes.ts";
-import { OwnBefore, restoreUsual, usualBefore } from "../objects/own-before.ts";
-import { attributesOf, nativeSetPrototypeOf, ownNames } from "../objects/own-properties.ts";
-import { holdsOwn, isFixed, type Shape } from "../objects/shapes.ts";
 
 /** An array with holes or properties of its own, or of a class. */
 class SparseBefore {

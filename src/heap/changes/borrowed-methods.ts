@@ -5,9 +5,9 @@
  * which announces the change and then does the same. Compiled code calls `borrowed` to get the twin before `.call`,
  * `.apply` and `.bind`.
  */
+import { nativeDefineProperty } from "../objects/own-properties.ts";
 import { touch, touchArray } from "./barrier.ts";
 import { likeNative } from "./engine-look.ts";
-import { nativeDefineProperty } from "../objects/own-properties.ts";
 import { collectionMethods } from "./tracked-collections.ts";
 
 type Callable = (this: unknown, ...list: unknown[]) => unknown;

@@ -4,10 +4,10 @@
  * checks whether the write before it has happened, and if the order of events cannot be known, the whole object is
  * kept. K1.
  */
-import { forgetOrder } from "./key-order.ts";
-import { KeyedChanges, puts } from "./keyed-changes.ts";
 import { OwnBefore } from "../objects/own-before.ts";
 import { isIndex, setOwn } from "../objects/own-properties.ts";
+import { forgetOrder } from "./key-order.ts";
+import { KeyedChanges, puts } from "./keyed-changes.ts";
 
 type Properties = Record<string, unknown>;
 

@@ -3,10 +3,10 @@
  * its changes, and with its old shape. The arrays are emptied and used again for the next turn. barrier.ts decides
  * which objects are dirty. K1.
  */
-import { restoreBefore } from "./before-image.ts";
-import { KeyedChanges } from "./keyed-changes.ts";
 import { knownIdOf, setShape, setState, unmark } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
+import { restoreBefore } from "./before-image.ts";
+import { KeyedChanges } from "./keyed-changes.ts";
 
 /** Longer arrays are not kept for the next turn, so that one large turn does not hold memory for ever. */
 const keptMax = 1024;

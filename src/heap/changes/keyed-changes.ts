@@ -5,9 +5,9 @@
  * (key-order.ts). System tables, whose order nobody sees, are marked `unordered`. There is a subclass for each kind of
  * collection. K1.
  */
-import { forgetOrder, KeyOrder, retainedOrder, retainOrder, smallCollectionMax } from "./key-order.ts";
-import type { OwnBefore } from "../objects/own-before.ts";
 import { appended, none } from "../../base/short-list.ts";
+import type { OwnBefore } from "../objects/own-before.ts";
+import { forgetOrder, KeyOrder, retainedOrder, retainOrder, smallCollectionMax } from "./key-order.ts";
 
 /** `insert` is the `set` of a new key, which comes after all others. The log has it as a `set`. */
 export const operation = { set: 0, delete: 1, clear: 2, insert: 3 } as const;

@@ -6,13 +6,13 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { hadPrototype } from "../../codec/turned-objects.ts";
-import { touch, touchKey } from "./barrier.ts";
-import { likeNative, methodLikeNative } from "./engine-look.ts";
 import { isPlainPrototype } from "../classes/genuine.ts";
+import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
 import { isShared } from "../objects/held-constants.ts";
 import { isPersistent } from "../objects/mark.ts";
 import { isMemo, nativeDefineProperty as nativeDefine } from "../objects/own-properties.ts";
-import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
+import { touch, touchKey } from "./barrier.ts";
+import { likeNative, methodLikeNative } from "./engine-look.ts";
 
 let installed = false;
 

@@ -5,10 +5,10 @@
  * class does not use the table in this way are a cache: they are neither stored nor undone. Some compilers use hidden
  * properties instead of tables.
  */
-import { touch } from "./barrier.ts";
 import type { ClassRecord, TableEntry } from "../classes/class-registry.ts";
 import { shapeIn } from "../objects/mark.ts";
 import { nativeDefineProperty } from "../objects/own-properties.ts";
+import { touch } from "./barrier.ts";
 
 type ClassInfo = NonNullable<ClassRecord["info"]>;
 type Table = WeakMap<object, unknown> | WeakSet<object>;

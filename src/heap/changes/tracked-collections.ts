@@ -5,9 +5,9 @@
  * from a prototype between the class and the built-in, so that methods overridden by the class run as written, and
  * their `super` calls are tracked.
  */
-import { changesOf, touch } from "./barrier.ts";
 import { trackingPrototypes } from "../classes/class-registry.ts";
 import { nativeSetPrototypeOf, trackingDescriptors, trackingMethods } from "../objects/own-properties.ts";
+import { changesOf, touch } from "./barrier.ts";
 
 type Methods = Record<string | symbol, (this: never, ...args: never[]) => unknown>;
 

@@ -5,8 +5,8 @@
  */
 import { compileRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { Rejection } from "../../base/rejection.ts";
 import { partsOfClassName } from "../../base/frame-class.ts";
+import { Rejection } from "../../base/rejection.ts";
 import { builtInOfPrototype } from "../../codec/built-in.ts";
 import { isContentName, shortTypeName, type ValueCodec } from "../../codec/value-codec.ts";
 

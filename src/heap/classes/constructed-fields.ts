@@ -5,12 +5,11 @@
  * field is new, and not one that the program has deleted.
  */
 import { allClasses, type ClassRecord } from "./class-registry.ts";
-import type { Shape } from "../objects/shapes.ts";
 
 /** The names of the fields, by class. */
 export type ConstructedFields = ReadonlyMap<string, readonly string[]>;
 
-interface Constructed {
+export interface Constructed {
   /** The class whose constructor makes the field. */
   readonly record: ClassRecord;
   /** Whether its initialiser says what it is in every object. */
@@ -83,28 +82,4 @@ export function constructedFields(before: ConstructedFields | undefined, unset: 
 /** Whether objects that were stored before the field was new still lack it. */
 export function lacksSince(before: ConstructedFields | undefined, className: string, field: string): boolean {
   return before?.get(className)?.includes(field + lacking) === true;
-}
-
-/**
- * The fields that objects of the shape lack since their class has got them. `before`: what constructors made at the last start; undefined if
- * the state does not say. `seen`: all fields that stored objects of the class ever had.
- */
-export function newlyConstructed(
-  { record, storedName, keys, kind, classes }: Shape,
-  before: ConstructedFields | undefined,
-  seen: ReadonlySet<string>,
-): (Constructed & { readonly name: string })[] {
-  // Shapes of arrays do not name properties, so nothing shows which were there.
-  if (kind === "array" || kind === "denseArray") return [];
-  const made = before?.get(storedName!) ?? [];
-  const found: (Constructed & { readonly name: string })[] = [];
-  for (const name of undeclaredOf(record!)) {
-    if (keys.includes(name) || made.includes(name)) continue;
-    const { record: owner, isSure } = constructedBy(record!).get(name)!;
-    if (classes.some(({ fields }) => fields.includes(name)) || (before === undefined && seen.has(name))) continue;
-    const lacks = lacksSince(before, storedName!, name);
-    if (lacks && !isSure) continue;
-    found.push({ name, record: owner, isSure: isSure && before !== undefined && (lacks || !seen.has(name)) });
-  }
-  return found;
 }

@@ -3,7 +3,7 @@
  * whose class has private fields may never have got them. Done once for each object, when it first persists.
  */
 import { builtInOfPrototype } from "../../codec/built-in.ts";
-import { recordOf, type ClassRecord } from "./class-registry.ts";
+import { type ClassRecord, recordOf } from "./class-registry.ts";
 import { firstPrototypeOf } from "./unusual-objects.ts";
 
 const mapSize = getter(Map.prototype, "size");

@@ -13,19 +13,18 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
-import { IdSet } from "../objects/id-set.ts";
-import { checksumOf, idOf, isPersistent, setState, shapeIn } from "../objects/mark.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { shownAs } from "../../codec/value-codec.ts";
 import { Writer } from "../../codec/writer.ts";
-import { tag } from "../../codec/tags.ts";
-import type { Content } from "../classes/encoded-values.ts";
-import { ImageWriter, Refused } from "./image-writer.ts";
 import { operation } from "../changes/keyed-changes.ts";
-import type { PartsWatch } from "./large-image.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
+import type { Content } from "../classes/encoded-values.ts";
+import { IdSet } from "../objects/id-set.ts";
+import { checksumOf, idOf, isPersistent, setState, shapeIn } from "../objects/mark.ts";
 import { ownNames } from "../objects/own-properties.ts";
-import { isFixed, sameKeys, type Shape, type ShapeTable } from "../objects/shapes.ts";
+import { isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
+import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
+import type { PartsWatch } from "./large-image.ts";
 
 export interface UntrackedWrite {
   readonly object: object;
@@ -60,12 +59,12 @@ export class HeapAudit extends ImageWriter {
 
   /** `remembersFields`: keeps a shallow copy of each object, to say which field was written. For tests. */
   constructor(
-    shapes: ShapeTable,
+    heap: ImagedHeap,
     root: () => object,
     childrenOf: (object: object) => Iterable<[string, unknown]>,
     remembersFields: boolean,
   ) {
-    super(new Writer(64 * 1024), shapes);
+    super(new Writer(64 * 1024), heap);
     this.#root = root;
     this.#childrenOf = childrenOf;
     this.#fields = remembersFields ? new WeakMap() : undefined;
@@ -244,10 +243,9 @@ export class HeapAudit extends ImageWriter {
   }
 
   protected override writeReference(object: object, id: number): void {
-    if (!this.shapes.heap.owns(object)) return this.writeNew(object);
+    if (!this.heap.owns(object)) return this.writeNew(object);
     this.#see(object);
-    this.writer.u8(tag.object_);
-    this.writer.uint(id);
+    this.writeId(id);
   }
 
   protected override writeShape(shape: Shape): void {

@@ -11,22 +11,29 @@
  * turn, shape, flags, announcement, content or part of it); id 0 ends a chunk. The first entries have only a shape:
  * they define all shapes known at the beginning, because later patches use these without a definition.
  */
-import { Writer } from "../../codec/writer.ts";
-import { tag } from "../../codec/tags.ts";
-import type { Heap } from "./heap.ts";
-import { ImageWriter, Refused } from "./image-writer.ts";
-import { idOf, shapeIn } from "../objects/mark.ts";
-import { IdSet } from "../objects/id-set.ts";
-import { isLarge, LargeImage } from "./large-image.ts";
-import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
+import { Writer } from "../../codec/writer.ts";
+import { IdSet } from "../objects/id-set.ts";
+import { idOf, shapeIn } from "../objects/mark.ts";
+import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
+import type { HeapAudit, UntrackedWrite } from "./heap-audit.ts";
+import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
+import { isLarge, LargeImage } from "./large-image.ts";
+import type { OpenSnapshot } from "./logged-objects.ts";
 
 /** Flags of an entry: it announces the object; it has only a part of the content; it has only a shape. */
 export const entryFlag = { announced: 1, part: 2, shape: 4 } as const;
 
-export class HeapSnapshot extends ImageWriter {
-  readonly #heap: Heap;
+/** What a snapshot needs to know about a heap. */
+export interface SnapshottedHeap extends ImagedHeap {
+  readonly root: object;
+  readonly nextId: number;
+  readonly audit: HeapAudit | undefined;
+  untrackedWriteError(write: UntrackedWrite): Error;
+}
+
+export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSnapshot {
   readonly #firstNewId: number;
   readonly #queue = new Queue<object>();
   /** Ids of objects that are or were in the queue. */
@@ -41,12 +48,11 @@ export class HeapSnapshot extends ImageWriter {
   /** The object that is being written in parts. */
   #large: LargeImage | undefined;
 
-  constructor(heap: Heap) {
-    super(new Writer(4 * 1024), heap.shapes);
-    this.#heap = heap;
+  constructor(heap: SnapshottedHeap) {
+    super(new Writer(4 * 1024), heap);
     this.#firstNewId = heap.nextId;
     this.#shapeCount = heap.shapes.size;
-    heap.attachSnapshot(this);
+    heap.logged.beginSnapshot(this);
     this.see(heap.root, idOf(heap.root), undefined);
   }
 
@@ -54,17 +60,13 @@ export class HeapSnapshot extends ImageWriter {
     return this.#queue.length === 0 && this.#large === undefined && this.#shapesWritten === this.#shapeCount;
   }
 
-  /**
-   * Queues an object, unless this snapshot has seen it or a patch that will be replayed over the snapshot makes it.
-   * `before` is given if a turn changed the object, and would undo the change.
-   */
+  /** Queues an object, unless this snapshot has seen it or a patch that will be replayed over the snapshot makes it. */
   see(object: object, id: number, before: object | undefined): void {
     if (before !== undefined && this.#large?.object === object) this.#large.beforeChange(before);
     if (id >= this.#firstNewId || !this.#seen.add(id)) return;
     this.#queue.push(object);
   }
 
-  /** Call it when a turn that changed the object was undone. */
   seeUndone(object: object, before: object): void {
     if (this.#large?.object === object) this.#large.afterUndo(before);
   }
@@ -86,14 +88,14 @@ export class HeapSnapshot extends ImageWriter {
         continue;
       }
       const object = this.#queue.shift()!;
-      if (idOf(object) === 0 || !this.#heap.owns(object)) {
+      if (idOf(object) === 0 || !this.heap.owns(object)) {
         this.#writeConstant(object, turn);
         continue;
       }
       const shape = shapeIn(object);
       assert(shape !== undefined, "what was persistent when a snapshot began is so when it ends");
       if (isLarge(object, shape)) {
-        this.#large = new LargeImage(object, shape, turn, this.#heap.audit?.checkParts(object, shape));
+        this.#large = new LargeImage(object, shape, turn, this.heap.audit?.checkParts(object, shape));
         continue;
       }
       this.#beginEntry(object, idOf(object), shape, turn, 0);
@@ -118,7 +120,7 @@ export class HeapSnapshot extends ImageWriter {
 
   /** Constants have no marks, and the audit does not check them. */
   #writeConstant(object: object, turn: number): void {
-    const constant = this.#heap.constants.get(object);
+    const constant = this.heap.constants.get(object);
     // The turn that referred to it first was undone.
     if (constant === undefined) return;
     this.#beginEntry(object, constant.id, constant.shape, turn, 0);
@@ -131,13 +133,13 @@ export class HeapSnapshot extends ImageWriter {
     this.#refusing(object, () => {
       if (!large.write(this, maxBytes)) return;
       this.#large = undefined;
-      this.#heap.audit?.endParts(large.hasChanged);
+      this.heap.audit?.endParts(large.hasChanged);
     });
   }
 
   #writeWhole(object: object, shape: Shape): void {
     // A snapshot visits every object, so this is the one place where a complete audit needs no walk of its own.
-    this.#heap.audit?.check(object, shape);
+    this.heap.audit?.check(object, shape);
     this.#refusing(object, () => this.writeContent(object, shape));
   }
 
@@ -146,20 +148,20 @@ export class HeapSnapshot extends ImageWriter {
       write();
     } catch (error) {
       throw error instanceof Refused
-        ? this.#heap.untrackedWriteError({ object, field: undefined, canPersist: false })
+        ? this.heap.untrackedWriteError({ object, field: undefined, canPersist: false })
         : error;
     }
   }
 
   #begin(): void {
     this.#begun = true;
-    this.writer.uint(idOf(this.#heap.root));
+    this.writer.uint(idOf(this.heap.root));
     this.writer.uint(0);
   }
 
   #writeShapes(maxBytes: number): void {
     const { writer } = this;
-    const id = idOf(this.#heap.root);
+    const id = idOf(this.heap.root);
     for (
       let isFirst = true;
       this.#shapesWritten < this.#shapeCount && (isFirst || writer.length < maxBytes);
@@ -173,7 +175,7 @@ export class HeapSnapshot extends ImageWriter {
   }
 
   end(): void {
-    this.#heap.detachSnapshot(this.done ? this.#seen : undefined, this.#firstNewId);
+    this.heap.logged.endSnapshot(this.done ? this.#seen : undefined, this.#firstNewId);
   }
 
   protected override writeShape(shape: Shape): void {
@@ -183,23 +185,19 @@ export class HeapSnapshot extends ImageWriter {
   }
 
   protected override writeReference(object: object, id: number): void {
-    if (this.#heap.owns(object)) this.#refer(object, id, shapeIn(object)!);
+    if (this.heap.owns(object)) this.#refer(object, id, shapeIn(object)!);
     else this.writeNew(object);
   }
 
   protected override writeNew(object: object): void {
-    const constant = this.#heap.constants.get(object);
+    const constant = this.heap.constants.get(object);
     if (constant === undefined) super.writeNew(object);
     else this.#refer(object, constant.id, constant.shape);
   }
 
   #refer(object: object, id: number, shape: Shape): void {
     this.see(object, id, undefined);
-    if (this.#announced.has(id)) {
-      this.writer.u8(tag.object_);
-      this.writer.uint(id);
-      return;
-    }
+    if (this.#announced.has(id)) return this.writeId(id);
     this.#announced.add(id);
     this.announceNew(object, id, shape);
   }

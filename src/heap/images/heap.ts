@@ -5,73 +5,57 @@
  */
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { refAddress, refOfAnotherCopy } from "../../codec/ref-value.ts";
+import { refOfAnotherCopy } from "../../codec/ref-value.ts";
 import { adviceForStored } from "../../codec/value-advice.ts";
-import { childrenOfValue, describePath, findPaths } from "../../codec/value-path.ts";
 import { shownAs } from "../../codec/value-codec.ts";
+import { childrenOfValue, describePath, findPaths } from "../../codec/value-path.ts";
 import type { Writer } from "../../codec/writer.ts";
-import { closeTurn, demandOwnBarrier, noteUndo, openTurn, touch } from "../changes/barrier.ts";
+import { closeTurn, demandOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "../changes/barrier.ts";
+import { DirtyList } from "../changes/dirty-list.ts";
 import { classCount, classOfInstance, takeNewClasses } from "../classes/class-registry.ts";
 import { registerConstructors } from "../classes/constructor-functions.ts";
-import { DirtyList } from "../changes/dirty-list.ts";
 import { EncodedValues } from "../classes/encoded-values.ts";
-import { HeapAudit, type UntrackedWrite } from "./heap-audit.ts";
-import type { HeapSnapshot } from "./heap-snapshot.ts";
-import { HeldConstants, markConstants, markPrototypes } from "../objects/held-constants.ts";
-import { Refused } from "./image-writer.ts";
-import type { IdSet } from "../objects/id-set.ts";
-import type { KnownIds, UnwrittenParts } from "./unwritten-parts.ts";
-import { shapeIn } from "../objects/mark.ts";
-import { PatchWriter } from "./patch-writer.ts";
-import { ShapeTable } from "../objects/shapes.ts";
-import { demandNothingShared, restoreShared } from "../objects/shared-objects.ts";
 import { noteCount } from "../classes/unusual-objects.ts";
+import { HeldConstants, markConstants, markPrototypes } from "../objects/held-constants.ts";
+import { shapeIn } from "../objects/mark.ts";
+import { type HeapNote, ShapeTable } from "../objects/shapes.ts";
+import { demandNothingShared, restoreShared } from "../objects/shared-objects.ts";
+import { HeapAudit, type UntrackedWrite } from "./heap-audit.ts";
+import type { SnapshottedHeap } from "./heap-snapshot.ts";
+import { Refused } from "./image-writer.ts";
+import { LoggedObjects } from "./logged-objects.ts";
+import { PatchWriter } from "./patch-writer.ts";
+import type { UnwrittenParts } from "./unwritten-parts.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.
  */
 export type RootLabels = (root: object) => Iterable<[label: string, value: unknown]>;
 
-export interface HeapNote {
-  readonly message: string;
-  readonly fields?: Readonly<Record<string, unknown>>;
-}
-
 /**
- * How many heaps the process has had. In production it is one, and no object needs a check whether it belongs to
- * another.
+ * Heaps made in this process. With one, every marked object is ours. The rehearsal of a new version makes a second, and
+ * so do tests: then `owns` has to look.
  */
 let heaps = 0;
 
-export class Heap {
+export class Heap implements RunningHeap, SnapshottedHeap {
   readonly shapes = new ShapeTable(this);
-  /** The constants of the program that objects of this heap refer to. */
   readonly constants = new HeldConstants(this.shapes);
+  readonly logged = new LoggedObjects();
   readonly #patch = new PatchWriter(this);
   #root: object | undefined;
   #nextId = 1;
   #open = false;
   #rootIsNew = false;
   #notesAtBegin = 0;
-  /** The objects that the open turn has touched. */
   readonly dirty = new DirtyList();
-  /** The values that are stored as something else. */
   readonly encoded = new EncodedValues();
   readonly #unordered = new WeakSet<object>();
   readonly #labels: RootLabels;
-  #snapshot: HeapSnapshot | undefined;
   #audit: HeapAudit | undefined;
-  readonly #unlogged = new Set<object>();
-  /** The ids in the last complete snapshot, and the first id given out after it began. */
-  #idsInSnapshot: KnownIds | undefined;
-  #parts: UnwrittenParts | undefined;
-  #firstIdSince = 0;
 
-  /** How many classes the program had when this heap was made. */
   readonly classCount = classCount();
-  /** Tells the operator about something that the program may not expect. */
   readonly note: (note: HeapNote) => void;
-  /** Whether the open turn is the first one after a start, which may set up what lies outside of the heap. */
   isStarting = false;
 
   constructor(labels: RootLabels, note: (note: HeapNote) => void = () => {}) {
@@ -85,7 +69,6 @@ export class Heap {
     markConstants(classes);
   }
 
-  /** Whether this persistent object belongs to this heap. False for a constant that a turn of another heap has changed. */
   owns(object: object): boolean {
     return heaps === 1 || shapeIn(object)!.heap === this;
   }
@@ -119,13 +102,8 @@ export class Heap {
   resume(root: object, nextId: number, parts?: UnwrittenParts): void {
     assert(this.#root === undefined || this.#root === root, "a heap is resumed once");
     this.#root = root;
-    this.#nextId = this.#firstIdSince = nextId;
-    this.#parts = this.#idsInSnapshot = parts;
-  }
-
-  /** Objects that the log has only when they are first changed. Undefined if there are none. */
-  get parts(): UnwrittenParts | undefined {
-    return this.#parts;
+    this.#nextId = nextId;
+    this.logged.resume(nextId, parts);
   }
 
   /**
@@ -140,19 +118,19 @@ export class Heap {
     return this.#unordered.has(collection);
   }
 
-  /** `isStart`: see `isStarting`. */
+  /** `isStart`: the turn is the first one after a start, and may set up what lies outside of the heap. */
   begin(isStart = false): void {
     assert(!this.#open, "turns do not nest");
     this.#open = true;
     this.isStarting = isStart;
     this.#notesAtBegin = noteCount();
     openTurn(this);
-    for (const object of this.#unlogged) touch(object);
+    for (const object of this.logged.stale) touch(object);
   }
 
   /** The heap's audit, made at the first call. `remembersFields` is for tests. */
   openAudit(remembersFields: boolean): HeapAudit {
-    return (this.#audit ??= new HeapAudit(this.shapes, () => this.root, childrenOfObject, remembersFields));
+    return (this.#audit ??= new HeapAudit(this, () => this.root, childrenOfObject, remembersFields));
   }
 
   /** Undefined if `openAudit` was never called. */
@@ -164,7 +142,7 @@ export class Heap {
    * Words a finding of the audit as an error. If the object's content can be logged, the next record gets all of it.
    */
   untrackedWriteError({ object, field, canPersist }: UntrackedWrite): MaceKenError {
-    if (canPersist) this.#unlogged.add(object);
+    if (canPersist) this.logged.stale.add(object);
     const { path } = describePath(this.#root, object, "", this.#childrenOf);
     const shape = shapeIn(object);
     const name = shape?.record?.name ?? shape?.kind ?? shownAs(object)!.name;
@@ -181,23 +159,9 @@ export class Heap {
     );
   }
 
-  get hasUnlogged(): boolean {
-    return this.#unlogged.size > 0;
-  }
-
-  /** Whether an untracked write changed the object, so that its whole image must be written. */
-  isUnlogged(object: object): boolean {
-    return this.#unlogged.has(object);
-  }
-
   /** How many objects the open turn has dirtied so far. */
   get dirtyCount(): number {
     return this.dirty.count + (this.#rootIsNew ? 1 : 0);
-  }
-
-  /** Whether the open turn may have changed attributes of properties, or an object's prototype. */
-  get mayHaveRedefined(): boolean {
-    return noteCount() !== this.#notesAtBegin;
   }
 
   /**
@@ -210,8 +174,9 @@ export class Heap {
     const start = writer.length;
     const shapesBefore = this.shapes.size;
     const patch = this.#patch;
+    const newRoot = this.#rootIsNew ? this.#root : undefined;
     try {
-      while (!patch.write(writer, this.#nextId, this.#rootIsNew ? this.#root : undefined, this.dirty))
+      while (!patch.write(writer, this.#nextId, newRoot, noteCount() !== this.#notesAtBegin))
         this.#takeBack(writer, start, shapesBefore);
     } catch (error) {
       const refusal = error instanceof Refused ? this.#describe(error) : error;
@@ -219,8 +184,7 @@ export class Heap {
       throw refusal;
     }
     this.#nextId = patch.nextId;
-    this.#parts?.settle();
-    if (this.#unlogged.size > 0) this.#unlogged.clear();
+    this.logged.settle();
     this.dirty.settle();
     this.#end();
     this.constants.commit();
@@ -242,9 +206,9 @@ export class Heap {
     noteUndo();
     restoreShared();
     this.dirty.undo();
-    if (this.#snapshot !== undefined)
-      for (let i = 0; i < this.dirty.count; i++)
-        this.#snapshot.seeUndone(this.dirty.objects[i]!, this.dirty.befores[i]!);
+    const { snapshot } = this.logged;
+    if (snapshot !== undefined)
+      for (let i = 0; i < this.dirty.count; i++) snapshot.seeUndone(this.dirty.objects[i]!, this.dirty.befores[i]!);
     if (this.#rootIsNew) this.#root = undefined;
     this.#end();
     this.constants.undo();
@@ -263,55 +227,6 @@ export class Heap {
     this.#rootIsNew = false;
     this.#open = false;
     closeTurn();
-  }
-
-  isRef(value: object): boolean {
-    return refAddress(value) !== undefined;
-  }
-
-  /**
-   * Call it for each object that a patch refers to or changes, so that an open snapshot does not miss it. `before`
-   * would undo the change.
-   */
-  noteReference(object: object, id: number, before: object | undefined): void {
-    this.#snapshot?.see(object, id, before);
-  }
-
-  /** Whether a snapshot is open. */
-  get isWatched(): boolean {
-    return this.#snapshot !== undefined;
-  }
-
-  /**
-   * Whether the log may begin with a snapshot instead of the heap's birth, and so may lack objects that were
-   * unreachable then.
-   */
-  get mayHaveForgotten(): boolean {
-    return this.#idsInSnapshot !== undefined;
-  }
-
-  attachSnapshot(snapshot: HeapSnapshot): void {
-    assert(this.#snapshot === undefined, "one snapshot at a time");
-    this.#snapshot = snapshot;
-  }
-
-  /**
-   * Ends the snapshot. `ids` is given if it is complete: the IDs of its objects, which are all that were reachable. The
-   * log may then begin with it.
-   */
-  detachSnapshot(ids: IdSet | undefined, firstNewId: number): void {
-    this.#snapshot = undefined;
-    if (ids === undefined) return;
-    this.#idsInSnapshot = this.#parts?.knowOnly(ids) ?? ids;
-    this.#firstIdSince = firstNewId;
-  }
-
-  /**
-   * Whether a reader of the log knows the object. One that was out of reach when the last snapshot was taken is in neither the
-   * snapshot nor a later patch: if the program kept it and attaches it again, it must be written as new.
-   */
-  isKnown(id: number): boolean {
-    return this.#idsInSnapshot === undefined || id >= this.#firstIdSince || this.#idsInSnapshot.has(id);
   }
 
   /** Finds a value in a state that need not be this heap's yet. The path is as people know it. */

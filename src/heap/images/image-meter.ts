@@ -4,18 +4,16 @@
  * objects.
  */
 import { refAddress } from "../../codec/ref-value.ts";
-import { tag } from "../../codec/tags.ts";
 import { Writer } from "../../codec/writer.ts";
-import type { Heap } from "./heap.ts";
-import { ImageWriter, Refused } from "./image-writer.ts";
 import { idOf, shapeIn } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
+import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 
 export class ImageMeter extends ImageWriter {
   #references: object[] = [];
 
-  constructor(heap: Heap) {
-    super(new Writer(64 * 1024), heap.shapes);
+  constructor(heap: ImagedHeap) {
+    super(new Writer(64 * 1024), heap);
   }
 
   /** Undefined for an object that does not persist. */
@@ -38,8 +36,7 @@ export class ImageMeter extends ImageWriter {
 
   protected override writeReference(object: object, id: number): void {
     this.#references.push(object);
-    this.writer.u8(tag.object_);
-    this.writer.uint(id);
+    this.writeId(id);
   }
 
   protected override writeNew(object: object): void {

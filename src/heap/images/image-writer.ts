@@ -12,23 +12,26 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";
 import { checkNames, turnedByName, wasTurnedByName } from "../../codec/turned-objects.ts";
 import type { Writer } from "../../codec/writer.ts";
-import { classOfInstance, isMadeLate, type ClassRecord } from "../classes/class-registry.ts";
 import type { Collection } from "../changes/collection-changes.ts";
-import { registerConstructors } from "../classes/constructor-functions.ts";
-import { isDisguised, isGenuine } from "../classes/genuine.ts";
-import { isConstantInstance } from "../objects/held-constants.ts";
-import { idOf } from "../objects/mark.ts";
+import type { DirtyList } from "../changes/dirty-list.ts";
 import { operation } from "../changes/keyed-changes.ts";
+import { classOfInstance, type ClassRecord, isMadeLate } from "../classes/class-registry.ts";
+import { registerConstructors } from "../classes/constructor-functions.ts";
+import type { EncodedValues } from "../classes/encoded-values.ts";
+import { isDisguised, isGenuine } from "../classes/genuine.ts";
+import { unusualness } from "../classes/unusual-objects.ts";
+import { type HeldConstants, isConstantInstance } from "../objects/held-constants.ts";
+import { idOf } from "../objects/mark.ts";
 import { attributesOf, fixed, hidden, isMemo, ownNames, readOnly, trackingMethods } from "../objects/own-properties.ts";
 import {
-  isFixed,
-  writeShapeDefinition,
   type DefinedKind,
   type Integrity,
+  isFixed,
   type Shape,
   type ShapeTable,
+  writeShapeDefinition,
 } from "../objects/shapes.ts";
-import { unusualness } from "../classes/unusual-objects.ts";
+import type { LoggedObjects } from "./logged-objects.ts";
 
 /** Thrown with the value that cannot persist. Never leaves the heap: it becomes MK_VALUE_NOT_PERSISTENT with a path. */
 export class Refused {
@@ -60,13 +63,30 @@ function adoptError(object: object): boolean {
 
 type Properties = Record<string, unknown>;
 
-export abstract class ImageWriter {
+/** What the writers of images need to know about a heap. */
+export interface ImagedHeap {
+  readonly shapes: ShapeTable;
+  /** The constants of the program that objects of this heap refer to. */
+  readonly constants: HeldConstants;
+  /** The values that are stored as something else. */
+  readonly encoded: EncodedValues;
+  readonly dirty: DirtyList;
+  readonly logged: LoggedObjects;
+  /** How many classes the program had when this heap was made. */
+  readonly classCount: number;
+  /** Whether this persistent object belongs to this heap. False for a constant that a turn of another heap has changed. */
+  owns(object: object): boolean;
+}
+
+export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writer: Writer;
+  protected readonly heap: Heap;
   protected readonly shapes: ShapeTable;
 
-  constructor(writer: Writer, shapes: ShapeTable) {
+  constructor(writer: Writer, heap: Heap) {
     this.writer = writer;
-    this.shapes = shapes;
+    this.heap = heap;
+    this.shapes = heap.shapes;
   }
 
   /** Whether the content of a Map or Set replaces the entries that the reader already has. */
@@ -94,12 +114,8 @@ export abstract class ImageWriter {
   protected writeNew(object: object): void {
     const address = refAddress(object);
     if (address === undefined) {
-      const constant = this.shapes.heap.constants.get(object);
-      if (constant !== undefined) {
-        this.writer.u8(tag.object_);
-        this.writer.uint(constant.id);
-        return;
-      }
+      const constant = this.heap.constants.get(object);
+      if (constant !== undefined) return this.writeId(constant.id);
       const content = this.storedContentOf(object);
       if (content === undefined) throw new Refused(object);
       return this.writeReference(content, idOf(content));
@@ -110,8 +126,14 @@ export abstract class ImageWriter {
 
   /** What the log has in place of a value (encoded-values.ts). */
   protected storedContentOf(value: object): object | undefined {
-    const content = this.shapes.heap.encoded.contentOf(value);
+    const content = this.heap.encoded.contentOf(value);
     return content !== undefined && idOf(content) !== 0 ? content : undefined;
+  }
+
+  /** Refers to an object that the reader knows. */
+  protected writeId(id: number): void {
+    this.writer.u8(tag.object_);
+    this.writer.uint(id);
   }
 
   protected writeShapeNumber(shape: Shape, defines: boolean): void {
@@ -297,7 +319,7 @@ export abstract class ImageWriter {
       if (registerConstructors() || adoptError(object)) return this.shapeOf(object, fresh);
       throw new Refused(object, engineClass(object));
     }
-    if (record !== undefined && isMadeLate(record, this.shapes.heap.classCount))
+    if (record !== undefined && isMadeLate(record, this.heap.classCount))
       throw new Refused(object, lateClass, lateClassRemedy);
     if (fresh) {
       refuseSymbols(object);

@@ -12,9 +12,9 @@
  * heap-snapshot.ts uses this for the objects that `isLarge` selects, and heap-loader.ts reads the parts. K1.
  */
 import { ArrayChanges } from "../changes/array-changes.ts";
-import type { ImageWriter } from "./image-writer.ts";
 import { isSameKey, KeyedChanges, operation } from "../changes/keyed-changes.ts";
 import { isFixed, type Shape } from "../objects/shapes.ts";
+import type { ImageWriter } from "./image-writer.ts";
 
 /** Receives the content as it is written. */
 export interface PartsWatch {

@@ -3,12 +3,20 @@
  * runs of elements, pieces of bytes. Only for objects that the reader already knows; change-reader.ts reads the
  * changes. Values are those at the end of the turn.
  */
+import type { Writer } from "../../codec/writer.ts";
 import type { ArrayChanges } from "../changes/array-changes.ts";
-import { pageBytes, type ByteChanges } from "../changes/byte-changes.ts";
-import { operation, puts, type KeyedChanges } from "../changes/keyed-changes.ts";
-import type { PatchWriter } from "./patch-writer.ts";
+import { type ByteChanges, pageBytes } from "../changes/byte-changes.ts";
+import { type KeyedChanges, operation, puts } from "../changes/keyed-changes.ts";
 
-export function writeKeyedChanges(patch: PatchWriter, changes: KeyedChanges): void {
+/** The patch that is being written (patch-writer.ts). */
+export interface ChangeWriter {
+  readonly writer: Writer;
+  writeSlot(value: unknown): void;
+  /** True for an object that a reader of the log does not know. */
+  isUnknown(value: unknown): boolean;
+}
+
+export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): void {
   const { writer } = patch;
   const countAt = writer.length;
   let count = 0;
@@ -32,7 +40,7 @@ export function writeKeyedChanges(patch: PatchWriter, changes: KeyedChanges): vo
 /** The two forms of an array's changes: elements in their place, or a piece replaced by another one of any length. */
 export const arrayForm = { elements: 0, piece: 1 } as const;
 
-export function writeArrayChanges(patch: PatchWriter, changes: ArrayChanges): void {
+export function writeArrayChanges(patch: ChangeWriter, changes: ArrayChanges): void {
   const { array, whole, front } = changes;
   if (whole !== undefined) return writeArrayDifference(patch, array, whole);
   const shift = front.length;
@@ -64,7 +72,7 @@ export function isUntouched({ array, whole, length, front, oldIndexes }: ArrayCh
 }
 
 /** Writes the difference between two dense arrays. */
-function writeArrayDifference(patch: PatchWriter, array: readonly unknown[], before: readonly unknown[]): void {
+function writeArrayDifference(patch: ChangeWriter, array: readonly unknown[], before: readonly unknown[]): void {
   if (array.length === before.length) {
     const changed: number[] = [];
     for (let i = 0; i < array.length; i++) if (!Object.is(array[i], before[i])) changed.push(i);
@@ -87,7 +95,12 @@ function writeArrayDifference(patch: PatchWriter, array: readonly unknown[], bef
  * Writes how many elements were removed at the front, the final length, then runs of changed elements: gap since the
  * last run, length, values.
  */
-function writeElements(patch: PatchWriter, array: readonly unknown[], shift: number, changed: readonly number[]): void {
+function writeElements(
+  patch: ChangeWriter,
+  array: readonly unknown[],
+  shift: number,
+  changed: readonly number[],
+): void {
   const { writer } = patch;
   writer.u8(arrayForm.elements);
   writer.uint(shift);
@@ -107,7 +120,7 @@ function writeElements(patch: PatchWriter, array: readonly unknown[], shift: num
 }
 
 /** Writes the changed pieces, each with its position and bytes. */
-export function writeByteChanges(patch: PatchWriter, changes: ByteChanges): void {
+export function writeByteChanges(patch: ChangeWriter, changes: ByteChanges): void {
   const { writer } = patch;
   const pieces: { start: number; end: number }[] = [];
   for (const page of [...changes.pages.keys()].sort((a, b) => a - b)) {

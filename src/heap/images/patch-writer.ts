@@ -5,22 +5,27 @@
  *
  * Layout: root flag [root slot]; (id, shape, content) for each dirty object; 0; content of each announced object in order.
  */
-import { Writer } from "../../codec/writer.ts";
-import { tag } from "../../codec/tags.ts";
+import { refAddress } from "../../codec/ref-value.ts";
 import { CodecFailure, correctCodec } from "../../codec/value-codec.ts";
+import { Writer } from "../../codec/writer.ts";
 import { ArrayChanges } from "../changes/array-changes.ts";
 import { touch } from "../changes/barrier.ts";
 import type { ByteChanges } from "../changes/byte-changes.ts";
 import type { DictionaryChanges } from "../changes/dictionary-changes.ts";
-import type { DirtyList } from "../changes/dirty-list.ts";
-import type { Heap } from "./heap.ts";
-import { ImageWriter, Refused } from "./image-writer.ts";
 import { forgetOrder } from "../changes/key-order.ts";
 import type { KeyedChanges } from "../changes/keyed-changes.ts";
-import { idOf, knownIdOf, mark, setId, setShape, unmark } from "../objects/mark.ts";
-import { isUntouched, writeArrayChanges, writeByteChanges, writeKeyedChanges } from "./patch-changes.ts";
-import { firstPropertyShape, isFixed, type Shape } from "../objects/shapes.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
+import { idOf, knownIdOf, mark, setId, setShape, unmark } from "../objects/mark.ts";
+import { firstPropertyShape, isFixed, type Shape } from "../objects/shapes.ts";
+import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
+import type { OpenSnapshot } from "./logged-objects.ts";
+import {
+  type ChangeWriter,
+  isUntouched,
+  writeArrayChanges,
+  writeByteChanges,
+  writeKeyedChanges,
+} from "./patch-changes.ts";
 
 /** Longer arrays are not kept for the next patch, so that one large patch does not hold memory for ever. */
 const keptMax = 1024;
@@ -31,8 +36,7 @@ const noWriter = new Writer(1);
 
 const trackedNames = { map: "Map", set: "Set", date: "Date", regexp: "RegExp" };
 
-export class PatchWriter extends ImageWriter {
-  readonly #heap: Heap;
+export class PatchWriter extends ImageWriter implements ChangeWriter {
   /** The objects announced in this patch, whose contents follow in this order, and their shapes. */
   readonly #made: object[] = [];
   readonly #madeShapes: Shape[] = [];
@@ -43,40 +47,38 @@ export class PatchWriter extends ImageWriter {
   /** How many shapes the log has defined, this patch included. */
   #shapesDefined = 0;
   /**
-   * Read once per patch: whether a snapshot is open, whether some objects may have been unreachable for so long that
+   * Read once per patch: the snapshot that is open, whether some objects may have been unreachable for so long that
    * the log has forgotten them, and whether some must be written whole.
    */
-  #isWatched = false;
+  #snapshot: OpenSnapshot | undefined;
   #mayBeForgotten = false;
-  #mayBeUnlogged = false;
+  #mayBeStale = false;
 
-  constructor(heap: Heap) {
-    super(noWriter, heap.shapes);
-    this.#heap = heap;
+  constructor(heap: ImagedHeap) {
+    super(noWriter, heap);
   }
 
   /**
    * Appends one patch to `writer`. If this throws Refused, the caller must call `takeBack`. The same if it returns false: then the patch lacks
-   * objects that are now dirty, and must be written again.
+   * objects that are now dirty, and must be written again. `redefined`: the turn may have changed attributes of properties, or a prototype.
    */
-  write(writer: Writer, nextId: number, root: object | undefined, dirty: DirtyList): boolean {
+  write(writer: Writer, nextId: number, root: object | undefined, redefined: boolean): boolean {
+    const { dirty, logged } = this.heap;
     this.writer = writer;
     this.nextId = this.#firstId = nextId;
-    this.#shapesDefined = this.#heap.shapes.size;
-    this.#isWatched = this.#heap.isWatched;
-    this.#mayBeForgotten = this.#heap.mayHaveForgotten;
-    this.#mayBeUnlogged = this.#heap.hasUnlogged;
+    this.#shapesDefined = this.shapes.size;
+    this.#snapshot = logged.snapshot;
+    this.#mayBeForgotten = logged.mayHaveForgotten;
+    this.#mayBeStale = logged.stale.size > 0;
     writer.u8(root === undefined ? 0 : 1);
     if (root !== undefined) this.writeSlot(root);
-    const redefined = this.#heap.mayHaveRedefined;
     for (let i = 0; i < dirty.count; i++)
       this.#writeDirty(dirty.objects[i]!, dirty.befores[i]!, dirty.shapes[i]!, redefined);
     const written = dirty.count;
     writer.uint(0);
     for (let i = 0; i < this.#madeCount; i++) this.writeContent(this.#made[i]!, this.#madeShapes[i]!);
     if (dirty.count > written) return false;
-    this.#forgetMade();
-    this.writer = noWriter;
+    this.#end();
     return true;
   }
 
@@ -84,13 +86,14 @@ export class PatchWriter extends ImageWriter {
   takeBack(): void {
     for (let i = 0; i < this.#madeCount; i++) {
       const made = this.#made[i]!;
-      if (!this.#heap.constants.takeBack(made) && this.#heap.parts?.takeBack(idOf(made)) !== true) unmark(made);
+      if (!this.heap.constants.takeBack(made) && this.heap.logged.parts?.takeBack(idOf(made)) !== true) unmark(made);
     }
-    this.#forgetMade();
-    this.writer = noWriter;
+    this.#end();
   }
 
-  #forgetMade(): void {
+  #end(): void {
+    this.writer = noWriter;
+    this.#snapshot = undefined;
     for (let i = 0; i < this.#madeCount; i++) this.#made[i] = nothing;
     if (this.#madeCount > keptMax) this.#made.length = this.#madeShapes.length = 0;
     this.#madeCount = 0;
@@ -100,18 +103,18 @@ export class PatchWriter extends ImageWriter {
     const id = knownIdOf(object);
     // It was unreachable, and this patch has written it as new: with its whole content, which follows.
     if (id >= this.#firstId) return;
-    if (this.#mayBeForgotten && !this.#heap.isKnown(id)) {
+    if (this.#mayBeForgotten && !this.heap.logged.isKnown(id)) {
       // Unreachable since before the last snapshot: write no image, unless something in this patch refers to it again.
       if (!this.#writesOwner(id)) setId(object, 0);
       return;
     }
-    const isWhole = this.#mayBeUnlogged && this.#heap.isUnlogged(object);
+    const isWhole = this.#mayBeStale && this.heap.logged.stale.has(object);
     if (isWhole || redefined || !this.#writeUsual(object, id, shape)) {
       if (isWhole || !this.#writeChanges(object, id, before, shape)) this.#writeWhole(object, id, shape);
     }
     // An open snapshot must hold the object too, even if this turn made it unreachable: the reader will find this
     // image.
-    if (this.#isWatched) this.#heap.noteReference(object, id, before);
+    this.#snapshot?.see(object, id, before);
   }
 
   /**
@@ -207,24 +210,22 @@ export class PatchWriter extends ImageWriter {
     this.writeShapeNumber(shape, defines);
   }
 
-  /** True for an object that a reader of the log does not know. */
   isUnknown(value: unknown): boolean {
     if (typeof value !== "object" || value === null) return false;
-    const id = this.#heap.constants.get(value)?.id ?? idOf(this.storedContentOf(value) ?? value);
-    return id === 0 ? !this.#heap.isRef(value) : !this.#heap.isKnown(id);
+    const id = this.heap.constants.get(value)?.id ?? idOf(this.storedContentOf(value) ?? value);
+    return id === 0 ? refAddress(value) === undefined : !this.heap.logged.isKnown(id);
   }
 
   protected override writeReference(object: object, known: number): void {
     if (known !== 0) {
-      if (!this.#heap.owns(object)) {
+      if (!this.heap.owns(object)) {
         // A turn of the other heap has changed a constant that this heap refers to.
         if (this.#writeConstant(object)) return;
         throw foreignObject(object);
       }
-      if (!this.#mayBeForgotten || this.#heap.isKnown(known)) {
-        this.writer.u8(tag.object_);
-        this.writer.uint(known);
-        if (this.#isWatched) this.#heap.noteReference(object, known, undefined);
+      if (!this.#mayBeForgotten || this.heap.logged.isKnown(known)) {
+        this.writeId(known);
+        this.#snapshot?.see(object, known, undefined);
         return;
       }
       if (this.#writesOwner(known)) return this.#writePart(object, known);
@@ -235,26 +236,22 @@ export class PatchWriter extends ImageWriter {
 
   /** Whether the object is an unwritten part (unwritten-parts.ts). Its owner is written then. */
   #writesOwner(id: number): boolean {
-    const owner = this.#heap.parts?.ownerOf(id);
+    const owner = this.heap.logged.parts?.ownerOf(id);
     if (owner !== undefined) touch(owner);
     return owner !== undefined;
   }
 
   #writePart(part: object, id: number): void {
-    if (this.#heap.parts!.announce(id)) {
-      const shape = this.shapeOf(part, true);
-      setShape(part, shape);
-      this.#announce(part, id, shape);
-      return;
-    }
-    this.writer.u8(tag.object_);
-    this.writer.uint(id);
+    if (!this.heap.logged.parts!.announce(id)) return this.writeId(id);
+    const shape = this.shapeOf(part, true);
+    setShape(part, shape);
+    this.#announce(part, id, shape);
   }
 
   protected override writeNew(object: object): void {
     const usual = this.usualShapeOf(object);
     if (usual === undefined) {
-      if (this.#heap.isRef(object)) return super.writeNew(object);
+      if (refAddress(object) !== undefined) return super.writeNew(object);
       if (this.#writeConstant(object)) return;
       const content = this.#contentOf(object);
       if (content !== undefined) return this.writeSlot(content);
@@ -269,13 +266,12 @@ export class PatchWriter extends ImageWriter {
 
   /** Returns false if the object is no constant of the program. */
   #writeConstant(object: object): boolean {
-    const constant = this.#heap.constants.hold(object);
+    const constant = this.heap.constants.hold(object);
     if (constant === undefined) return false;
     const { id, shape } = constant;
-    if (id !== 0 && this.#heap.isKnown(id)) {
-      this.writer.u8(tag.object_);
-      this.writer.uint(id);
-      if (this.#isWatched) this.#heap.noteReference(object, id, undefined);
+    if (id !== 0 && this.heap.logged.isKnown(id)) {
+      this.writeId(id);
+      this.#snapshot?.see(object, id, undefined);
     } else {
       constant.id = this.nextId++;
       this.#announce(object, constant.id, shape);
@@ -288,14 +284,14 @@ export class PatchWriter extends ImageWriter {
     this.#made[at] = object;
     this.#madeShapes[at] = shape;
     this.announceNew(object, id, shape);
-    if (this.#isWatched) this.#heap.noteReference(object, id, undefined);
+    this.#snapshot?.see(object, id, undefined);
   }
 
   /** What is written in place of a value that is stored as something else; undefined for any other object. */
   #contentOf(object: object): object | undefined {
     const stored = this.storedContentOf(object);
     if (stored !== undefined) return stored;
-    const { dirty, encoded } = this.#heap;
+    const { dirty, encoded } = this.heap;
     const { count } = dirty;
     try {
       const content = encoded.encode(object);

@@ -4,9 +4,9 @@
  */
 import type { Reader } from "../../codec/reader.ts";
 import { operation } from "../changes/keyed-changes.ts";
+import { arrayForm } from "../images/patch-changes.ts";
 import { setOwn } from "../objects/own-properties.ts";
 import type { Kind } from "../objects/shapes.ts";
-import { arrayForm } from "../images/patch-changes.ts";
 
 type ReadSlot = () => unknown;
 

@@ -4,8 +4,8 @@
  * to its objects.
  */
 import { ClassRecord, resolveClass, StandInRecord } from "../classes/class-registry.ts";
-import { constantOfClasses } from "../objects/constant-definition.ts";
 import { staticsBeside } from "../classes/constants.ts";
+import { constantOfClasses } from "../objects/constant-definition.ts";
 import { matchPrivates } from "../objects/private-names.ts";
 import type { ClassResolver, Shape, StoredClass } from "../objects/shapes.ts";
 

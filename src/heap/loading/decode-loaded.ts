@@ -6,8 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { decodeReachable, type ReplaceIn } from "../../codec/decoded-values.ts";
 import { CodecFailure, decodeContent } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
-import type { Content } from "../classes/encoded-values.ts";
-import type { Heap } from "../images/heap.ts";
+import type { Content, EncodedValues } from "../classes/encoded-values.ts";
 import type { LoadedObjects } from "./loaded-objects.ts";
 import { allLoaded, eachLoaded, type LoadedPart, replaceInObject, replaceReferences } from "./replace-references.ts";
 
@@ -19,7 +18,7 @@ export type DecodedValues = Pick<WeakMap<object, object>, "get" | "has" | "set" 
  * are in `part`. Returns the contents that cannot be decoded: they are left where they are.
  */
 export function decodeLoaded(
-  heap: Heap,
+  encodedValues: EncodedValues,
   loaded: LoadedObjects,
   part: LoadedPart,
   values: DecodedValues,
@@ -28,7 +27,7 @@ export function decodeLoaded(
   const decode = (content: object): object => {
     try {
       const value = decodeContent(classOfInstance(content)!.info!.codec!, (content as Content).encoded);
-      heap.encoded.note(value, content as Content);
+      encodedValues.note(value, content as Content);
       return value;
     } catch (error) {
       if (!(error instanceof CodecFailure)) throw error;
@@ -56,24 +55,18 @@ export function decodeLoaded(
   return failures;
 }
 
-/**
- * Errors: MK_CODEC_INVALID if the state has a value that cannot be decoded. The log may also have some that the state no longer refers to: they do
- * not matter. `missing`: the names of classes that the program does not have, which may be the reason.
- */
-export function refuseFailed(
-  heap: Heap,
-  root: object,
-  failures: ReadonlyMap<object, CodecFailure>,
+/** The error for a content at `path` in the state. `missing`: the names of classes that the program does not have, which may be the reason. */
+export function undecodable(
+  path: string,
+  content: Content,
+  { message }: CodecFailure,
   missing: readonly string[],
-): void {
-  const found = heap.pathTo(root, (value) => failures.has(value as object));
-  if (found === undefined) return;
+): MaceKenError {
   const also = missing.length === 0 ? "" : `. The program also lacks classes of the data: ${missing.join(", ")}`;
-  const { message } = failures.get(found.value as object)!;
-  throw new MaceKenError(
+  return new MaceKenError(
     "MK_CODEC_INVALID",
-    `${found.path} is ${message}. It is stored as ${shown((found.value as Content).encoded)}${also}`,
-    { details: { path: found.path } },
+    `${path} is ${message}. It is stored as ${shown(content.encoded)}${also}`,
+    { details: { path } },
   );
 }
 

@@ -5,7 +5,7 @@
  * used for nothing. Therefore the instances are made by a function: the engine gives them as much room as its first few
  * instances used.
  */
-import { makeBare, type ClassRecord } from "../classes/class-registry.ts";
+import { type ClassRecord, makeBare } from "../classes/class-registry.ts";
 import { mark } from "../objects/mark.ts";
 import { setOwn } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";

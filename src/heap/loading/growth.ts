@@ -6,14 +6,14 @@
  *
  * Which objects are meant is decided by loaded-growths.ts; unwritten-parts.ts holds the collections, which the log does not have.
  */
-import { makeBare, StandInRecord, type ClassRecord } from "../classes/class-registry.ts";
+import { track } from "../changes/tracked-collections.ts";
+import { type ClassRecord, makeBare, StandInRecord } from "../classes/class-registry.ts";
 import { undeclaredOf } from "../classes/constructed-fields.ts";
 import { isPersistent, mark, unnumbered } from "../objects/mark.ts";
-import { storedPrivates } from "./class-resolver.ts";
-import { newFields } from "./outdated-objects.ts";
 import { setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
-import { track } from "../changes/tracked-collections.ts";
+import { storedPrivates } from "./class-resolver.ts";
+import { newFields } from "./outdated-objects.ts";
 
 /** What the state says about the last start that gave fields to many objects. */
 export interface StoredGrowth {
@@ -36,6 +36,7 @@ type Parts = "denseArray" | "map" | "set" | "object";
 export class Growth {
   readonly from: Shape;
   readonly to: Shape;
+  readonly #shapes: ShapeTable;
   readonly #keys: readonly string[];
   readonly #values: readonly unknown[];
   readonly #kinds: readonly (Parts | undefined)[];
@@ -46,7 +47,8 @@ export class Growth {
   objects = 0;
 
   /** `source`: an object that has the new fields. */
-  constructor(from: Shape, to: Shape, source: object) {
+  constructor(from: Shape, to: Shape, source: object, shapes: ShapeTable) {
+    this.#shapes = shapes;
     this.from = from;
     this.to = to;
     this.#keys = to.keys.slice(from.keys.length);
@@ -59,7 +61,7 @@ export class Growth {
   give(object: object): void {
     for (let i = 0; i < this.#keys.length; i++) {
       const kind = this.#kinds[i];
-      setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makePart(kind, this.to.heap.shapes));
+      setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makePart(kind, this.#shapes));
     }
     for (const { record, places, values } of this.#privates) setPrivates(record, object, places, values);
   }
@@ -149,7 +151,7 @@ export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
     added.push(name);
   }
   const to = shapes.plan("instance", record, [...keys, ...added]);
-  return keepsPrivates(from, to) ? new Growth(from, to, source) : undefined;
+  return keepsPrivates(from, to) ? new Growth(from, to, source, shapes) : undefined;
 }
 
 /** Whether images of the shape have only properties and private fields, and nothing must be made anew at a start. */

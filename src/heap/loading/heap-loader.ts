@@ -4,48 +4,49 @@
  * The only code of the program that runs here decodes values and makes volatile fields, at the end. Damage that the
  * log's checksums did not find leads to a DecodeError, never to a wrong heap.
  */
+import { assert } from "../../base/assert.ts";
 import { errors, makeView, setSparseLength, typedArrays } from "../../codec/built-in.ts";
 import { notPrimitive, readPrimitive } from "../../codec/primitive.ts";
 import type { Reader } from "../../codec/reader.ts";
 import { refTo } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";
 import type { CodecFailure } from "../../codec/value-codec.ts";
-import { assert } from "../../base/assert.ts";
 import { recompile } from "../changes/before-image.ts";
+import { isTracked, track } from "../changes/tracked-collections.ts";
+import { StandInRecord } from "../classes/class-registry.ts";
+import type { ConstructedFields } from "../classes/constructed-fields.ts";
+import type { Content } from "../classes/encoded-values.ts";
+import { noteUnusual } from "../classes/unusual-objects.ts";
+import { entryFlag } from "../images/heap-snapshot.ts";
+import type { Heap } from "../images/heap.ts";
+import type { Constant } from "../objects/constant-definition.ts";
+import { mark } from "../objects/mark.ts";
+import { nativeSetPrototypeOf, restoreKeys, setOwn } from "../objects/own-properties.ts";
+import {
+  isFixed,
+  type Kind,
+  readShapeDefinition,
+  type Shape,
+  shapeNumbersMax,
+  type ShapeTable,
+} from "../objects/shapes.ts";
 import {
   keyedTarget,
+  type KeyedTarget,
   readArrayChanges,
   readByteChanges,
   readKeyedChanges,
   readPart,
-  type KeyedTarget,
 } from "./change-reader.ts";
-import type { Constant } from "../objects/constant-definition.ts";
-import { decodeLoaded, type DecodedValues, refuseFailed } from "./decode-loaded.ts";
-import { EmptyObjects, fillsPlainly } from "./empty-objects.ts";
-import { entryFlag } from "../images/heap-snapshot.ts";
-import { StandInRecord } from "../classes/class-registry.ts";
 import { StoredClasses } from "./class-resolver.ts";
-import type { Heap } from "../images/heap.ts";
-import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-objects.ts";
+import { type DecodedValues, decodeLoaded, undecodable } from "./decode-loaded.ts";
+import { EmptyObjects, fillsPlainly } from "./empty-objects.ts";
 import type { Growth, StoredGrowth } from "./growth.ts";
 import { LoadedGrowths } from "./loaded-growths.ts";
+import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-objects.ts";
 import { type LoaderWatch, watched } from "./loader-watch.ts";
-import { mark } from "../objects/mark.ts";
-import type { ConstructedFields } from "../classes/constructed-fields.ts";
 import { OutdatedObjects, restoreIntegrity } from "./outdated-objects.ts";
-import { nativeSetPrototypeOf, restoreKeys, setOwn } from "../objects/own-properties.ts";
 import { allLoaded, type LoadedPart, replaceReferences } from "./replace-references.ts";
-import {
-  isFixed,
-  readShapeDefinition,
-  shapeNumbersMax,
-  type Kind,
-  type Shape,
-  type ShapeTable,
-} from "../objects/shapes.ts";
-import { noteUnusual } from "../classes/unusual-objects.ts";
-import { isTracked, track } from "../changes/tracked-collections.ts";
 
 type Properties = Record<string, unknown>;
 type Type = abstract new (...args: never[]) => object;
@@ -217,7 +218,7 @@ export class HeapLoader {
   #putValues(values: DecodedValues, part: LoadedPart): ReadonlyMap<object, CodecFailure> | undefined {
     if (this.#released.size > 0) this.#replaceReleased();
     if (!this.#hasEncoded) return undefined;
-    const failures = decodeLoaded(this.#heap, this.#loaded, part, values);
+    const failures = decodeLoaded(this.#heap.encoded, this.#loaded, part, values);
     this.#hasUndecoded ||= failures.size > 0;
     return failures;
   }
@@ -267,10 +268,7 @@ export class HeapLoader {
     assert(this.#root !== undefined, "a recovered heap has a root");
     const isShown = this.#shown !== undefined && !this.#hasUndecoded;
     const failures = this.#putValues(this.#shown ?? new Map(), isShown ? this.#news : allLoaded);
-    if (failures !== undefined && failures.size > 0) {
-      const missing = this.classes.missing.map(({ compiledName }) => compiledName);
-      refuseFailed(this.#heap, this.#root, failures, missing);
-    }
+    if (failures !== undefined && failures.size > 0) this.#refuseUndecoded(this.#root, failures);
     const volatile: [object, Shape][] = [];
     const frozen: [object, Shape][] = [];
     const outdated = new OutdatedObjects(this.#shapes, constructed(this.#root));
@@ -333,6 +331,18 @@ export class HeapLoader {
     }
     this.#loaded = new LoadedObjects();
     return outdated;
+  }
+
+  /**
+   * Errors: MK_CODEC_INVALID if the state has a value that cannot be decoded. The log may also have some that the state no longer refers to: they do
+   * not matter.
+   */
+  #refuseUndecoded(root: object, failures: ReadonlyMap<object, CodecFailure>): void {
+    const found = this.#heap.pathTo(root, (value) => failures.has(value as object));
+    if (found === undefined) return;
+    const content = found.value as Content;
+    const missing = this.classes.missing.map(({ compiledName }) => compiledName);
+    throw undecodable(found.path, content, failures.get(content)!, missing);
   }
 
   #indexOf(reader: Reader, id: number): number {

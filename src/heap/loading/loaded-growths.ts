@@ -2,11 +2,11 @@
  * The objects of a heap that is being loaded that get new fields all at once (growth.ts): in turns of the log, and in the first turn of this start.
  * heap-loader.ts says when.
  */
-import { Growth, growthOf, type StoredGrowth } from "./growth.ts";
-import { empty, type LoadedObjects } from "./loaded-objects.ts";
+import { UnwrittenParts } from "../images/unwritten-parts.ts";
 import { idOf, setId, unnumbered } from "../objects/mark.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
-import { UnwrittenParts } from "../images/unwritten-parts.ts";
+import { Growth, growthOf, type StoredGrowth } from "./growth.ts";
+import { empty, type LoadedObjects } from "./loaded-objects.ts";
 
 /** With fewer objects of a shape, the first turn writes them. */
 const growsFrom = 1_000;
@@ -70,7 +70,7 @@ export class LoadedGrowths {
       let index = loaded.size - 1;
       while (objects.at(index) !== like) index--;
       const shape = this.#shapes.at(from)!;
-      growths.set(shape, new Growth(shape, shapes.at(index), like));
+      growths.set(shape, new Growth(shape, shapes.at(index), like, this.#shapes));
     }
     loaded.eachOf(growths, (index, growth) => {
       // Its content will come with a patch.

@@ -1,7 +1,7 @@
 /** Tells tools that describe a log to people what the patches change. */
-import type { KeyedTarget } from "./change-reader.ts";
-import { operation, type KeyedOperation } from "../changes/keyed-changes.ts";
+import { type KeyedOperation, operation } from "../changes/keyed-changes.ts";
 import type { Shape } from "../objects/shapes.ts";
+import type { KeyedTarget } from "./change-reader.ts";
 
 /**
  * Observes the changes that patches make, for tools that describe them in words. Values are as the log has them: new

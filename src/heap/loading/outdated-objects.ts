@@ -8,11 +8,17 @@
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { touch } from "../changes/barrier.ts";
 import type { ClassRecord } from "../classes/class-registry.ts";
-import { currentNameOf, storedPrivates } from "./class-resolver.ts";
-import { type ConstructedFields, constructedBy, lacksSince, newlyConstructed } from "../classes/constructed-fields.ts";
-import type { Growth } from "./growth.ts";
+import {
+  type Constructed,
+  constructedBy,
+  type ConstructedFields,
+  lacksSince,
+  undeclaredOf,
+} from "../classes/constructed-fields.ts";
 import { nativeFreeze, nativePreventExtensions, nativeSeal, setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable, StoredClass } from "../objects/shapes.ts";
+import { currentNameOf, storedPrivates } from "./class-resolver.ts";
+import type { Growth } from "./growth.ts";
 
 /** How a class differs from its stored objects, for people. */
 export interface ClassChange {
@@ -256,4 +262,28 @@ function describeChange(
 
 function shortName(name: string): string {
   return name.slice(name.lastIndexOf("#") + 1);
+}
+
+/**
+ * The fields that objects of the shape lack since their class has got them. `before`: what constructors made at the last start; undefined if
+ * the state does not say. `seen`: all fields that stored objects of the class ever had.
+ */
+function newlyConstructed(
+  { record, storedName, keys, kind, classes }: Shape,
+  before: ConstructedFields | undefined,
+  seen: ReadonlySet<string>,
+): (Constructed & { readonly name: string })[] {
+  // Shapes of arrays do not name properties, so nothing shows which were there.
+  if (kind === "array" || kind === "denseArray") return [];
+  const made = before?.get(storedName!) ?? [];
+  const found: (Constructed & { readonly name: string })[] = [];
+  for (const name of undeclaredOf(record!)) {
+    if (keys.includes(name) || made.includes(name)) continue;
+    const { record: owner, isSure } = constructedBy(record!).get(name)!;
+    if (classes.some(({ fields }) => fields.includes(name)) || (before === undefined && seen.has(name))) continue;
+    const lacks = lacksSince(before, storedName!, name);
+    if (lacks && !isSure) continue;
+    found.push({ name, record: owner, isSure: isSure && before !== undefined && (lacks || !seen.has(name)) });
+  }
+  return found;
 }

@@ -2,12 +2,12 @@
  * Replaces objects by others wherever loaded objects refer to them: contents by the values that were decoded from them
  * (decode-loaded.ts), and a constant of the program by an ordinary object if a turn has changed it.
  */
-import { type ReplacedBy, replaceBy, replaceInside } from "../../codec/decoded-values.ts";
+import { replaceBy, type ReplacedBy, replaceInside } from "../../codec/decoded-values.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
-import type { LoadedObjects } from "./loaded-objects.ts";
 import { ownNames } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
+import type { LoadedObjects } from "./loaded-objects.ts";
 
 /** Some of the loaded objects, by index: those in `changed`, and all from `first` on. */
 export interface LoadedPart {

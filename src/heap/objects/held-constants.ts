@@ -18,9 +18,9 @@ import {
   isShallow,
   noteInstances,
 } from "../classes/constants.ts";
+import { unusualness } from "../classes/unusual-objects.ts";
 import { mark, shapeIn, unmark } from "./mark.ts";
 import { Shape, type ShapeTable } from "./shapes.ts";
-import { unusualness } from "../classes/unusual-objects.ts";
 
 interface Held {
   /** 0 if the log does not know the constant. */

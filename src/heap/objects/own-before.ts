@@ -3,9 +3,9 @@
  * (K1).
  */
 import type { ClassRecord } from "../classes/class-registry.ts";
-import { nativeDefineProperty, nativeSetPrototypeOf, restoreKeys } from "./own-properties.ts";
-import { hasKeys, sameKeys, type Kind, type Shape } from "./shapes.ts";
 import { isRedefined, noteGenuine } from "../classes/unusual-objects.ts";
+import { nativeDefineProperty, nativeSetPrototypeOf, restoreKeys } from "./own-properties.ts";
+import { hasKeys, type Kind, sameKeys, type Shape } from "./shapes.ts";
 
 type Properties = Record<string, unknown>;
 

@@ -4,7 +4,7 @@
  * from the log (heap-loader.ts).
  */
 import type { ClassRecord } from "../classes/class-registry.ts";
-import { sameKeys, type Kind } from "./shapes.ts";
+import { type Kind, sameKeys } from "./shapes.ts";
 
 type Properties = Record<string, unknown>;
 

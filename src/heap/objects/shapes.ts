@@ -7,11 +7,10 @@ import { assert } from "../../base/assert.ts";
 import type { Reader } from "../../codec/reader.ts";
 import { isEncoded } from "../../codec/value-codec.ts";
 import type { Writer } from "../../codec/writer.ts";
-import { currentPrivates, StandInRecord, type ClassRecord } from "../classes/class-registry.ts";
-import { classEntryOf, constantOfClasses, constantOfKeys, keysOf, type Constant } from "./constant-definition.ts";
+import { type ClassRecord, currentPrivates, StandInRecord } from "../classes/class-registry.ts";
 import { hasConstantInstances } from "../classes/constants.ts";
-import type { Heap } from "../images/heap.ts";
 import { demandLastingNames, hasLastingNames, noteOfTwin } from "../classes/lasting-names.ts";
+import { classEntryOf, type Constant, constantOfClasses, constantOfKeys, keysOf } from "./constant-definition.ts";
 
 export type Kind =
   | "denseArray"
@@ -85,9 +84,24 @@ const keyedKinds: ReadonlySet<Kind> = new Set([
 /** 0 extensible, 1 not extensible, 2 sealed, 3 frozen. */
 export type Integrity = 0 | 1 | 2 | 3;
 
+export interface HeapNote {
+  readonly message: string;
+  readonly fields?: Readonly<Record<string, unknown>>;
+}
+
+/** A heap as the barrier knows it. The barrier gets from an object to its shape, and from there to the heap. */
+export interface ShapeOwner {
+  /** The objects that the open turn has touched (dirty-list.ts). */
+  readonly dirty: { readonly befores: readonly object[]; add(object: object, before: object, shape: Shape): number };
+  /** Whether the order of this Map or Set does not matter. */
+  isUnordered(collection: object): boolean;
+  /** Notifies the operator of something that the program may not expect. */
+  note(note: HeapNote): void;
+}
+
 export class Shape {
   /** The one heap whose objects have this shape. */
-  readonly heap: Heap;
+  readonly heap: ShapeOwner;
   /** Set later for a planned shape. */
   number: number;
   readonly kind: Kind;
@@ -128,7 +142,7 @@ export class Shape {
   readonly constant: Constant | undefined;
 
   constructor(
-    heap: Heap,
+    heap: ShapeOwner,
     number: number,
     kind: Kind,
     record: ClassRecord | undefined,
@@ -227,9 +241,9 @@ interface Slot {
 /** Up to this many recent shapes of a class are tried before an object's keys are listed. */
 const recentMax = 8;
 
-/** The shapes of one heap. */
+/** Finds or makes the shape for an object's keys, and numbers it for the log. Each heap has one table. */
 export class ShapeTable {
-  readonly heap: Heap;
+  readonly #heap: ShapeOwner;
   readonly #shapes: Shape[] = [];
   readonly #slots = new Map<object | string, Slot>();
   /** The usual shapes that were found last, by prototype, the latest first. */
@@ -244,8 +258,8 @@ export class ShapeTable {
   /** The shapes of the fixed kinds, which need no definition. */
   readonly fixed: Readonly<Record<string, Shape>>;
 
-  constructor(heap: Heap) {
-    this.heap = heap;
+  constructor(heap: ShapeOwner) {
+    this.#heap = heap;
     this.fixed = Object.fromEntries(
       fixedKinds.map((kind, number) => [kind, new Shape(heap, number, kind, undefined, [], 0)]),
     );
@@ -288,9 +302,9 @@ export class ShapeTable {
       if (mayBeDictionary && this.#shapes.length >= shapesMax) return undefined;
       if (record !== undefined && !this.#hasPassingNames) demandLastingNames(record);
       const twin = record === undefined || record.isStored ? undefined : noteOfTwin(record);
-      if (twin !== undefined) this.heap.note({ message: twin });
+      if (twin !== undefined) this.#heap.note({ message: twin });
       const made = new Shape(
-        this.heap,
+        this.#heap,
         firstPropertyShape + this.#shapes.length,
         kind,
         record,
@@ -318,7 +332,7 @@ export class ShapeTable {
     const text = slotText(kind, keys, 0, "");
     const known = slot.byKeys.get(text) ?? slot.planned?.get(text);
     if (known !== undefined) return known;
-    const shape = new Shape(this.heap, Infinity, kind, record, keys, 0, classesOf(record), record?.name);
+    const shape = new Shape(this.#heap, Infinity, kind, record, keys, 0, classesOf(record), record?.name);
     markPlanned(shape);
     slot.planned ??= new Map();
     slot.planned.set(text, shape);
@@ -334,7 +348,7 @@ export class ShapeTable {
   addConstant(constant: Constant, kind: DefinedKind, record: ClassRecord | undefined, keys: readonly string[]): Shape {
     const isInstance = record !== undefined;
     const shape = new Shape(
-      this.heap,
+      this.#heap,
       firstPropertyShape + this.#shapes.length,
       kind,
       record,
@@ -400,7 +414,7 @@ export class ShapeTable {
       return known;
     }
     // A snapshot may define a shape that a later record defines again; between them numbers can be missing for a while.
-    let shape = new Shape(this.heap, number, kind, record, keys, integrity, classes, storedName, attributes, constant);
+    let shape = new Shape(this.#heap, number, kind, record, keys, integrity, classes, storedName, attributes, constant);
     // A class that changed since gets a new shape when its objects are written again, and so do new objects if the
     // class has other notes.
     if (shape.isCurrent && (record?.info?.notes === undefined || sameClasses(classes, classesOf(record)))) {

@@ -1,0 +1,67 @@
+/**
+ * Which objects of a heap a reader of the log knows, so that a patch can refer to them by their IDs. The log may begin
+ * with a snapshot, which lacks the objects that were unreachable then; and it lacks the collections that a growth has
+ * given to objects (unwritten-parts.ts). Also connects the patches with the snapshot that is being taken.
+ */
+import { assert } from "../../base/assert.ts";
+import type { KnownIds, UnwrittenParts } from "./unwritten-parts.ts";
+
+/** A snapshot that is being taken, and must not miss the objects that turns move (heap-snapshot.ts). */
+export interface OpenSnapshot {
+  /** Call it for each object that a patch refers to or changes. `before` would undo the change. */
+  see(object: object, id: number, before: object | undefined): void;
+  /** Call it when a turn that changed the object was undone. */
+  seeUndone(object: object, before: object): void;
+}
+
+export class LoggedObjects {
+  snapshot: OpenSnapshot | undefined;
+  /** Objects that the log has only when they are first changed. Undefined if there are none. */
+  parts: UnwrittenParts | undefined;
+  /** Objects that an untracked write has changed: the next patch must have their whole images. */
+  readonly stale = new Set<object>();
+  /** The IDs in the last complete snapshot, and the first ID given out after it began. */
+  #idsInSnapshot: KnownIds | undefined;
+  #firstIdSince = 0;
+
+  /** Call it after recovery, with the first ID that was never used. */
+  resume(nextId: number, parts: UnwrittenParts | undefined): void {
+    this.#firstIdSince = nextId;
+    this.parts = this.#idsInSnapshot = parts;
+  }
+
+  /** False as long as `isKnown` is true for every object. */
+  get mayHaveForgotten(): boolean {
+    return this.#idsInSnapshot !== undefined;
+  }
+
+  /**
+   * Whether a reader of the log knows the object. One that was out of reach when the last snapshot was taken is in neither the
+   * snapshot nor a later patch: if the program kept it and attaches it again, it must be written as new.
+   */
+  isKnown(id: number): boolean {
+    return this.#idsInSnapshot === undefined || id >= this.#firstIdSince || this.#idsInSnapshot.has(id);
+  }
+
+  /** The patch of a turn is in the log. */
+  settle(): void {
+    this.parts?.settle();
+    if (this.stale.size > 0) this.stale.clear();
+  }
+
+  beginSnapshot(snapshot: OpenSnapshot): void {
+    assert(this.snapshot === undefined, "one snapshot at a time");
+    this.snapshot = snapshot;
+  }
+
+  /**
+   * `ids` is given if the snapshot is complete: the IDs of its objects, which are all that were reachable. The log may
+   * then begin with it.
+   */
+  endSnapshot(ids: KnownIds | undefined, firstNewId: number): void {
+    this.snapshot = undefined;
+    if (ids === undefined) return;
+    this.#idsInSnapshot = this.parts?.knowOnly(ids) ?? ids;
+    this.#firstIdSince = firstNewId;
+  }
+}
