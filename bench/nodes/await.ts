@@ -3,7 +3,7 @@
  * with `this.turn.when`, two kernels in this process; and a node with many calls that wait.
  */
 import { runJobs } from "#maceken/async/ready-jobs.js";
-import { Heap } from "#maceken/heap/images/heap.js";
+import { Heap } from "#maceken/heap/heap.js";
 import { app, ref, Service, startNode, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { KernelWorld } from "../../test/lib/kernel-world/world.ts";

@@ -3,7 +3,7 @@
  * Plain and persistent take turns, round by round, so that a busy machine is busy for both. Times include the garbage they make.
  */
 import { Writer } from "#maceken/codec/writer.js";
-import { Heap } from "#maceken/heap/images/heap.js";
+import { Heap } from "#maceken/heap/heap.js";
 import { obey } from "../lib/obey.ts";
 import { profilerCommands } from "../lib/profiler.ts";
 import type * as ReadLoops from "../lib/read-loops.ts";

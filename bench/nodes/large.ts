@@ -5,8 +5,8 @@
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { Heap } from "#maceken/heap/images/heap.js";
-import { HeapLoader } from "#maceken/heap/loading/heap-loader.js";
+import { Heap } from "#maceken/heap/heap.js";
+import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Account } from "../lib/account.ts";
 import { obey } from "../lib/obey.ts";

@@ -3,7 +3,7 @@ import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { Heap } from "#maceken/heap/images/heap.js";
+import { Heap } from "#maceken/heap/heap.js";
 import { TurnStopwatch } from "#maceken/node/process/turn-stopwatch.js";
 import { Watchdog } from "#maceken/node/process/watchdog.js";
 import { obey } from "../lib/obey.ts";

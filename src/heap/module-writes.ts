@@ -8,7 +8,7 @@ import { builtInOf } from "../codec/built-in.ts";
 import { runningHeap } from "./changes/barrier.ts";
 import { classOf, classOfInstance } from "./classes/class-registry.ts";
 import { heldByProgram } from "./classes/constants.ts";
-import type { Heap } from "./images/heap.ts";
+import type { Heap } from "./heap.ts";
 import { isPersistent, shapeIn } from "./objects/mark.ts";
 
 const reported = new Set<string>();

@@ -3,7 +3,7 @@
  * by slice between steps, where a finding is only reported; or the whole heap after each turn, where a finding ends the
  * node.
  */
-import type { Heap } from "../heap/images/heap.ts";
+import type { Heap } from "../heap/heap.ts";
 import { noteSharedObjects } from "../heap/module-writes.ts";
 import type { Note } from "./contract/kernel-effect.ts";
 import type { KernelCounters, KernelOptions } from "./contract/kernel-options.ts";

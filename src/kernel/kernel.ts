@@ -9,7 +9,7 @@
 import { assert, unreachable } from "../base/assert.ts";
 import { contextOf } from "../base/async-context.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { Heap } from "../heap/images/heap.ts";
+import { Heap } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { OutboxWatch } from "../protocol/outbox-watch.ts";
 import { hasRoomForLetter } from "../turn/state/dead-letters.ts";

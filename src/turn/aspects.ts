@@ -3,7 +3,7 @@
  * changes any more. The number of rounds is limited: an endless chain of reactions is an error of the program.
  */
 import { MaceKenError } from "../base/error.ts";
-import type { Heap } from "../heap/images/heap.ts";
+import type { Heap } from "../heap/heap.ts";
 import type { Watch } from "../service/aspect.ts";
 import { classOfService } from "../service/service-class.ts";
 import { withoutWrites } from "./running/dispatch.ts";

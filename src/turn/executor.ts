@@ -12,7 +12,7 @@ import { MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
 import type { Writer } from "../codec/writer.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import type { Heap } from "../heap/images/heap.ts";
+import type { Heap } from "../heap/heap.ts";
 import { demandNothingShared } from "../heap/objects/shared-objects.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";

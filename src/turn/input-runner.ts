@@ -9,7 +9,7 @@ import { contextToKeep, keepContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome, Rejection } from "../base/rejection.ts";
 import { touch, whileReading } from "../heap/changes/barrier.ts";
-import type { Heap } from "../heap/images/heap.ts";
+import type { Heap } from "../heap/heap.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
 import { ownCopy } from "../heap/own-copy.ts";
 import { classOfService } from "../service/service-class.ts";

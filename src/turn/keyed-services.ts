@@ -5,7 +5,7 @@
  */
 import type { DurablePromise } from "../async/durable-promise.ts";
 import { keyOfName } from "../base/service-key.ts";
-import { childrenOfObject, type Heap } from "../heap/images/heap.ts";
+import { childrenOfObject, type Heap } from "../heap/heap.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";

@@ -12,8 +12,8 @@ import { runJobs, unhandledRejections, type Waiter } from "#maceken/async/ready-
 import { isFrameClass } from "#maceken/base/frame-class.js";
 import { cancelCall, describeFrame, framesBelow } from "#maceken/async/suspended-calls.js";
 import { Reader } from "#maceken/codec/reader.js";
-import { Heap } from "#maceken/heap/images/heap.js";
-import { HeapLoader } from "#maceken/heap/loading/heap-loader.js";
+import { Heap } from "#maceken/heap/heap.js";
+import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapHarness } from "../lib/heap-harness.ts";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 

@@ -1,7 +1,7 @@
 /** What the heap keeps beside an object: invisible, for objects of any form, and for as many ids as a long life gives out. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Heap } from "#maceken/heap/images/heap.js";
+import { Heap } from "#maceken/heap/heap.js";
 import {
   checksumOf,
   idOf,

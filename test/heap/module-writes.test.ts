@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Heap } from "#maceken/heap/images/heap.js";
+import { Heap } from "#maceken/heap/heap.js";
 import type { HeapNote } from "#maceken/heap/objects/shapes.js";
 import { noteSharedObjects } from "#maceken/heap/module-writes.js";
 import { Writer } from "#maceken/codec/writer.js";

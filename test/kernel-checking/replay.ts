@@ -5,7 +5,7 @@
 import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { Heap } from "#maceken/heap/images/heap.js";
+import { Heap } from "#maceken/heap/heap.js";
 import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/state/node-state.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import type { Outcome } from "#maceken/base/rejection.js";

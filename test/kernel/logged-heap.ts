@@ -1,7 +1,7 @@
 /** A heap over a turn log on a simulated disk, with snapshots in slices: what kernel and driver do, without messages. Each turn is one append. */
 import assert from "node:assert/strict";
-import { Heap } from "#maceken/heap/images/heap.js";
-import { HeapLoader } from "#maceken/heap/loading/heap-loader.js";
+import { Heap } from "#maceken/heap/heap.js";
+import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";

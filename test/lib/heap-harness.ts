@@ -2,8 +2,8 @@
  * A heap with its log in memory: run turns against it, throw them away, and load what the patches and snapshots say into a
  * second heap. For tests of the heap alone, without kernel or disk.
  */
-import { Heap } from "#maceken/heap/images/heap.js";
-import { HeapLoader } from "#maceken/heap/loading/heap-loader.js";
+import { Heap } from "#maceken/heap/heap.js";
+import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";

@@ -435,7 +435,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "old-patch-on-new-image",
-    file: "heap/loading/heap-loader.js",
+    file: "heap/heap-loader.js",
     invariant: "K1",
     find: "const news = this.#loaded.imageTurns.at(index) < turn;",
     replace: "const news = true;",

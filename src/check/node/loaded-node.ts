@@ -9,9 +9,9 @@ import { assert } from "../../base/assert.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { HeapLoader } from "../../heap/loading/heap-loader.ts";
+import { HeapLoader } from "../../heap/heap-loader.ts";
 import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
-import { Heap } from "../../heap/images/heap.ts";
+import { Heap } from "../../heap/heap.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { parkingOf } from "../../kernel/waiting/parking.ts";
 import {

@@ -5,7 +5,7 @@
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { propertyLabel } from "../../codec/value-path.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import { childrenOfObject } from "../../heap/images/heap.ts";
+import { childrenOfObject } from "../../heap/heap.ts";
 import { trackingMethods } from "../../heap/objects/own-properties.ts";
 import { printView } from "../../observe/words/print-view.ts";
 import { rhythmOf } from "../../observe/state/timers.ts";

@@ -8,7 +8,7 @@ import { isFrameClass } from "../../base/frame-class.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { findPaths } from "../../codec/value-path.ts";
 import { classOfInstance, demandProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
-import { childrenOfObject } from "../../heap/images/heap.ts";
+import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost-work.ts";

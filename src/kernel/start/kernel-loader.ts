@@ -8,7 +8,7 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { HeapLoader } from "../../heap/loading/heap-loader.ts";
+import { HeapLoader } from "../../heap/heap-loader.ts";
 import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../../turn/state/node-state.ts";

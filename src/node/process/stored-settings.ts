@@ -3,7 +3,7 @@
  * later value of the variable would be ignored without a word. Changes nothing.
  */
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { childrenOfObject } from "../../heap/images/heap.ts";
+import { childrenOfObject } from "../../heap/heap.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
 const remedy =

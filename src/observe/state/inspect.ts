@@ -5,7 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import type { Heap } from "../../heap/images/heap.ts";
+import type { Heap } from "../../heap/heap.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
 import { pendingOf, type PendingReport } from "./pending.ts";

@@ -3,7 +3,7 @@
  * object counts only where it is reached first. Iterative, and limited so that it does not block a running node for
  * long.
  */
-import type { Heap } from "../../heap/images/heap.ts";
+import type { Heap } from "../../heap/heap.ts";
 import { ImageMeter } from "../../heap/images/image-meter.ts";
 import type { Sized } from "../words/view.ts";
 

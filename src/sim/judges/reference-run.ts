@@ -7,9 +7,9 @@
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { HeapLoader } from "../../heap/loading/heap-loader.ts";
+import { HeapLoader } from "../../heap/heap-loader.ts";
 import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
-import { Heap } from "../../heap/images/heap.ts";
+import { Heap } from "../../heap/heap.ts";
 import { expireKeys, ClientRequests, type AnswerPlaces } from "../../kernel/requests/client-requests.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { declareTables, labelsOfRoot, NodeState, ReplyState } from "../../turn/state/node-state.ts";

@@ -5,7 +5,7 @@
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { MaceKenError } from "../../base/error.ts";
-import type { Heap } from "../../heap/images/heap.ts";
+import type { Heap } from "../../heap/heap.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import { refuseThenable } from "./call-handler.ts";

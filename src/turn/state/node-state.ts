@@ -12,7 +12,7 @@ import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { ConstructedFields } from "../../heap/classes/constructed-fields.ts";
 import type { StoredGrowth } from "../../heap/loading/growth.ts";
-import type { Heap } from "../../heap/images/heap.ts";
+import type { Heap } from "../../heap/heap.ts";
 import type { RefusedTotal } from "./dead-letters.ts";
 import type { Origin } from "../running/turn-input.ts";
 import type { Sender } from "../../service/turn-context.ts";

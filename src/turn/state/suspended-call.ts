@@ -7,7 +7,7 @@ import { DurablePromise } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { framesBelow, outermost } from "../../async/suspended-calls.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
-import type { Heap } from "../../heap/images/heap.ts";
+import type { Heap } from "../../heap/heap.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import type { NodeState } from "./node-state.ts";

@@ -1,6 +1,6 @@
 /** A heap with its log in memory: the bytes of each turn's patch and of snapshots written in slices; what a crash leaves of them, loaded into another heap. */
-import { Heap } from "#maceken/heap/images/heap.js";
-import { HeapLoader } from "#maceken/heap/loading/heap-loader.js";
+import { Heap } from "#maceken/heap/heap.js";
+import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";

@@ -96,7 +96,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "recovery forgets that a prototype changed",
-    file: "heap/loading/heap-loader.js",
+    file: "heap/heap-loader.js",
     text: "nativeSetPrototypeOf(object, shape.prototype);",
     fault: ";",
   },

@@ -3,29 +3,29 @@
  * commits, which writes the turn's patch, or undoes, which leaves no trace (K1). Not thread-safe; one turn at a time.
  * Does not know services or messages, and does no I/O: the patch is bytes for the caller to log.
  */
-import { assert } from "../../base/assert.ts";
-import { MaceKenError } from "../../base/error.ts";
-import { refOfAnotherCopy } from "../../codec/ref-value.ts";
-import { adviceForStored } from "../../codec/value-advice.ts";
-import { shownAs } from "../../codec/value-codec.ts";
-import { childrenOfValue, describePath, findPaths } from "../../codec/value-path.ts";
-import type { Writer } from "../../codec/writer.ts";
-import { closeTurn, demandOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "../changes/barrier.ts";
-import { DirtyList } from "../changes/dirty-list.ts";
-import { classCount, classOfInstance, takeNewClasses } from "../classes/class-registry.ts";
-import { registerConstructors } from "../classes/constructor-functions.ts";
-import { EncodedValues } from "../classes/encoded-values.ts";
-import { noteCount } from "../classes/unusual-objects.ts";
-import { HeldConstants, markConstants, markPrototypes } from "../objects/held-constants.ts";
-import { shapeIn } from "../objects/mark.ts";
-import { type HeapNote, ShapeTable } from "../objects/shapes.ts";
-import { demandNothingShared, restoreShared } from "../objects/shared-objects.ts";
-import { HeapAudit, type UntrackedWrite } from "./heap-audit.ts";
-import type { SnapshottedHeap } from "./heap-snapshot.ts";
-import { Refused } from "./image-writer.ts";
-import { LoggedObjects } from "./logged-objects.ts";
-import { PatchWriter } from "./patch-writer.ts";
-import type { UnwrittenParts } from "./unwritten-parts.ts";
+import { assert } from "../base/assert.ts";
+import { MaceKenError } from "../base/error.ts";
+import { refOfAnotherCopy } from "../codec/ref-value.ts";
+import { adviceForStored } from "../codec/value-advice.ts";
+import { shownAs } from "../codec/value-codec.ts";
+import { childrenOfValue, describePath, findPaths } from "../codec/value-path.ts";
+import type { Writer } from "../codec/writer.ts";
+import { closeTurn, demandOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "./changes/barrier.ts";
+import { DirtyList } from "./changes/dirty-list.ts";
+import { classCount, classOfInstance, takeNewClasses } from "./classes/class-registry.ts";
+import { registerConstructors } from "./classes/constructor-functions.ts";
+import { EncodedValues } from "./classes/encoded-values.ts";
+import { noteCount } from "./classes/unusual-objects.ts";
+import { HeldConstants, markConstants, markPrototypes } from "./objects/held-constants.ts";
+import { shapeIn } from "./objects/mark.ts";
+import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
+import { demandNothingShared, restoreShared } from "./objects/shared-objects.ts";
+import { HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
+import type { SnapshottedHeap } from "./images/heap-snapshot.ts";
+import { Refused } from "./images/image-writer.ts";
+import { LoggedObjects } from "./images/logged-objects.ts";
+import { PatchWriter } from "./images/patch-writer.ts";
+import type { UnwrittenParts } from "./images/unwritten-parts.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.

@@ -4,24 +4,24 @@
  * The only code of the program that runs here decodes values and makes volatile fields, at the end. Damage that the
  * log's checksums did not find leads to a DecodeError, never to a wrong heap.
  */
-import { assert } from "../../base/assert.ts";
-import { errors, makeView, setSparseLength, typedArrays } from "../../codec/built-in.ts";
-import { notPrimitive, readPrimitive } from "../../codec/primitive.ts";
-import type { Reader } from "../../codec/reader.ts";
-import { refTo } from "../../codec/ref-value.ts";
-import { tag } from "../../codec/tags.ts";
-import type { CodecFailure } from "../../codec/value-codec.ts";
-import { recompile } from "../changes/before-image.ts";
-import { isTracked, track } from "../changes/tracked-collections.ts";
-import { StandInRecord } from "../classes/class-registry.ts";
-import type { ConstructedFields } from "../classes/constructed-fields.ts";
-import type { Content } from "../classes/encoded-values.ts";
-import { noteUnusual } from "../classes/unusual-objects.ts";
-import { entryFlag } from "../images/heap-snapshot.ts";
-import type { Heap } from "../images/heap.ts";
-import type { Constant } from "../objects/constant-definition.ts";
-import { mark } from "../objects/mark.ts";
-import { nativeSetPrototypeOf, restoreKeys, setOwn } from "../objects/own-properties.ts";
+import { assert } from "../base/assert.ts";
+import { errors, makeView, setSparseLength, typedArrays } from "../codec/built-in.ts";
+import { notPrimitive, readPrimitive } from "../codec/primitive.ts";
+import type { Reader } from "../codec/reader.ts";
+import { refTo } from "../codec/ref-value.ts";
+import { tag } from "../codec/tags.ts";
+import type { CodecFailure } from "../codec/value-codec.ts";
+import { recompile } from "./changes/before-image.ts";
+import { isTracked, track } from "./changes/tracked-collections.ts";
+import { StandInRecord } from "./classes/class-registry.ts";
+import type { ConstructedFields } from "./classes/constructed-fields.ts";
+import type { Content } from "./classes/encoded-values.ts";
+import { noteUnusual } from "./classes/unusual-objects.ts";
+import { entryFlag } from "./images/heap-snapshot.ts";
+import type { Heap } from "./heap.ts";
+import type { Constant } from "./objects/constant-definition.ts";
+import { mark } from "./objects/mark.ts";
+import { nativeSetPrototypeOf, restoreKeys, setOwn } from "./objects/own-properties.ts";
 import {
   isFixed,
   type Kind,
@@ -29,7 +29,7 @@ import {
   type Shape,
   shapeNumbersMax,
   type ShapeTable,
-} from "../objects/shapes.ts";
+} from "./objects/shapes.ts";
 import {
   keyedTarget,
   type KeyedTarget,
@@ -37,16 +37,16 @@ import {
   readByteChanges,
   readKeyedChanges,
   readPart,
-} from "./change-reader.ts";
-import { StoredClasses } from "./class-resolver.ts";
-import { type DecodedValues, decodeLoaded, undecodable } from "./decode-loaded.ts";
-import { EmptyObjects, fillsPlainly } from "./empty-objects.ts";
-import type { Growth, StoredGrowth } from "./growth.ts";
-import { LoadedGrowths } from "./loaded-growths.ts";
-import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-objects.ts";
-import { type LoaderWatch, watched } from "./loader-watch.ts";
-import { OutdatedObjects, restoreIntegrity } from "./outdated-objects.ts";
-import { allLoaded, type LoadedPart, replaceReferences } from "./replace-references.ts";
+} from "./loading/change-reader.ts";
+import { StoredClasses } from "./loading/class-resolver.ts";
+import { type DecodedValues, decodeLoaded, undecodable } from "./loading/decode-loaded.ts";
+import { EmptyObjects, fillsPlainly } from "./loading/empty-objects.ts";
+import type { Growth, StoredGrowth } from "./loading/growth.ts";
+import { LoadedGrowths } from "./loading/loaded-growths.ts";
+import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loading/loaded-objects.ts";
+import { type LoaderWatch, watched } from "./loading/loader-watch.ts";
+import { OutdatedObjects, restoreIntegrity } from "./loading/outdated-objects.ts";
+import { allLoaded, type LoadedPart, replaceReferences } from "./loading/replace-references.ts";
 
 type Properties = Record<string, unknown>;
 type Type = abstract new (...args: never[]) => object;
