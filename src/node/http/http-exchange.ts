@@ -7,8 +7,8 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { effectsHeader } from "../effects/asking-effects.ts";
 import type { BodyLimits } from "./http-body.ts";
-import type { HeadFault } from "../server/http-head.ts";
 import type { RequestHead } from "./web-request.ts";
+import type { MaceKenError } from "../../base/error.ts";
 
 export interface HttpAnswer {
   readonly status: number;
@@ -43,6 +43,12 @@ export type MessageHeaders = Partial<
     | "traceparent"
   >
 > & { readonly [effectsHeader]?: string | string[] | undefined };
+
+/** Why a request is refused for its head alone (server/http-head.ts). */
+export interface HeadFault {
+  readonly status: number;
+  readonly error: MaceKenError;
+}
 
 export interface HttpExchange {
   /** That of the program's own server, which has passed the request on: what it does with the answer happens there, too. */

@@ -15,10 +15,13 @@ import {
   wallMs,
 } from "../../base/timers-node.ts";
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
-import type { RunningNode } from "../running/running-node.ts";
 import type { LineChannel } from "../process/line-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import type { FromNew, FromOld } from "./take-over-messages.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { Driver } from "../../driver/driver.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { OwnedLog } from "../../database/owned-log.ts";
 
 const mostInAMinute = 10;
 const minuteMs = 60_000;
@@ -36,7 +39,25 @@ const leastGrowthBytes = 1024 * 1024 * 1024;
 const growthFactor = 4;
 const betweenLooksMs = 1_000;
 
-const underWay = new WeakSet<RunningNode>();
+const underWay = new WeakSet<OldNode>();
+
+/** The node in the old process. running/running-node.ts says what each step does. */
+export interface OldNode {
+  readonly kernel: Kernel;
+  readonly driver: Driver;
+  readonly http: { readonly loaded: Promise<NodeHttp> | undefined };
+  readonly options: { onNote(note: Note): void };
+  readonly directory: string;
+  readonly isFollowable: boolean;
+  readonly storage: { readonly log: OwnedLog | undefined };
+  readonly takenOver: number[];
+  postpone(until: Promise<void> | undefined): void;
+  letGo(): Promise<void>;
+  takeBack(): Promise<void>;
+  moved(): void;
+  leave(): Promise<void>;
+  giveWay(why: string): Promise<void>;
+}
 
 /** The new process, as the old one reaches it. */
 export interface NewProcess {
@@ -52,7 +73,7 @@ export interface NewProcess {
 }
 
 /** From now until its channel closes there is one hand-over. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
-export function reserve(node: RunningNode): void {
+export function reserve(node: OldNode): void {
   const { length } = recentOf(node);
   if (length >= mostInAMinute)
     throw new MaceKenError(
@@ -63,13 +84,13 @@ export function reserve(node: RunningNode): void {
   underWay.add(node);
 }
 
-function recentOf(node: RunningNode): readonly number[] {
+function recentOf(node: OldNode): readonly number[] {
   return node.takenOver.filter((at) => wallMs() - at < minuteMs);
 }
 
 /** Call `reserve` first. `connect` gets what is to be done with each message. */
 export class HandOver {
-  readonly #node: RunningNode;
+  readonly #node: OldNode;
   readonly #other: NewProcess;
   readonly #channel: NewProcess["channel"];
   #phase: "serving" | "ending" | "ended" | "returning" | "begun" = "serving";
@@ -78,7 +99,7 @@ export class HandOver {
   /** It is certain which process has the node. */
   #decided = (): void => {};
 
-  constructor(node: RunningNode, connect: (hear: (message: FromNew) => void) => NewProcess) {
+  constructor(node: OldNode, connect: (hear: (message: FromNew) => void) => NewProcess) {
     this.#node = node;
     const failed = (error: unknown): void => node.driver.fail(error);
     this.#other = connect((message) => void this.#hear(message).catch(failed));

@@ -7,8 +7,7 @@ import { delay, setTimeout } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { connectDirectly } from "./direct-connection.ts";
-import { HandOver, type NewProcess, reserve } from "./hand-over.ts";
-import type { RunningNode } from "../running/running-node.ts";
+import { HandOver, type NewProcess, reserve, type OldNode } from "./hand-over.ts";
 import { isLoopback, showHostPort } from "../process/host-port.ts";
 import { LineChannel } from "../process/line-channel.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -29,7 +28,7 @@ const mostNotReached = 16;
  * `by`: the word of the process that asks for the log; `at`: what it says about where it can be reached. If it cannot be, this process stops for it when
  * it asks again: one that has ended meanwhile does not.
  */
-export async function handOverElsewhere(node: RunningNode, by: string, at: unknown): Promise<void> {
+export async function handOverElsewhere(node: OldNode, by: string, at: unknown): Promise<void> {
   const socket = await connectDirectly(node.directory, by, at);
   if (socket === undefined && !notReached.has(by)) {
     if (notReached.size === mostNotReached) notReached.clear();
@@ -51,10 +50,10 @@ const unspecified: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
 class NewProcessElsewhere implements NewProcess {
   readonly channel: LineChannel<FromOld, FromNew>;
-  readonly #node: RunningNode;
+  readonly #node: OldNode;
   readonly #host: string;
 
-  constructor(node: RunningNode, socket: Socket, hear: (message: FromNew) => void) {
+  constructor(node: OldNode, socket: Socket, hear: (message: FromNew) => void) {
     this.#node = node;
     // It may have gone already.
     this.#host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");

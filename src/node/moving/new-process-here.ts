@@ -7,8 +7,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { lockHolder } from "../../log/disk/directory-lock-node.ts";
 import { Conversation } from "../operators/control-socket.ts";
-import { HandOver, type NewProcess, reserve } from "./hand-over.ts";
-import type { RunningNode } from "../running/running-node.ts";
+import { HandOver, type NewProcess, reserve, type OldNode } from "./hand-over.ts";
 import { HandleChannel } from "../process/handle-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import type { FromNew, FromOld } from "./take-over-messages.ts";
@@ -21,7 +20,7 @@ const snapshotMs = 10_000;
 const mostOnTheirWay = 32;
 
 /** Answers the command of a process that wants to take over the node. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
-export function beginHandOver(node: RunningNode): Conversation {
+export function beginHandOver(node: OldNode): Conversation {
   if (!node.isFollowable)
     throw new MaceKenError("MK_TAKE_OVER_FAILED", "this node does not keep its log in its data directory");
   reserve(node);
@@ -30,12 +29,12 @@ export function beginHandOver(node: RunningNode): Conversation {
 
 class NewProcessHere implements NewProcess {
   readonly channel: HandleChannel<FromOld, FromNew>;
-  readonly #node: RunningNode;
+  readonly #node: OldNode;
   #onTheirWay = 0;
   /** Wait until a connection has arrived. */
   readonly #waiting: (() => void)[] = [];
 
-  constructor(node: RunningNode, socket: Socket, hear: (message: FromNew) => void) {
+  constructor(node: OldNode, socket: Socket, hear: (message: FromNew) => void) {
     this.#node = node;
     this.channel = new HandleChannel(socket, (message) => {
       if (message.say !== "received") return hear(message);

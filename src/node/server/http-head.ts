@@ -4,11 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
-
-export interface HeadFault {
-  readonly status: number;
-  readonly error: MaceKenError;
-}
+import type { HeadFault } from "../http/http-exchange.ts";
 
 /** What this needs of a request. `originalUrl`: with the part that a framework has removed. */
 export type CheckedHead = Pick<IncomingMessage, "method" | "url" | "headers" | "rawHeaders" | "httpVersion"> & {

@@ -6,8 +6,14 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
 import { discardBody, readBody, type BodyLimits, type BodyMemory, type ConnectionShare } from "../http/http-body.ts";
-import { ParsedBody, type HttpAnswer, type HttpExchange, type RefusedBody } from "../http/http-exchange.ts";
-import { faultOf, hostOf, originOf, type HeadFault } from "./http-head.ts";
+import {
+  ParsedBody,
+  type HttpAnswer,
+  type HttpExchange,
+  type RefusedBody,
+  type HeadFault,
+} from "../http/http-exchange.ts";
+import { faultOf, hostOf, originOf } from "./http-head.ts";
 import type { RequestHead } from "../http/web-request.ts";
 
 /** Longer texts are sent as bytes: Node joins a text with the head, and a string can have at most 2^29 characters. */
