@@ -33,7 +33,7 @@ const leastKeepMs = 3_600_000;
 const lastMs = 2_000;
 
 export class Archiving {
-  readonly hold = new KeptForArchive();
+  readonly kept = new KeptForArchive();
   readonly #location: string;
   readonly #keepMs: number | undefined;
   readonly #onNote: (note: Note) => void;
@@ -75,8 +75,8 @@ export class Archiving {
         { remedy: durationRemedy },
       );
     this.#onNote = onNote;
-    this.hold.onOpen = () => this.#start();
-    this.hold.onClose = () => this.#thread?.postMessage("finish" satisfies ToThread);
+    this.kept.onOpen = () => this.#start();
+    this.kept.onClose = () => this.#thread?.postMessage("finish" satisfies ToThread);
   }
 
   /** The node is ready, and its log is open. */
@@ -111,8 +111,8 @@ export class Archiving {
     });
     thread.on("error", (error) =>
       this.#reached({
-        ...this.hold.progress,
-        waitingSinceMs: this.hold.progress.waitingSinceMs ?? wallMs(),
+        ...this.kept.progress,
+        waitingSinceMs: this.kept.progress.waitingSinceMs ?? wallMs(),
         trouble: `its thread has ended: ${error.message}`,
       }),
     );
@@ -120,7 +120,7 @@ export class Archiving {
   }
 
   #reached(progress: KeptForArchive["progress"]): void {
-    this.hold.reached(progress);
+    this.kept.reached(progress);
     const { trouble } = progress;
     if ((trouble !== null) === this.#isInTrouble) return;
     this.#isInTrouble = trouble !== null;

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { lockHolder } from "../log/disk/directory-lock-node.ts";
+import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { hostName, processOf, withSession } from "./claim.ts";
 import { layOut } from "./working-copy.ts";
 import { parseLogUrl } from "./log-url.ts";
@@ -54,9 +54,9 @@ async function directoryInUse(id: string, owner: string, orStandby: boolean): Pr
   let standby: string | undefined;
   for (let number = 0; number < mostWorkingDirectories; number++) {
     const path = workingPath(id, number);
-    const holder = existsSync(path) ? await lockHolder(path) : undefined;
-    if (holder === undefined) continue;
-    if (host === hostName && (holder.pid === null || holder.pid === pid)) return path;
+    const user = existsSync(path) ? await lockOwner(path) : undefined;
+    if (user === undefined) continue;
+    if (host === hostName && (user.pid === null || user.pid === pid)) return path;
     standby ??= path;
   }
   return orStandby ? standby : undefined;

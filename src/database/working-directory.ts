@@ -37,7 +37,7 @@ export function unusable(path: string, why: string, cause?: unknown): MaceKenErr
   });
 }
 
-/** Call it with the directory's lock held. */
+/** Call it when the directory is locked. */
 export function clearWorkingDirectory(path: string): void {
   for (const name of readdirSync(path)) if (!isLockFile(name)) rmSync(join(path, name), { recursive: true });
 }

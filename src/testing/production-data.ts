@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
 import { DataDirectory, readManifest } from "../log/disk/data-directory.ts";
-import { lockHolder } from "../log/disk/directory-lock-node.ts";
+import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
@@ -25,7 +25,7 @@ export async function productionData(path: string, incarnation: string): Promise
   const manifest = readManifest(real, directory);
   if (manifest === null)
     throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${path} is neither a data directory nor a backup of MaceKen`);
-  if (manifest.backup === undefined && (await lockHolder(directory)) !== undefined)
+  if (manifest.backup === undefined && (await lockOwner(directory)) !== undefined)
     throw new MaceKenError("MK_DIRECTORY_LOCKED", `a node is running on ${path}`, {
       remedy: "Make a backup with `maceken backup`, which the test can use instead.",
     });

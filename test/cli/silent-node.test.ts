@@ -12,7 +12,7 @@ import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { ask, operate } from "#maceken/cli/operate/ask.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { lockDirectory, lockHolder } from "#maceken/log/disk/directory-lock-node.js";
+import { lockDirectory, lockOwner } from "#maceken/log/disk/directory-lock-node.js";
 import { startControlSocket } from "#maceken/node/operators/control-socket.js";
 import { call, Folder, type Ended } from "./harness.ts";
 
@@ -96,13 +96,13 @@ test("a process that has the directory and no control socket is there all the sa
   await call(await node.url(), "/bank/open", "a");
   await node.kill("SIGKILL");
   const data = join(folder.path, "data");
-  assert.equal(await lockHolder(data), undefined);
+  assert.equal(await lockOwner(data), undefined);
   const gone = await folder.run("dead", "drop", "data", "7");
   assert.match(gone.stderr, /^MK_USAGE: there is no dead letter 7/);
   const lock = await lockDirectory(data);
   after(() => lock.release());
   lock.announce();
-  assert.deepEqual(await lockHolder(data), { pid: process.pid });
+  assert.deepEqual(await lockOwner(data), { pid: process.pid });
   // Side by side: each tries for five seconds.
   const [dropped, status, json] = (await Promise.all([
     folder.start(["dead", "drop", "data", "7"]).ended,

@@ -57,7 +57,7 @@ test("a reader gets every group, though snapshots replace the segments, also aft
     hold.reached({ ...progress, group, files: group });
     node.snapshot();
     disk.settle();
-    assert.ok(hold.heldBytes <= 3 * smallSegments.segmentBytes, "what was read is not kept");
+    assert.ok(hold.keptBytes <= 3 * smallSegments.segmentBytes, "what was read is not kept");
   }
 });
 

@@ -23,7 +23,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { openDataDirectory } from "#maceken/log/disk/data-directory.js";
-import { lockDirectory, lockHolder, nameOfOwner, ownerOf } from "#maceken/log/disk/directory-lock-node.js";
+import { lockDirectory, lockOwner, nameOfOwner, ownerByFiles } from "#maceken/log/disk/directory-lock-node.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { takeSharedLock, type SharedLock } from "#maceken/log/disk/shared-lock-node.js";
 
@@ -143,9 +143,9 @@ test("a process of another container has no number here, and nobody is told to k
     assert.equal(error?.code, "MK_DIRECTORY_LOCKED");
     assert.ok(error.message.endsWith(`is in use by a process ${where}`), error.message);
     assert.deepEqual(error.details, {});
-    assert.deepEqual(await lockHolder(directory), { pid: null, where });
-    assert.equal(ownerOf(directory), null);
-    assert.equal(nameOfOwner(directory), `a process ${where}`);
+    assert.deepEqual(await lockOwner(directory), { pid: null, where });
+    assert.equal(ownerByFiles(directory).pid, null);
+    assert.equal(nameOfOwner(ownerByFiles(directory)), `a process ${where}`);
     await new Promise((closed) => server.close(closed));
   }
   assert.equal(await refusal(directory), null);
@@ -162,7 +162,7 @@ test("a number that a killed process left is replaced as soon as the directory h
   await lock.release();
   writeFileSync(join(directory, "maceken.owner"), "1\n");
   const next = await lockDirectory(directory, "node");
-  assert.equal(ownerOf(directory), process.pid);
+  assert.equal(ownerByFiles(directory).pid, process.pid);
   assert.equal(readFileSync(join(directory, "maceken.owner"), "utf8"), `${process.pid}\n`);
   await next.release();
   assert.deepEqual(readdirSync(directory), []);
@@ -195,7 +195,7 @@ test("a copied directory and one in which a first start was killed are free, and
   const copy = `${directory}-copy`;
   assert.equal(spawnSync("cp", ["-a", directory, copy]).status, 0);
   assert.equal(lockFiles(copy).length, 1);
-  assert.equal(await lockHolder(copy), undefined);
+  assert.equal(await lockOwner(copy), undefined);
   const options = { path: copy, name: "a", salt: () => 1 };
   assert.equal(openDataDirectory(new NodeDisk(), options).created, true);
   const other = await lockDirectory(copy, "node");

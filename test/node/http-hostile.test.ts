@@ -152,7 +152,7 @@ test("F38: bodies of all requests together have a bound: 503 beyond it, and room
       args[0] === "wait"
         ? new Promise((resolve) => waiting.push(() => resolve({ ok: true, value: 1 })))
         : { ok: true, value: 2 },
-    { limits: { maxHeldBytes: 100_000 } },
+    { limits: { maxBodiesBytes: 100_000 } },
   );
   const body = (first: string): string => JSON.stringify([first, "x".repeat(40_000)]);
   const held = [post(edge, "/s/m", body("wait")), post(edge, "/s/m", body("wait"))];

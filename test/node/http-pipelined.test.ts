@@ -9,7 +9,7 @@ const message = (body: string): string =>
 
 test("F38: memory for the bodies of pipelined requests is given back when their client goes", async () => {
   const ok = { ok: true, value: 1 } as const;
-  const edge = await startEdge(() => delay(20).then(() => ok), { limits: { maxHeldBytes: 1_000 } });
+  const edge = await startEdge(() => delay(20).then(() => ok), { limits: { maxBodiesBytes: 1_000 } });
   for (let i = 0; i < 5; i++) {
     const raw = new Raw(edge.port);
     // The second waits behind the first, whose answer has not come when the client goes.

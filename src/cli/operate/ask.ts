@@ -3,13 +3,11 @@
  * what is on disk, and adds changes to the log.
  */
 import { resolve } from "node:path";
-import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
-import { delay } from "../../base/timers-node.ts";
-import { callControl } from "../../node/operators/control-socket.ts";
+import { callControl, untilReached } from "../../node/operators/control-socket.ts";
 import { answerFromState, type ControlRequest } from "../../node/operators/control-commands.ts";
-import { lockHolder, nameOfHolder } from "../../log/disk/directory-lock-node.ts";
-import type { Holder } from "../../log/disk/shared-lock-node.ts";
+import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
+import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import type { StoppedNode } from "../../node/stopped-node.ts";
@@ -17,17 +15,13 @@ import { foreignOwner } from "../../node/process/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
 
-/** A node takes commands a moment after it is ready, and later where the machine is busy. */
-const reachableMs = 5_000;
-const betweenTriesMs = 50;
-
 interface Asked<T> {
   readonly answer: T;
   /** False when the answer was read from the directory. */
   readonly running: boolean;
   readonly unknownClasses: readonly string[];
   /** The process that uses the directory although it could not be asked; absent if there is none. */
-  readonly holder?: Holder;
+  readonly holder?: LockOwner;
 }
 
 /** If the directory has to be read, `app` is loaded first, so that its classes are known. */
@@ -36,7 +30,7 @@ export async function ask<T>(path: string, request: ControlRequest, app?: string
   const { answer, holder } = await reach(directory, request).catch(async (error: unknown) => {
     if (!hasEnded(error)) throw error;
     // The node has just ended, so read its state from disk.
-    return { answer: undefined, holder: await lockHolder(directory) };
+    return { answer: undefined, holder: await lockOwner(directory) };
   });
   if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
   if (app !== undefined) await loadApp(app);
@@ -109,17 +103,17 @@ async function openStopped(directory: string): Promise<StoppedNode | undefined> 
   }
 }
 
-function silent(holder: Holder, path: string, directory: string): MaceKenError {
+function silent(holder: LockOwner, path: string, directory: string): MaceKenError {
   const owner = foreignOwner(directory);
   if (owner !== undefined)
     return new MaceKenError(
       "MK_NODE_SILENT",
-      `${nameOfHolder(holder)} uses ${path} and answers only the user ${owner}; nothing was done`,
+      `${nameOfOwner(holder)} uses ${path} and answers only the user ${owner}; nothing was done`,
       { details: holder, remedy: "Run the command as the user who runs the node, or as root." },
     );
   return new MaceKenError(
     "MK_NODE_SILENT",
-    `${nameOfHolder(holder)} uses ${path} but cannot be asked: it is starting or stopping, or could not open its control socket; nothing was done`,
+    `${nameOfOwner(holder)} uses ${path} but cannot be asked: it is starting or stopping, or could not open its control socket; nothing was done`,
     {
       details: holder,
       remedy:
@@ -132,16 +126,14 @@ function silent(holder: Holder, path: string, directory: string): MaceKenError {
 async function reach(
   directory: string,
   request: ControlRequest,
-): Promise<{ readonly answer: unknown; readonly holder: Holder | undefined }> {
-  const untilMs = performance.now() + reachableMs;
-  for (;;) {
-    const answer = await callControl(directory, request);
-    if (answer !== undefined) return { answer, holder: undefined };
-    const holder = await lockHolder(directory);
-    // One without a process ID is in another container, where nobody here will reach it.
-    if (typeof holder?.pid !== "number" || performance.now() > untilMs) return { answer, holder };
-    await delay(betweenTriesMs);
-  }
+): Promise<{ readonly answer: unknown; readonly holder: LockOwner | undefined }> {
+  // One without a process ID is in another container, where nobody here will reach it.
+  const { answer, owner } = await untilReached(
+    directory,
+    () => callControl(directory, request),
+    ({ pid }) => pid !== null,
+  );
+  return { answer, holder: owner };
 }
 
 function hasEnded(error: unknown): boolean {

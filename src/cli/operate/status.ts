@@ -1,7 +1,7 @@
 /** `maceken status`: prints a node's state in figures. Changes nothing. */
 import { showHostPort } from "../../node/process/host-port.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import { nameOfHolder } from "../../log/disk/directory-lock-node.ts";
+import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import { ask } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -33,7 +33,7 @@ async function run(input: CommandInput): Promise<number> {
         ? "yes"
         : holder === undefined
           ? "no"
-          : `${nameOfHolder(holder)} uses the directory but does not answer; these figures are from the disk`,
+          : `${nameOfOwner(holder)} uses the directory but does not answer; these figures are from the disk`,
     ],
     ...Object.entries(rest),
   ];

@@ -35,6 +35,14 @@ export function isLockFile(name: string): boolean {
   return lockFilePattern.test(name);
 }
 
+/** The process that uses a data directory. */
+export interface LockOwner {
+  /** The process id; null if it is unknown or has no meaning here. */
+  readonly pid: number | null;
+  /** Set for processes whose ids belong to another container or to the host. */
+  readonly where?: "in another container" | "outside of this container";
+}
+
 export interface DataDirectoryOptions {
   readonly path: string;
   readonly name: string;
@@ -77,7 +85,7 @@ export function readManifest(disk: Disk, path: string): Manifest | null {
 }
 
 /**
- * Opens the directory for a node of this name, writing the manifest first if there is none. Call it with the lock held.
+ * Opens the directory for a node of this name, writing the manifest first if there is none. Call it when the directory is locked.
  */
 export function openDataDirectory(disk: Disk, options: DataDirectoryOptions): DataDirectory {
   const { path, name } = options;

@@ -14,16 +14,15 @@ import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import { ownerName } from "./data-directory.ts";
+import { ownerName, type LockOwner } from "./data-directory.ts";
 import { remedyFor } from "./log-error.ts";
 import {
   answers,
   listen,
-  namedHolder,
+  namedOwner,
   refusal,
-  sharedLockHolder,
+  sharedLockOwner,
   takeSharedLock,
-  type Holder,
   type SharedLock,
 } from "./shared-lock-node.ts";
 
@@ -45,12 +44,12 @@ export interface DirectoryLock {
  */
 export async function lockDirectory(directory: string, as: "node" | "tool" = "tool"): Promise<DirectoryLock> {
   let server: Server | "taken" | undefined;
-  let shared: SharedLock | Holder;
+  let shared: SharedLock | LockOwner;
   try {
     server = await takeMachineLock(lockPath(directory));
-    if (server === "taken") shared = (await lockHolder(directory)) ?? { pid: null };
+    if (server === "taken") shared = (await lockOwner(directory)) ?? { pid: null };
     else if (as === "node") shared = await takeSharedLock(directory);
-    else shared = (await sharedLockHolder(directory)) ?? { release() {} };
+    else shared = (await sharedLockOwner(directory)) ?? { release() {} };
   } catch (error) {
     if (typeof server === "object") server.close();
     throw unusable(directory, error);
@@ -75,11 +74,11 @@ export async function lockDirectory(directory: string, as: "node" | "tool" = "to
   };
 }
 
-/** The process that holds one of the locks, or undefined. Takes no lock. */
-export async function lockHolder(directory: string): Promise<Holder | undefined> {
+/** The process that has one of the locks, or undefined. Takes no lock. */
+export async function lockOwner(directory: string): Promise<LockOwner | undefined> {
   try {
-    const holder = await sharedLockHolder(directory);
-    if (holder !== undefined) return holder;
+    const owner = await sharedLockOwner(directory);
+    if (owner !== undefined) return owner;
     return (await answers(lockPath(directory))) ? { pid: announcedBy(directory) } : undefined;
   } catch {
     return undefined;
@@ -131,7 +130,7 @@ function announce(directory: string): void {
 }
 
 /**
- * Removes the owner's process id. Call it while the lock is still held: afterwards the file could be the next owner's.
+ * Removes the owner's process id. Call it before the lock is released: afterwards the file could be the next owner's.
  */
 function withdraw(directory: string): void {
   try {
@@ -159,39 +158,24 @@ function exists(pid: number): boolean {
   }
 }
 
-/**
- * The id of the process that uses the directory; null if it is unknown or has no meaning here (another container). Only
- * valid if some process is known to use the directory.
- */
-export function ownerOf(directory: string): number | null {
-  return ownerByFiles(directory).pid;
-}
-
-/** The same process in words, such as `process 4711` or `a process in another container`. */
-export function nameOfOwner(directory: string): string {
-  return nameOfHolder(ownerByFiles(directory));
-}
-
-export function nameOfHolder({ pid, where }: Holder, unknown = "a process"): string {
+/** Such as `process 4711` or `a process in another container`. */
+export function nameOfOwner({ pid, where }: LockOwner, unknown = "a process"): string {
   return pid !== null ? `process ${pid}` : where !== undefined ? `a process ${where}` : unknown;
 }
 
-function ownerByFiles(directory: string): Holder {
+/** The process that uses the directory, as its files say. Only valid if some process is known to use it. */
+export function ownerByFiles(directory: string): LockOwner {
   try {
-    return namedHolder(directory) ?? { pid: announcedBy(directory) };
+    return namedOwner(directory) ?? { pid: announcedBy(directory) };
   } catch {
     return { pid: null };
   }
 }
 
-function locked(directory: string, holder: Holder): MaceKenError {
-  return new MaceKenError(
-    "MK_DIRECTORY_LOCKED",
-    `${directory} is in use by ${nameOfHolder(holder, "another process")}`,
-    {
-      details: holder.pid === null ? {} : { pid: holder.pid },
-    },
-  );
+function locked(directory: string, owner: LockOwner): MaceKenError {
+  return new MaceKenError("MK_DIRECTORY_LOCKED", `${directory} is in use by ${nameOfOwner(owner, "another process")}`, {
+    details: owner.pid === null ? {} : { pid: owner.pid },
+  });
 }
 
 function gapOf(directory: string, code: string): string {

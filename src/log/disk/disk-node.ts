@@ -139,8 +139,8 @@ export class NodeDisk implements Disk {
   syncDirectory(path: string, callback: DiskCallback): void {
     const synced = (error: Error | null): void =>
       callback(error === null || noDirectorySync(error) ? null : asDiskError(error, "sync-directory", path));
-    const held = this.#claimedDirectories.get(path);
-    if (held !== undefined) return fs.fsync(held, synced);
+    const claimed = this.#claimedDirectories.get(path);
+    if (claimed !== undefined) return fs.fsync(claimed, synced);
     fs.open(path, "r", (openError, fd) => {
       if (openError !== null) callback(asDiskError(openError, "open", path));
       else fs.fsync(fd, (error) => fs.close(fd, () => synced(error)));
@@ -148,14 +148,14 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectoryNow(path: string): void {
-    const held = this.#claimedDirectories.get(path);
-    const fd = held ?? attempt("open", path, () => fs.openSync(path, "r"));
+    const claimed = this.#claimedDirectories.get(path);
+    const fd = claimed ?? attempt("open", path, () => fs.openSync(path, "r"));
     try {
       fs.fsyncSync(fd);
     } catch (error) {
       if (!noDirectorySync(error)) throw asDiskError(error, "sync-directory", path);
     } finally {
-      if (held === undefined) closeDirectory(fd);
+      if (claimed === undefined) closeDirectory(fd);
     }
   }
 

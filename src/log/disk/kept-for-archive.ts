@@ -18,7 +18,7 @@ export interface ArchiveProgress {
   readonly trouble: string | null;
 }
 
-interface Held {
+interface KeptFile {
   readonly kind: "segment" | "file";
   /** The last group in the segment, or the last one of the log when the file was replaced. */
   readonly group: number;
@@ -26,7 +26,7 @@ interface Held {
   release(): void;
 }
 
-const mostHeldBytes = 256 * 1024 * 1024;
+const mostKeptBytes = 256 * 1024 * 1024;
 
 export class KeptForArchive {
   progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
@@ -34,22 +34,22 @@ export class KeptForArchive {
   onOpen: () => void = () => {};
   onClose: () => void = () => {};
   readonly #mostBytes: number;
-  #held: Held[] = [];
-  #heldBytes = 0;
+  #kept: KeptFile[] = [];
+  #keptBytes = 0;
 
-  constructor(mostBytes = mostHeldBytes) {
+  constructor(mostBytes = mostKeptBytes) {
     this.#mostBytes = mostBytes;
   }
 
-  get heldBytes(): number {
-    return this.#heldBytes;
+  get keptBytes(): number {
+    return this.#keptBytes;
   }
 
   /** Releases it now, or as soon as the archive does not need it any more. */
-  add(held: Held): void {
-    this.#held.push(held);
-    this.#heldBytes += held.bytes;
-    this.#look(this.#heldBytes > this.#mostBytes);
+  add(kept: KeptFile): void {
+    this.#kept.push(kept);
+    this.#keptBytes += kept.bytes;
+    this.#look(this.#keptBytes > this.#mostBytes);
   }
 
   reached(progress: ArchiveProgress): void {
@@ -59,13 +59,13 @@ export class KeptForArchive {
 
   #look(letsGo: boolean): void {
     const { group, files } = this.progress;
-    const held = this.#held;
-    this.#held = [];
-    for (const each of held) {
+    const kept = this.#kept;
+    this.#kept = [];
+    for (const each of kept) {
       const isNeeded = each.kind === "segment" ? each.group >= group : each.group > files;
-      if (isNeeded && !letsGo) this.#held.push(each);
+      if (isNeeded && !letsGo) this.#kept.push(each);
       else {
-        this.#heldBytes -= each.bytes;
+        this.#keptBytes -= each.bytes;
         each.release();
       }
     }
@@ -73,8 +73,8 @@ export class KeptForArchive {
 
   /** The log is closed, and its directory may belong to another process: it finds the files that are left. */
   closed(): void {
-    this.#held = [];
-    this.#heldBytes = 0;
+    this.#kept = [];
+    this.#keptBytes = 0;
     this.onClose();
   }
 }

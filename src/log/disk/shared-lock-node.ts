@@ -13,7 +13,7 @@ import { connect, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { delay } from "../../base/timers-node.ts";
-import { isLockFile, lockFilePattern } from "./data-directory.ts";
+import { isLockFile, lockFilePattern, type LockOwner } from "./data-directory.ts";
 import { isExhausted } from "./disk.ts";
 
 /**
@@ -33,13 +33,6 @@ const atExit = new Set<() => void>();
 /** The number of the machine's first process name space, in every version of Linux. */
 const hostSpace = "4026531836";
 
-export interface Holder {
-  /** The process id; null if it is unknown or has no meaning here. */
-  readonly pid: number | null;
-  /** Set for processes whose ids belong to another container or to the host. */
-  readonly where?: "in another container" | "outside of this container";
-}
-
 export interface SharedLock {
   /** The system's error code if the file system cannot contain sockets. This lock then keeps no process out. */
   readonly missing?: string;
@@ -47,9 +40,9 @@ export interface SharedLock {
 }
 
 /** Takes the lock, or returns the process that has it. Throws the system's errors. */
-export async function takeSharedLock(directory: string): Promise<SharedLock | Holder> {
+export async function takeSharedLock(directory: string): Promise<SharedLock | LockOwner> {
   if (process.platform === "win32") return { release() {} };
-  return withShortPath<SharedLock | Holder>(directory, async (short) => {
+  return withShortPath<SharedLock | LockOwner>(directory, async (short) => {
     if (short === undefined) return { missing: "ENAMETOOLONG", release() {} };
     let other: string | undefined;
     for (let attempt = 1; attempt <= attempts; attempt++) {
@@ -60,32 +53,32 @@ export async function takeSharedLock(directory: string): Promise<SharedLock | Ho
         throw error;
       });
       other = living.find((name) => name !== own.name);
-      if (other === undefined && own.name !== undefined && living.length === 1) return held(own, directory);
+      if (other === undefined && own.name !== undefined && living.length === 1) return keptUntilExit(own, directory);
       withdraw(own, directory);
       if (other === undefined && !own.isRemoved) return { missing: own.missing ?? "ECONNREFUSED", release() {} };
       await delay(Math.random() * 4 * (performance.now() - begun));
     }
-    return other === undefined ? { pid: null } : holderOf(other);
+    return other === undefined ? { pid: null } : ownerIn(other);
   });
 }
 
 /** A process that has the lock or is about to take it, or undefined. Only looks, and changes nothing. */
-export async function sharedLockHolder(directory: string): Promise<Holder | undefined> {
+export async function sharedLockOwner(directory: string): Promise<LockOwner | undefined> {
   if (process.platform === "win32") return undefined;
   return withShortPath(directory, async (short) => {
     if (short === undefined) return undefined;
-    for (const name of lockFiles(short)) if (await answers(join(short, name))) return holderOf(name);
+    for (const name of lockFiles(short)) if (await answers(join(short, name))) return ownerIn(name);
     return undefined;
   });
 }
 
 /**
- * The holder according to the names of the lock files, without checking whether it is alive. Use it when some process
+ * The owner according to the names of the lock files, without checking whether it is alive. Use it when some process
  * is known to be.
  */
-export function namedHolder(directory: string): Holder | undefined {
-  const holders = lockFiles(directory).map(holderOf);
-  return holders.find(({ pid }) => pid !== null) ?? holders[0];
+export function namedOwner(directory: string): LockOwner | undefined {
+  const owners = lockFiles(directory).map(ownerIn);
+  return owners.find(({ pid }) => pid !== null) ?? owners[0];
 }
 
 interface Published {
@@ -115,7 +108,7 @@ async function publish(short: string): Promise<Published> {
   }
 }
 
-function held(own: Published, directory: string): SharedLock {
+function keptUntilExit(own: Published, directory: string): SharedLock {
   if (atExit.size === 0) process.on("exit", endAll);
   const end = (): void => withdraw(own, directory);
   atExit.add(end);
@@ -164,7 +157,7 @@ function lockFiles(directory: string): string[] {
   return readdirSync(directory).filter(isLockFile);
 }
 
-function holderOf(name: string): Holder {
+function ownerIn(name: string): LockOwner {
   const [, space, pid] = lockFilePattern.exec(name)!;
   if (space === processSpace()) return { pid: Number(pid) };
   return { pid: null, where: space === hostSpace ? "outside of this container" : "in another container" };

@@ -41,10 +41,6 @@ export interface ExaminedLog {
   readonly records: Iterable<LogEntry>;
   /** The last turn. All turns up to it are durable once `begin` returns. */
   readonly lastTurn: number;
-  /**
-   * The log itself proves that all turns up to this one were durable while it was written. The process died after that.
-   */
-  readonly provenTurn: number;
   /** Nothing was ever made durable here: this is a new node. */
   readonly empty: boolean;
   /** The writing half of recovery; call it once. The callbacks in `options` may be called from now on. */
@@ -111,7 +107,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
   const records: Iterable<LogEntry> = {
     [Symbol.iterator]: () => replay(disk, directory, salt, segments, anchor, last, snapshot?.position.skip ?? 0),
   };
-  return { snapshot, records, lastTurn, provenTurn: chain.provenTurn, empty, begin: () => withLogErrors(begin) };
+  return { snapshot, records, lastTurn, empty, begin: () => withLogErrors(begin) };
 }
 
 export function anchorOf(snapshot: SnapshotReader | null): ChainAnchor {

@@ -65,7 +65,7 @@ export class SegmentReserve {
     try {
       next = this.#obtain(use);
     } catch (error) {
-      this.#held(error, null);
+      this.#hasNoRoom(error, null);
       return;
     }
     this.#next = next;
@@ -127,20 +127,20 @@ export class SegmentReserve {
     try {
       this.#disk.write(next.file, next.filledBytes, this.#zeros, 0, count);
     } catch (error) {
-      this.#held(error, next);
+      this.#hasNoRoom(error, next);
       return;
     }
     next.filledBytes += count;
     this.#work.sync(next.file, (error) => {
       if (error === null) this.#fill(next);
       // If the segment is in use by now, a failed sync may also have lost a group that was written to it.
-      else if (mayPass(error) && this.#next === next) this.#held(error, next);
+      else if (mayPass(error) && this.#next === next) this.#hasNoRoom(error, next);
       else this.#options.onFailed(error);
     });
   }
 
   /** There is no room: gives up the partly filled file, and reports the error. */
-  #held(error: unknown, partial: NextSegment | null): void {
+  #hasNoRoom(error: unknown, partial: NextSegment | null): void {
     if (!(error instanceof DiskError)) throw error;
     if (partial !== null) {
       this.#next = null;

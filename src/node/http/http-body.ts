@@ -27,7 +27,7 @@ export class BodyMemory {
   }
 
   /** Counts memory that is already in use, even beyond the limit. */
-  hold(bytes: number): void {
+  count(bytes: number): void {
     this.#usedBytes += bytes;
   }
 
@@ -63,9 +63,9 @@ export class ConnectionShare {
     return isTaken;
   }
 
-  hold(bytes: number): void {
+  count(bytes: number): void {
     if (this.#isClosed) return;
-    this.#memory.hold(bytes);
+    this.#memory.count(bytes);
     this.#usedBytes += bytes;
   }
 

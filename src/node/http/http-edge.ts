@@ -115,7 +115,7 @@ export class HttpEdge implements HttpHandler {
     this.#http = options.http ?? {};
     this.limits = { ...defaultHttpLimits, ...options.limits };
     this.#shortText = Math.min(this.limits.maxDepth, this.limits.maxParsedBytes / worstFactor);
-    this.memory = new BodyMemory(this.limits.maxHeldBytes);
+    this.memory = new BodyMemory(this.limits.maxBodiesBytes);
   }
 
   handle(exchange: HttpExchange, mount?: Mount): void {

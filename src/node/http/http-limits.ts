@@ -13,7 +13,7 @@ export interface HttpLimits {
    * Memory for the bodies of all unanswered requests, and for long answers that clients have not read. Beyond it a
    * request gets 503 with Retry-After.
    */
-  readonly maxHeldBytes: number;
+  readonly maxBodiesBytes: number;
   /** If a client reads nothing of a long answer for this long, its connection is closed. */
   readonly unfetchedMs: number;
   /**
@@ -42,7 +42,7 @@ export interface HttpLimits {
 export const defaultHttpLimits: HttpLimits = {
   maxBodyBytes: 16 * 1024 * 1024,
   maxParsedBytes: memoryLimits().parsedBytes,
-  maxHeldBytes: memoryLimits().heldBytes,
+  maxBodiesBytes: memoryLimits().bodiesBytes,
   unfetchedMs: 60_000,
   maxDepth: 1000,
   maxHeaderBytes: 16 * 1024,

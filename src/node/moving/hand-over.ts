@@ -157,7 +157,7 @@ export class HandOver {
     this.#phase = "ending";
     const http = await this.#node.http.loaded;
     const untilMs = performance.now() + longestDrainMs;
-    http?.hold();
+    http?.pause();
     // What has begun to arrive is usually there after some rounds of the event loop.
     for (let round = 0; round < arrivalRounds || kernel.waitingRequests > 0; round++) {
       if (performance.now() > untilMs) break;
@@ -184,10 +184,10 @@ export class HandOver {
     this.#channel.send({ say: "ended", turn: kernel.executed });
   }
 
-  /** Answers leave in the meantime, and their connections are then held as well. */
+  /** Answers leave in the meantime, and their connections are then paused as well. */
   async #nextRound(http: NodeHttp | undefined): Promise<void> {
     await new Promise((next) => setImmediate(next));
-    http?.hold();
+    http?.pause();
   }
 
   async #endOther(): Promise<void> {

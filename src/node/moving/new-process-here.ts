@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
-import { lockHolder } from "../../log/disk/directory-lock-node.ts";
+import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { Conversation } from "../operators/control-socket.ts";
 import { HandOver, type NewProcess, reserve, type OldNode } from "./hand-over.ts";
 import { HandleChannel } from "../process/handle-channel.ts";
@@ -66,10 +66,10 @@ class NewProcessHere implements NewProcess {
 
   /** Nothing else frees the lock. */
   async end(): Promise<void> {
-    const holder = await lockHolder(this.#node.directory);
-    if (typeof holder?.pid !== "number" || holder.pid === process.pid) return;
+    const owner = await lockOwner(this.#node.directory);
+    if (typeof owner?.pid !== "number" || owner.pid === process.pid) return;
     try {
-      process.kill(holder.pid, "SIGKILL");
+      process.kill(owner.pid, "SIGKILL");
     } catch {
       // It has just ended.
     }

@@ -23,7 +23,7 @@ import type { OwnerLine } from "./owner-line.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./predecessor.ts";
 
 /** After turns, volatile fields and the values of `persistent` are made again. If this takes long, the state is brought up to date less often. */
-const restFactor = 10;
+const pauseFactor = 10;
 /** The owner is seen several times in this time. */
 const closeMs = 2_000;
 /** After this time without an answer from the database, the operator is told. */
@@ -70,7 +70,7 @@ export class Standby implements Predecessor {
   /** Whatever was durable at this time is in the state that it reads. */
   #currentAt = longAgo;
   /** Until when the state stays as it is, because it takes long to make it readable. */
-  #restUntilMs = 0;
+  #pausedUntilMs = 0;
 
   constructor(options: StandbyOptions) {
     this.#options = options;
@@ -135,14 +135,14 @@ export class Standby implements Predecessor {
   answerRead(request: Parameters<StandbyReads["answer"]>[0]): Outcome<unknown> {
     const beginMs = this.#ports.nowMs();
     const outcome = this.#reads?.answer(request, this.#ports.wallMs());
-    this.#restAfter(beginMs);
+    this.#pauseAfter(beginMs);
     return outcome ?? heldBackOutcome(request, this.lack);
   }
 
   /** Call it when the state has been made readable, and with the time at which that began. */
-  #restAfter(beginMs: number): void {
+  #pauseAfter(beginMs: number): void {
     const nowMs = this.#ports.nowMs();
-    this.#restUntilMs = Math.max(this.#restUntilMs, nowMs + restFactor * (nowMs - beginMs));
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + pauseFactor * (nowMs - beginMs));
   }
 
   /** Whether its state is as new as can be expected. */
@@ -214,12 +214,12 @@ export class Standby implements Predecessor {
       this.#noteTrouble(onNote);
       // Otherwise only a part of what is new may be in the files.
       const whole = sweeping === undefined ? seen : undefined;
-      if (whole !== undefined && (this.#ports.nowMs() > this.#restUntilMs || whole.free !== undefined)) {
+      if (whole !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || whole.free !== undefined)) {
         follower.catchUp();
         this.#currentAt = followed.currentAt;
         const beginMs = this.#ports.nowMs();
         follower.prepare();
-        if (this.#reads !== undefined) this.#restAfter(beginMs);
+        if (this.#reads !== undefined) this.#pauseAfter(beginMs);
         if (this.#options.reads) this.#openReads(kernel, follower, onNote);
         if (follower.isBloated) {
           // Reads go on meanwhile, but cannot go through all objects.

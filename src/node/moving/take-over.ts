@@ -13,12 +13,12 @@ import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
-import { lockHolder } from "../../log/disk/directory-lock-node.ts";
+import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import { connectWithHandles, HandleChannel, type SocketHandle } from "../process/handle-channel.ts";
-import { controlLine, controlPaths } from "../operators/control-socket.ts";
+import { controlLine, controlPaths, untilReached } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 import { answerMessage, type FromNew, type FromOld } from "./take-over-messages.ts";
 import { collectGarbage } from "../process/memory-watch.ts";
@@ -32,15 +32,12 @@ const noticeableMs = 500;
 const noticeableBytes = 16 * 1024 * 1024;
 /** Reading less than this in one go, the new process has caught up. */
 const caughtUpMs = 20;
-/** How long to look for a process that uses the directory but cannot be reached. */
-const reachableMs = 5_000;
 /** How long the old process may take until the log can be read; it may be suspended. Usually it has the log ready, or needs some seconds for a snapshot. */
 const readableMs = 60_000;
 /** The same for it to end, and then to hand over its ports. */
 const answerMs = 15_000;
 /** If it writes faster than this one reads, the rest is read while clients wait. */
 const mostRounds = 50;
-const betweenTriesMs = 100;
 const betweenLooksMs = 5;
 /** How long to wait for the lock of a process that has ended. */
 const endedMs = 1_000;
@@ -75,14 +72,7 @@ export class TakeOver implements Predecessor {
       throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
         remedy: "Start with `--wait`, and then stop the old process.",
       });
-    const untilMs = performance.now() + reachableMs;
-    for (;;) {
-      const old = await TakeOver.#reach(directory, lock, onNote);
-      if (old !== undefined || performance.now() > untilMs) return old;
-      // A process that has just started can be reached in a moment.
-      if ((await lockHolder(directory)) === undefined) return undefined;
-      await delay(betweenTriesMs);
-    }
+    return (await untilReached(directory, () => TakeOver.#reach(directory, lock, onNote))).answer;
   }
 
   static async #reach(
@@ -107,7 +97,7 @@ export class TakeOver implements Predecessor {
         onNote({ level: "info", message });
       }, noticeableMs);
       old.#old = await old.#next("read", readableMs).finally(() => clearTimeout(slow));
-      old.#pid = (await lockHolder(directory))?.pid;
+      old.#pid = (await lockOwner(directory))?.pid;
       return old;
     }
     return undefined;
@@ -253,7 +243,7 @@ export class TakeOver implements Predecessor {
     const goesOn = this.#hasEnded && this.#channel.isOpen;
     this.#channel.close();
     const untilMs = performance.now() + lockWaitMs;
-    while (goesOn && performance.now() < untilMs && (await lockHolder(this.#directory)) === undefined)
+    while (goesOn && performance.now() < untilMs && (await lockOwner(this.#directory)) === undefined)
       await delay(betweenLooksMs);
   }
 }

@@ -5,18 +5,19 @@
  * The path of a socket has a maximum length, and data directories may have longer paths. So the socket lies in a
  * temporary directory, under a name made from the data directory's real path; a file in the data directory says where.
  */
+import { performance } from "node:perf_hooks";
 import { chmodSync, lstatSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import { setImmediate } from "../../base/timers-node.ts";
-import { nameOfOwner, ownerOf } from "../../log/disk/directory-lock-node.ts";
+import { setImmediate, delay } from "../../base/timers-node.ts";
+import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import type { ErrorCode } from "../../base/error-codes.ts";
-import { errorCodes } from "../../base/error-codes.ts";
+import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
 import { controlFileName } from "../process/control-file.ts";
 import { randomName } from "../process/random-name.ts";
+import type { LockOwner } from "../../log/disk/data-directory.ts";
 
 export interface ControlSocket {
   close(): Promise<void>;
@@ -39,6 +40,9 @@ const maxConnections = 16;
 const idleMs = 60_000;
 /** How long to wait for an answer: a suspended process accepts connections but never answers. */
 const answerMs = 10_000;
+/** A node takes commands a moment after it is ready, and later where the machine is busy. */
+const reachableMs = 5_000;
+const betweenTriesMs = 50;
 const newline = 0x0a;
 /**
  * The maximum length of a socket's path, without the zero that ends it. Some versions of Node cut off a longer one
@@ -47,7 +51,7 @@ const newline = 0x0a;
 const mostPathBytes = process.platform === "linux" ? 107 : 103;
 
 /**
- * Opens the socket. Only for the node that holds the directory's lock. `handle` returns a value that JSON can
+ * Opens the socket. Only for the node that has the directory's lock. `handle` returns a value that JSON can
  * represent, or throws. Does not keep the process alive. Errors: MK_LISTEN_FAILED.
  */
 export async function startControlSocket(
@@ -102,6 +106,25 @@ export async function callControl(directory: string, request: unknown, waitMs = 
   return undefined;
 }
 
+/**
+ * Repeats `attempt` until it returns an answer, for a node that may have just started. Gives up after some seconds, and
+ * at once if no process uses the directory or that one is not `worthWaiting` for. `owner` is then the process that
+ * could not be reached.
+ */
+export async function untilReached<T>(
+  directory: string,
+  attempt: () => Promise<T | undefined>,
+  worthWaiting: (owner: LockOwner) => boolean = () => true,
+): Promise<{ readonly answer: T | undefined; readonly owner: LockOwner | undefined }> {
+  const untilMs = performance.now() + reachableMs;
+  for (;;) {
+    const answer = await attempt();
+    const owner = answer === undefined ? await lockOwner(directory) : undefined;
+    if (owner === undefined || !worthWaiting(owner) || performance.now() > untilMs) return { answer, owner };
+    await delay(betweenTriesMs);
+  }
+}
+
 /** Where the node on the directory may listen. */
 export function controlPaths(directory: string): string[] {
   const noted = notedPath(directory);
@@ -118,7 +141,7 @@ export function controlLine(directory: string, request: unknown): string {
  * PrivateTmp). Only the service's user and root can access it this way.
  */
 function throughOwner(directory: string, path: string): string[] {
-  const pid = process.platform === "linux" ? ownerOf(directory) : null;
+  const pid = process.platform === "linux" ? ownerByFiles(directory).pid : null;
   const there = `/proc/${pid}/root${path}`;
   return pid === null || Buffer.byteLength(there) > mostPathBytes ? [] : [there];
 }
@@ -176,10 +199,11 @@ function settle(text: string, resolve: (value: unknown) => void, reject: (error:
 
 /** The error for a process that exists but does not answer, with advice for the operator. */
 function silent(directory: string, waitedMs: number): MaceKenError {
-  const pid = ownerOf(directory);
+  const owner = ownerByFiles(directory);
+  const { pid } = owner;
   return new MaceKenError(
     "MK_NODE_SILENT",
-    `${nameOfOwner(directory)} uses ${directory} but has not answered for ${waitedMs / 1000} s: it is suspended, or busy with a long turn`,
+    `${nameOfOwner(owner)} uses ${directory} but has not answered for ${waitedMs / 1000} s: it is suspended, or busy with a long turn`,
     {
       details: { pid, ended: false },
       ...(pid === null
@@ -193,9 +217,9 @@ function silent(directory: string, waitedMs: number): MaceKenError {
 
 /** The error for a node that ended before it answered. It is not known whether it carried out the request. */
 function ended(directory: string): MaceKenError {
-  const pid = ownerOf(directory);
-  return new MaceKenError("MK_NODE_SILENT", `${nameOfOwner(directory)} on ${directory} ended before it answered`, {
-    details: { pid, ended: true },
+  const owner = ownerByFiles(directory);
+  return new MaceKenError("MK_NODE_SILENT", `${nameOfOwner(owner)} on ${directory} ended before it answered`, {
+    details: { pid: owner.pid, ended: true },
     remedy: "Start the node again and read its notes.",
   });
 }
@@ -286,7 +310,7 @@ async function listenSomewhere(
   for (const temporary of new Set(process.platform === "win32" ? [""] : [tmpdir(), "/tmp"])) {
     try {
       const path = socketPath(temporary, directory);
-      // The directory's lock is held, so a socket file here was left by a process that is gone.
+      // This process has the directory's lock, so a socket file here was left by a process that is gone.
       rmSync(path, { force: true });
       return { server: await listen(path, connected), path };
     } catch (error) {

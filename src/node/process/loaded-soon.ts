@@ -1,4 +1,4 @@
-/** Code that a node needs late in its life, or never. */
+/** Code that a node needs long after its start, or never. */
 import { MaceKenError } from "../../base/error.ts";
 import { setTimeout } from "../../base/timers-node.ts";
 

@@ -20,7 +20,7 @@ export interface MemoryLimits {
   /** Limit for one request from outside, after parsing. */
   readonly parsedBytes: number;
   /** Limit for the bodies and answers of all requests in progress. */
-  readonly heldBytes: number;
+  readonly bodiesBytes: number;
 }
 
 export function memoryLimits(limitBytes = getHeapStatistics().heap_size_limit): MemoryLimits {
@@ -34,6 +34,6 @@ export function memoryLimits(limitBytes = getHeapStatistics().heap_size_limit): 
     keyBytes: Math.min(heapBytes / 4, 512 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     parsedBytes: heapBytes / 4,
-    heldBytes: Math.min(heapBytes / 2, 256 * mebibyte),
+    bodiesBytes: Math.min(heapBytes / 2, 256 * mebibyte),
   };
 }

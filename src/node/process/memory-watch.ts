@@ -14,7 +14,7 @@ const lookEveryMs = 200;
  * hundredth of the time.
  */
 const collectAfterMs = 5_000;
-const restFactor = 100;
+const pauseFactor = 100;
 const mebibyte = 1024 * 1024;
 
 type Collect = () => void;
@@ -45,7 +45,7 @@ export class MemoryWatch {
   #look(): void {
     const isNear = this.#usedBytes > this.#limits.fullBytes * 0.7;
     if (isNear && this.#observer === undefined) this.#observe();
-    else if (!isNear && this.#lack === undefined) this.#rest();
+    else if (!isNear && this.#lack === undefined) this.#stopObserving();
   }
 
   get #usedBytes(): number {
@@ -62,7 +62,7 @@ export class MemoryWatch {
     this.#observer = observer;
   }
 
-  #rest(): void {
+  #stopObserving(): void {
     this.#observer?.disconnect();
     this.#observer = undefined;
   }
@@ -91,14 +91,14 @@ export class MemoryWatch {
     this.#collecting = setTimeout(() => {
       const begun = performance.now();
       collector()();
-      this.#collectLater(Math.max(collectAfterMs, (performance.now() - begun) * restFactor));
+      this.#collectLater(Math.max(collectAfterMs, (performance.now() - begun) * pauseFactor));
     }, afterMs).unref();
   }
 
   stop(): void {
     clearInterval(this.#looking);
     clearTimeout(this.#collecting);
-    this.#rest();
+    this.#stopObserving();
   }
 }
 

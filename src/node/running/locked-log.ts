@@ -49,7 +49,7 @@ export class LockedLog {
         onDurable: (turn) => this.#driver.becameDurable(turn),
         onFailed: (error) => this.#driver.fail(error),
         onReserved: (reserved) => this.#space.reserved(reserved),
-        archive: archive?.hold,
+        archive: archive?.kept,
       },
     );
   }

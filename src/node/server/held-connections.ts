@@ -9,10 +9,10 @@ import type { PlainConnections } from "./plain-connection.ts";
 
 type Listener = (socket: Socket) => void;
 
-export class HeldConnections {
+export class PausedConnections {
   readonly #server: Server & { pauseOnConnect?: boolean };
   readonly #open: ReadonlySet<Socket>;
-  /** Opened since `hold`; the server has not seen them. */
+  /** Opened since `pause`; the server has not seen them. */
   readonly #fresh = new Set<Socket>();
   readonly #idle = new Set<Socket>();
   readonly #plain: PlainConnections;
@@ -31,7 +31,7 @@ export class HeldConnections {
   }
 
   /** Call it again when more requests may have been answered. */
-  hold(): void {
+  pause(): void {
     if (this.#usual === undefined) {
       this.#usual = this.#server.listeners("connection") as Listener[];
       this.#server.removeAllListeners("connection");
@@ -80,7 +80,7 @@ export class HeldConnections {
 
   /** Gives the connections away: `send` passes each one on, and resolves when this process may close its own copy. */
   async give(send: (handle: SocketHandle) => Promise<void>): Promise<void> {
-    this.hold();
+    this.pause();
     for (const socket of [...this.#idle, ...this.#fresh]) {
       const handle = handleOf(socket);
       if (handle === null) continue;

@@ -16,7 +16,7 @@ import type { HttpHandler } from "../http/http-exchange.ts";
 import { faultOf } from "./http-head.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { handleOf, type SocketHandle } from "../process/handle-channel.ts";
-import { HeldConnections } from "./held-connections.ts";
+import { PausedConnections } from "./held-connections.ts";
 import { relay } from "./http-relay.ts";
 import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
@@ -44,7 +44,7 @@ export interface HttpServer {
    */
   close(graceMs: number): Promise<void>;
   /** Requests and connections wait until `resume` or `give`. Call it again when more requests may have been answered. */
-  hold(): void;
+  pause(): void;
   resume(): void;
   /** For another process, which then accepts connections beside this one. */
   readonly listeners: readonly SocketHandle[];
@@ -56,7 +56,7 @@ export interface HttpServer {
   /** Accepts a connection that another process has given. */
   accept(listener: number, connection: SocketHandle): void;
   /**
-   * Goes on after `hold`, and passes all requests on to `successor` on another machine. Each connection is closed after its next answer, so that the
+   * Goes on after `pause`, and passes all requests on to `successor` on another machine. Each connection is closed after its next answer, so that the
    * client opens the next one where the node is.
    */
   forward(successor: HostPort): void;
@@ -98,7 +98,7 @@ class Ingress implements HttpServer {
   readonly #servers: Server[] = [];
   /** The connections of each server, in the same order. */
   readonly #plain: PlainConnections[] = [];
-  readonly #held: HeldConnections[] = [];
+  readonly #paused: PausedConnections[] = [];
   /** While the node is handed over: resolves with the address where requests are answered, or undefined if it is still this process. */
   #successor: { readonly known: Promise<HostPort | undefined>; tell(at: HostPort | undefined): void } | undefined;
   /** The response to the last request that began on a connection. */
@@ -151,7 +151,7 @@ class Ingress implements HttpServer {
         server.off("error", reject).on("error", () => {});
         this.#servers.push(server);
         this.#plain.push(plain);
-        this.#held.push(new HeldConnections(server, open, plain));
+        this.#paused.push(new PausedConnections(server, open, plain));
         resolve((server.address() as AddressInfo).port);
       });
     });
@@ -222,20 +222,20 @@ class Ingress implements HttpServer {
     return this.#closing;
   }
 
-  hold(): void {
+  pause(): void {
     if (this.#successor === undefined) {
       let tell: (at: HostPort | undefined) => void = () => {};
       const known = new Promise<HostPort | undefined>((resolve) => (tell = resolve));
       this.#successor = { known, tell };
     }
-    for (const held of this.#held) held.hold();
+    for (const paused of this.#paused) paused.pause();
   }
 
   resume(): void {
     const successor = this.#successor;
     this.#successor = undefined;
     successor?.tell(undefined);
-    for (const held of this.#held) held.resume();
+    for (const paused of this.#paused) paused.resume();
   }
 
   get listeners(): SocketHandle[] {
@@ -245,7 +245,7 @@ class Ingress implements HttpServer {
   async give(successor: HostPort, send: SendConnection): Promise<void> {
     this.#exchanges.isClosing = true;
     const giveConnections = async (): Promise<void> => {
-      for (const [i, held] of this.#held.entries()) await held.give((handle) => send(i, handle));
+      for (const [i, paused] of this.#paused.entries()) await paused.give((handle) => send(i, handle));
     };
     await giveConnections();
     this.#successor?.tell(successor);
@@ -254,7 +254,7 @@ class Ingress implements HttpServer {
     await giveConnections();
     // The others are closed after their answers.
     const untilMs = performance.now() + this.#limits.requestTimeoutMs;
-    while (this.#held.some(({ count }) => count > 0) && performance.now() < untilMs) await delay(lookAgainMs);
+    while (this.#paused.some(({ count }) => count > 0) && performance.now() < untilMs) await delay(lookAgainMs);
   }
 
   accept(listener: number, connection: SocketHandle): void {
@@ -263,10 +263,10 @@ class Ingress implements HttpServer {
   }
 
   forward(successor: HostPort): void {
-    this.hold();
+    this.pause();
     this.#isForwarding = this.#exchanges.isClosing = true;
     this.#successor!.tell(successor);
-    for (const held of this.#held) held.resume();
+    for (const paused of this.#paused) paused.resume();
     for (const plain of this.#plain) plain.leave();
   }
 

@@ -112,7 +112,7 @@ export class NodeExchange implements HttpExchange {
     if (writableLength < longBodyBytes || socket === null) return;
     const { memory, unfetchedMs } = this.#options;
     const share = memory.shareOf(socket);
-    share.hold(writableLength);
+    share.count(writableLength);
     this.#response.once("close", () => share.give(writableLength));
     socket.setTimeout(unfetchedMs);
   }

@@ -75,8 +75,8 @@ export class NodeHttp {
   }
 
   /** Requests wait, until `resume` or `give`. Call it again when more may have been answered. */
-  hold(): void {
-    for (const server of this.#servers.values()) server.hold();
+  pause(): void {
+    for (const server of this.#servers.values()) server.pause();
   }
 
   resume(): void {

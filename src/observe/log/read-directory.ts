@@ -11,7 +11,7 @@ import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import { KernelLoader } from "../../kernel/start/kernel-loader.ts";
 import { isUnfinished } from "../../log/reading/copy-directory.ts";
 import { readManifest, unfinished } from "../../log/disk/data-directory.ts";
-import { lockHolder } from "../../log/disk/directory-lock-node.ts";
+import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { DiskError, type Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
@@ -55,7 +55,7 @@ const betweenTriesMs = 200;
 export async function whileRunning<T>(
   path: string,
   read: () => T,
-  isRunning = async (): Promise<boolean> => (await lockHolder(resolve(path))) !== undefined,
+  isRunning = async (): Promise<boolean> => (await lockOwner(resolve(path))) !== undefined,
 ): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {

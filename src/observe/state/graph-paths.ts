@@ -13,7 +13,7 @@ type Step =
   | { readonly kind: "key" | "keyOf" | "index"; readonly key: unknown };
 
 interface Place {
-  readonly holder: object;
+  readonly container: object;
   readonly step: Step;
 }
 
@@ -34,21 +34,21 @@ export class GraphPaths {
     const queue: object[] = [root];
     const seen = new Set<object>(queue);
     for (let at = 0; at < queue.length; at++) {
-      const holder = queue[at]!;
-      eachChild(holder, (step, child) => {
+      const container = queue[at]!;
+      eachChild(container, (step, child) => {
         if (seen.has(child)) return;
         seen.add(child);
-        this.note(holder, step, child);
+        this.note(container, step, child);
         queue.push(child);
       });
     }
   }
 
   /** Remembers this place of `child`, unless a place is known that still leads to a name. */
-  note(holder: object, step: Step, child: unknown): void {
+  note(container: object, step: Step, child: unknown): void {
     if (typeof child !== "object" || child === null) return;
     const known = this.#places.get(child);
-    if (known === undefined || !this.#isAnchored(child)) this.#places.set(child, { holder, step });
+    if (known === undefined || !this.#isAnchored(child)) this.#places.set(child, { container, step });
   }
 
   /** Whether the known places lead from the object to a name. Assumed to be so after `mostSteps` steps. */
@@ -57,8 +57,8 @@ export class GraphPaths {
     for (let steps = 0; steps < mostSteps; steps++) {
       if (this.#names.has(at)) return true;
       const place = this.#places.get(at);
-      if (place === undefined || !holds(place, at)) return false;
-      at = place.holder;
+      if (place === undefined || !isAt(place, at)) return false;
+      at = place.container;
     }
     return true;
   }
@@ -71,11 +71,10 @@ export class GraphPaths {
       const name = this.#names.get(at);
       if (name !== undefined) return name + steps.reverse().join("");
       const place = this.#places.get(at);
-      if (place === undefined || !holds(place, at))
-        return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
+      if (place === undefined || !isAt(place, at)) return `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}`;
       if (steps.length === mostSteps) return `…${steps.reverse().join("")}`;
       steps.push(stepText(place.step));
-      at = place.holder;
+      at = place.container;
     }
   }
 }
@@ -96,48 +95,48 @@ export function stepText(step: Step): string {
 }
 
 /** The objects that an object holds, with their places. */
-export function eachChild(holder: object, visit: (step: Step, child: object) => void): void {
+export function eachChild(container: object, visit: (step: Step, child: object) => void): void {
   const give = (kind: Step["kind"], key: unknown, value: unknown): void => {
     if (typeof value === "object" && value !== null) visit({ kind, key } as Step, value);
   };
-  if (holder instanceof Map) {
-    for (const [key, value] of Map.prototype.entries.call(holder)) {
+  if (container instanceof Map) {
+    for (const [key, value] of Map.prototype.entries.call(container)) {
       give("key", key, value);
       give("keyOf", key, key);
     }
     return;
   }
-  if (holder instanceof Set) {
-    for (const value of Set.prototype.values.call(holder)) give("item", "", value);
+  if (container instanceof Set) {
+    for (const value of Set.prototype.values.call(container)) give("item", "", value);
     return;
   }
-  if (ArrayBuffer.isView(holder)) {
-    give("field", "buffer", holder.buffer);
+  if (ArrayBuffer.isView(container)) {
+    give("field", "buffer", container.buffer);
     return;
   }
-  const isArray = Array.isArray(holder);
-  if (isArray && isDense(holder, Object.getOwnPropertyNames(holder))) {
-    for (let i = 0; i < holder.length; i++) give("index", i, holder[i]);
+  const isArray = Array.isArray(container);
+  if (isArray && isDense(container, Object.getOwnPropertyNames(container))) {
+    for (let i = 0; i < container.length; i++) give("index", i, container[i]);
     return;
   }
   // Not by index: an array with holes may be long and almost empty.
-  for (const [name, value] of fieldsOf(holder))
+  for (const [name, value] of fieldsOf(container))
     if (isArray && isArrayKey(name)) give("index", Number(name), value);
     else give("field", name, value);
 }
 
-function holds({ holder, step }: Place, child: object): boolean {
+function isAt({ container, step }: Place, child: object): boolean {
   switch (step.kind) {
     case "index":
-      return (holder as unknown[])[step.key as number] === child;
+      return (container as unknown[])[step.key as number] === child;
     case "key":
-      return Map.prototype.get.call(holder as Map<unknown, unknown>, step.key) === child;
+      return Map.prototype.get.call(container as Map<unknown, unknown>, step.key) === child;
     case "keyOf":
-      return Map.prototype.has.call(holder as Map<unknown, unknown>, child);
+      return Map.prototype.has.call(container as Map<unknown, unknown>, child);
     case "item":
-      return Set.prototype.has.call(holder as Set<unknown>, child);
+      return Set.prototype.has.call(container as Set<unknown>, child);
     default:
-      if (ArrayBuffer.isView(holder)) return holder.buffer === child;
-      return fieldsOf(holder).some(([name, value]) => name === step.key && value === child);
+      if (ArrayBuffer.isView(container)) return container.buffer === child;
+      return fieldsOf(container).some(([name, value]) => name === step.key && value === child);
   }
 }

@@ -19,7 +19,7 @@ export interface FoundPlace {
 /** A place in the state, by the place that holds it: paths are only written for what is found. */
 interface Place {
   readonly value: object;
-  readonly holder: Place | undefined;
+  readonly container: Place | undefined;
   readonly step: string;
 }
 
@@ -33,10 +33,10 @@ export function searchState(
   const found: FoundPlace[] = [];
   const seen = new Set<object>();
   const queue: Place[] = [];
-  const enter = (value: object, holder: Place | undefined, step: string): void => {
+  const enter = (value: object, container: Place | undefined, step: string): void => {
     if (seen.has(value)) return;
     seen.add(value);
-    queue.push({ value, holder, step });
+    queue.push({ value, container, step });
   };
   for (const [name, service] of allServices(state)) {
     if (name.toLowerCase().includes(needle)) found.push({ path: name, text: shortly(service) });
@@ -80,7 +80,7 @@ function stepOf(key: Key): string {
 
 function pathOf(place: Place): string {
   const steps: string[] = [];
-  for (let at: Place | undefined = place; at !== undefined; at = at.holder) steps.push(at.step);
+  for (let at: Place | undefined = place; at !== undefined; at = at.container) steps.push(at.step);
   return steps.reverse().join("");
 }
 

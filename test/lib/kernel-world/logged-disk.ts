@@ -7,12 +7,13 @@ import { assert } from "#maceken/base/assert.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { KernelLoader, KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
 import type { DiskOperation } from "#maceken/log/disk/disk.js";
-import { examineTurnLog, type ExaminedLog } from "#maceken/log/reading/recover.js";
+import { examineTurnLog, type ExaminedLog, anchorOf } from "#maceken/log/reading/recover.js";
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
 import { MemoryDisk, type Fault } from "#maceken/sim/machines/memory-disk.js";
 import type { DiskOutcome } from "./simulated-node.ts";
+import { groupsOf } from "#maceken/log/reading/verify.js";
 
 const directory = "/node";
 const markAfterIdleMs = 10;
@@ -115,7 +116,13 @@ export class LoggedDisk {
     const disk = this.disk.restart();
     const files = disk.list(directory).filter((name) => /^(log|snapshot)-\d+$/.test(name));
     if (files.length === 0) return undefined;
-    const { provenTurn } = examineTurnLog(disk, options);
+    let { durableGroup, turn: provenTurn } = anchorOf(examineTurnLog(disk, options).snapshot);
+    for (const frame of groupsOf(disk, directory, options.salt)) {
+      if (frame.durableGroup <= durableGroup) continue;
+      durableGroup = frame.durableGroup;
+      // A mark repeats the last turn; a group begins behind the last turn of the one before it.
+      provenTurn = frame.mark ? frame.lastTurn : frame.baseTurn;
+    }
     const file = files[below(files.length)]!;
     const path = `${directory}/${file}`;
     disk.flipBit(path, below(Math.max(1, disk.contents(path).length * 8)));
