@@ -4,8 +4,8 @@ import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { Heap } from "#maceken/heap/heap.js";
-import { TurnStopwatch } from "#maceken/node/process/turn-stopwatch.js";
-import { Watchdog } from "#maceken/node/process/watchdog.js";
+import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
+import { Watchdog } from "#maceken/node/watching/watchdog.js";
 import { obey } from "../lib/obey.ts";
 import { profilerCommands } from "../lib/profiler.ts";
 

@@ -1,6 +1,6 @@
 /**
  * A node's log in PostgreSQL while another process owns it: keeps a copy of its files up to date, and takes the log over.
- * Decides neither when nor whether: node/moving/standby.ts does.
+ * Decides neither when nor whether: node/moving/new-database-standby.ts does.
  */
 import { messageOf } from "../base/error.ts";
 import { askOwner } from "./beat-thread.ts";

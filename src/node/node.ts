@@ -17,31 +17,31 @@ import { TcpTransport } from "../transport/tcp-transport.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { Wire } from "../transport/wire.ts";
 import { effectsAbove } from "../turn/effects-above.ts";
-import { watchAbsentPeers } from "./process/absent-peers.ts";
+import { watchAbsentPeers } from "./watching/absent-peers.ts";
 import { callsArriveAt } from "./effects/asking-effects.ts";
 import type { CheckedOptions } from "./running/checked-options.ts";
-import { ConnectionNotes } from "./process/connection-notes.ts";
+import { ConnectionNotes } from "./watching/peer-notes.ts";
 import { CrashNoteFile } from "./process/crash-note-file.ts";
 import { circleNotes, effectNotes } from "./effects/effect-notes.ts";
 import { EffectWatch } from "./effects/effect-watch.ts";
-import { showHostPort } from "./process/host-port.ts";
-import { loadedSoon } from "./process/loaded-soon.ts";
+import { showHostPort } from "../transport/addresses.ts";
+import { loadedSoon } from "./running/loaded-soon.ts";
 import { LockedLog } from "./running/locked-log.ts";
 import { localClient } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
-import { MemoryWatch } from "./process/memory-watch.ts";
+import { MemoryWatch } from "./watching/memory-watch.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
-import type { OpenedParts } from "./process/opened-parts.ts";
-import { openWire } from "./running/open-wire.ts";
+import type { OpenedParts } from "./running/opened-parts.ts";
+import { openWire } from "./running/open-peers.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
 import { randomName } from "./process/random-name.ts";
 import { RunningNode } from "./running/running-node.ts";
 import { openStorage } from "./running/storage.ts";
-import { withSettingsNoted } from "./process/stored-settings.ts";
-import { Tracer } from "./process/tracer.ts";
-import { TurnStopwatch } from "./process/turn-stopwatch.ts";
-import { Watchdog } from "./process/watchdog.ts";
+import { withSettingsNoted } from "./watching/stored-settings.ts";
+import { Tracer } from "./watching/tracer.ts";
+import { TurnStopwatch } from "./watching/turn-stopwatch.ts";
+import { Watchdog } from "./watching/watchdog.ts";
 
 const watchdogAfterReadyMs = 50;
 
@@ -211,7 +211,7 @@ export async function start<S>(options: CheckedOptions, opened: OpenedParts): Pr
   const elsewhere =
     storage.log &&
     loadedSoon(
-      () => import("./moving/new-process-elsewhere.ts"),
+      () => import("./moving/old-database.ts"),
       () => node.isReady,
     );
   storage.log?.whenAsked(async (by, at) => {

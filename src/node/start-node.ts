@@ -6,9 +6,9 @@ import { checkedOptions } from "./running/checked-options.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { start } from "./node.ts";
 import type { NodeOptions } from "./running/node-options.ts";
-import { OpenedParts } from "./process/opened-parts.ts";
-import { StartAgain } from "./moving/predecessor.ts";
-import { loadRetired } from "./process/retired-modules.ts";
+import { OpenedParts } from "./running/opened-parts.ts";
+import { StartAgain } from "./moving/new-process.ts";
+import { loadRetired } from "./running/retired-modules.ts";
 
 /**
  * Starts a node in this process: with the state in its data directory, or a new one if the directory is empty. Resolves when the node accepts

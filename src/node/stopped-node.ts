@@ -14,10 +14,10 @@ import { NodeDisk } from "../log/disk/disk-node.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { kernelWithoutApp, neverStarted } from "../observe/log/read-directory.ts";
 import { controlHandler } from "./operators/control-commands.ts";
-import { writeAsOwner } from "./process/directory-owner.ts";
+import { writeAsOwner } from "./operators/directory-owner.ts";
 import { randomName, randomUint32 } from "./process/random-name.ts";
 import { lockWorkingDirectory } from "./running/storage.ts";
-import { RenewableLock } from "./process/wait-for-directory.ts";
+import { RenewableLock } from "./process/renewable-lock.ts";
 
 /** Where the log is: in a data directory, or in a database under the node's name. */
 export type LogPlace = { readonly directory: string } | { readonly url: string; readonly node: string };

@@ -16,7 +16,7 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { collectGarbage } from "#maceken/node/process/memory-watch.js";
+import { collectGarbage } from "#maceken/node/watching/memory-watch.js";
 import { nodeInternals } from "#maceken/node/node.js";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-follower-"));

@@ -7,7 +7,7 @@ import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { turnTooLongExitCode } from "#maceken/node/process/watchdog.js";
+import { turnTooLongExitCode } from "#maceken/node/watching/watchdog.js";
 import { call, Folder, withoutSlowTurns, type Ended, type Started } from "../cli/harness.ts";
 
 const app = (

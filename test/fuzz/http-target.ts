@@ -1,6 +1,6 @@
 /** The pure half of the HTTP edge: paths, heads and bodies as they come, read or refused with MK_HTTP_…; what was read can be answered with. */
 import assert from "node:assert/strict";
-import { parseArguments, nearestJson } from "#maceken/node/http/http-json.js";
+import { parseArguments, nearestJson } from "#maceken/node/http/json-arguments.js";
 import { decodeArgumentValues, parseSession, sessionHeader, valueMediaType } from "#maceken/node/http/http-protocol.js";
 import { answerFormat, bodyFormat, requestKeyOf, pathOf, targetOf } from "#maceken/node/http/http-request.js";
 import { findLoss } from "#maceken/node/http/json-answer.js";

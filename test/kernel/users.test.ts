@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, type Deferred, Service, type Messages } from "#maceken/index.js";
-import { callerOf } from "#maceken/node/process/user.js";
+import { callerOf } from "#maceken/node/http/user.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 interface User {

@@ -632,7 +632,7 @@ export const ofReplicatedLogs: readonly Mutant[] = [
   },
   {
     name: "crash-upgrades",
-    file: "node/moving/standby.js",
+    file: "node/moving/new-database-standby.js",
     invariant: "liveness",
     find: '"stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks',
     replace: '"stopped" || true',

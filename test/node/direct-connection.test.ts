@@ -11,8 +11,8 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { app, Service, startNode } from "#maceken/index.js";
 import { connectDirectly, type MeetingPoint } from "#maceken/node/moving/direct-connection.js";
-import { handOverElsewhere } from "#maceken/node/moving/new-process-elsewhere.js";
-import { OwnerLine } from "#maceken/node/moving/owner-line.js";
+import { handOverElsewhere } from "#maceken/node/moving/old-database.js";
+import { OwnerLine } from "#maceken/node/moving/new-database-line.js";
 
 class Empty extends Service {}
 const empty = app({ version: 1 }).service("empty", () => new Empty());

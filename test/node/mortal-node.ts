@@ -5,9 +5,9 @@
  */
 import { OwnedLog } from "#maceken/database/owned-log.js";
 import { app, Service, startNode, type Messages } from "#maceken/index.js";
-import { HandleChannel } from "#maceken/node/process/handle-channel.js";
-import { LineChannel } from "#maceken/node/process/line-channel.js";
-import { RenewableLock } from "#maceken/node/process/wait-for-directory.js";
+import { HandleChannel } from "#maceken/node/moving/handle-channel.js";
+import { LineChannel } from "#maceken/node/moving/line-channel.js";
+import { RenewableLock } from "#maceken/node/process/renewable-lock.js";
 
 class List extends Service {
   static readonly messages: Messages<List> = { add: true, all: true };

@@ -16,8 +16,8 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { StartAgain } from "#maceken/node/moving/predecessor.js";
-import { Standby } from "#maceken/node/moving/standby.js";
+import { StartAgain } from "#maceken/node/moving/new-process.js";
+import { Standby } from "#maceken/node/moving/new-database-standby.js";
 
 class Counter extends Service {
   static readonly messages: Messages<Counter> = { add: true };

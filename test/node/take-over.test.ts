@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
-import { beginHandOver } from "#maceken/node/moving/new-process-here.js";
+import { beginHandOver } from "#maceken/node/moving/old-same-machine.js";
 import { Counter, upgrade } from "./upgraded-counter.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-take-over-"));

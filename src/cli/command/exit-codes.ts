@@ -17,7 +17,7 @@ export const exitCode = {
   addressInUse: 7,
   /** The program threw outside of a turn, or a promise was rejected and nobody handled it. */
   uncaught: 8,
-  /** A turn ran longer than maxTurnMs: the watchdog ended the process. The same number is in node/process/watchdog.ts. */
+  /** A turn ran longer than maxTurnMs: the watchdog ended the process. The same number is in node/watching/watchdog.ts. */
   turnTooLong: 9,
   /** `check` found a property violated. */
   violated: 10,

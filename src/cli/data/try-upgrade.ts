@@ -17,7 +17,7 @@ import { KernelLoader } from "../../kernel/start/kernel-loader.ts";
 import type { UpgradeFacts } from "../../kernel/start/upgrade-facts.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { MessagesOfPeers, type RefusedMessages } from "../../observe/log/messages-of-peers.ts";
+import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import { type PendingReport, pendingOf } from "../../observe/state/pending.ts";
 import { turnsInWords, type TurnsRead } from "../../observe/log/read-turns.ts";
 import {
@@ -28,8 +28,8 @@ import {
   mostAlikeChanged,
   type ServiceChanges,
   UpgradeTurn,
-} from "../../observe/log/upgrade-changes.ts";
-import { type SuspendedFate, suspendedFates } from "../../observe/log/suspended-fates.ts";
+} from "./upgrade-changes.ts";
+import { type SuspendedFate, suspendedFates } from "./suspended-fates.ts";
 import { demandDirectory, demandSound, loadInto } from "../../observe/log/read-directory.ts";
 
 /** Of each kind of waiting work. */

@@ -6,11 +6,11 @@ import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { suspendedFateText } from "../../observe/log/suspended-fates.ts";
+import { suspendedFateText } from "./suspended-fates.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
-import type { ClassOfChanged, ServiceChanges } from "../../observe/log/upgrade-changes.ts";
+import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 export const command: CommandSpec = {
@@ -43,7 +43,7 @@ async function run(input: CommandInput): Promise<number> {
   const directory = input.arguments["DIR"]!;
   const { tryUpgrade } = await import("./try-upgrade.ts");
   const app = await loadApp(input.arguments["APP"]!);
-  await (await import("../../node/process/retired-modules.ts")).loadRetired(app);
+  await (await import("../../node/running/retired-modules.ts")).loadRetired(app);
   const trial = await whileRunning(directory, () => tryUpgrade(directory, app, input.flags["take-back"] === true));
   const { error } = trial;
   if (input.flags["json"] === true) {

@@ -11,7 +11,7 @@ import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import type { StoppedNode } from "../../node/stopped-node.ts";
-import { foreignOwner } from "../../node/process/directory-owner.ts";
+import { foreignOwner } from "../../node/operators/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
 

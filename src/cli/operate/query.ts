@@ -6,7 +6,7 @@ import { installRuntime } from "../../async/install.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { stopTracking } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/words/print-view.ts";
-import { csvLine, itemsOf, plainOf, rowsOf } from "../../observe/state/query-rows.ts";
+import { csvLine, itemsOf, plainOf, rowsOf } from "./query-rows.ts";
 import { viewOf } from "../../observe/words/view.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";

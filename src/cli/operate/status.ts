@@ -1,5 +1,5 @@
 /** `maceken status`: prints a node's state in figures. Changes nothing. */
-import { showHostPort } from "../../node/process/host-port.ts";
+import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import { ask } from "./ask.ts";

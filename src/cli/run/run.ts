@@ -6,7 +6,7 @@ import { isName } from "../../base/address.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { parseHostPort, showHostPort } from "../../node/process/host-port.ts";
+import { parseHostPort, showHostPort } from "../../transport/addresses.ts";
 import { parsePeerAddress } from "../../node/process/peer-address.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -198,7 +198,7 @@ export async function runNode(
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { startNode } = await import("../../node/start-node.ts");
   const { nodeInternals } = await import("../../node/node.ts");
-  (await import("../../node/process/watchdog.ts")).ownProcess(json);
+  (await import("../../node/watching/watchdog.ts")).ownProcess(json);
   const app = await loadApp(file);
   const onNote = notesToStderr(json);
   let fatal: ((code: number) => void) | undefined;

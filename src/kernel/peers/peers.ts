@@ -179,7 +179,7 @@ export class Peers {
   #refuse(session: Session, error: MaceKenError): void {
     const { peer, connection } = session;
     const key = peer ?? "inbound";
-    // Report each reason once: a peer that keeps trying must not fill the log. For strangers, node/process/connection-notes.ts
+    // Report each reason once: a peer that keeps trying must not fill the log. For strangers, node/watching/peer-notes.ts
     // limits how often notes are written.
     if (peer === undefined || this.#refused.get(key) !== error.code) {
       this.#kernel.note({

@@ -12,7 +12,7 @@ import { CallNumbers } from "./call-numbers.ts";
 import type { Exchange } from "./client-exchange.ts";
 import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
 import { demandKey, keyHeader } from "../http/idempotency-key.ts";
-import { methodProxy } from "../process/method-proxy.ts";
+import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 
 /**

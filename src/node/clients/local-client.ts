@@ -14,8 +14,8 @@ import { ownCopy } from "../../heap/own-copy.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
 import { askingEffects } from "../effects/asking-effects.ts";
 import { demandKey } from "../http/idempotency-key.ts";
-import { methodProxy } from "../process/method-proxy.ts";
-import { callerOf } from "../process/user.ts";
+import { methodProxy } from "./method-proxy.ts";
+import { callerOf } from "../http/user.ts";
 
 const scratch = new Writer(1024);
 

@@ -19,7 +19,7 @@ import { copyValue } from "../../turn/state/payload.ts";
 import { whileAsking } from "./asking-effects.ts";
 import { EffectPlaces } from "./effect-places.ts";
 import type { EffectWatch } from "./effect-watch.ts";
-import type { Watchdog } from "../process/watchdog.ts";
+import type { Watchdog } from "../watching/watchdog.ts";
 
 /** Time, as effects and the pauses between their tries need it. */
 export interface EffectTimers {

@@ -5,7 +5,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import { isLoopback } from "../process/host-port.ts";
+import { isLoopback } from "../../transport/addresses.ts";
 
 /** "mounted": the program has a login of its own. "local": the port is on loopback. "closed": it is not, and there is no token. */
 export type AdminAccess = "mounted" | "local" | "closed" | { readonly token: string };

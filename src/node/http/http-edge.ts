@@ -2,7 +2,7 @@
  * What HTTP requests mean, however they arrive: POST /SERVICE/METHOD becomes an external request, and its outcome the
  * answer; a message that only reads may also be asked with GET. Decides nothing about turns, keys or durability: as soon
  * as `submit` calls back, the answer may be sent (the kernel ensures K2). A client that disconnects cancels nothing. Limits
- * are in http-limits.ts, statuses in http-errors.ts, callers in http-caller.ts.
+ * are in http-limits.ts, statuses in http-errors.ts, callers in authenticate.ts.
  */
 import { boundTo } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -19,7 +19,7 @@ import { effectsHeader, effectsIn } from "../effects/asking-effects.ts";
 import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
 import { nothingAt, type AdminPages } from "./http-admin.ts";
 import { BodyMemory } from "./http-body.ts";
-import { identify } from "./http-caller.ts";
+import { identify } from "./authenticate.ts";
 import {
   ParsedBody,
   type HttpAnswer,
@@ -28,7 +28,7 @@ import {
   type MessageHeaders,
   type RefusedBody,
 } from "./http-exchange.ts";
-import { parseArguments, parsedArguments, parseText } from "./http-json.ts";
+import { parseArguments, parsedArguments, parseText } from "./json-arguments.ts";
 import { defaultHttpLimits, type HttpLimits } from "./http-limits.ts";
 import { ageHeader, decodeArgumentValues } from "./http-protocol.ts";
 import {

@@ -4,7 +4,7 @@
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
-import { nearestJson } from "./http-json.ts";
+import { nearestJson } from "./json-arguments.ts";
 
 /** All other codes are 500: the request was fine, but the node or the program was not. */
 const statuses: Partial<Record<ErrorCode, number>> = {

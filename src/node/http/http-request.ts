@@ -5,7 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { MessageHeaders } from "./http-exchange.ts";
-import { parseArguments } from "./http-json.ts";
+import { parseArguments } from "./json-arguments.ts";
 import { parseSession, sessionHeader, valueMediaType, type ClientSession } from "./http-protocol.ts";
 import { idempotencyKeyOf } from "./idempotency-key.ts";
 

@@ -1,6 +1,6 @@
 /**
  * A connection between two processes of one node on different machines. The one that asks for the node listens, and its address travels through the
- * database. Both prove with TLS that they have the node's key, and nobody else is heard. What they say is in take-over-messages.ts.
+ * database. Both prove with TLS that they have the node's key, and nobody else is heard. What they say is in conversation.ts.
  */
 import type { Socket } from "node:net";
 import { networkInterfaces } from "node:os";

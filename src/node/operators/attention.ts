@@ -14,10 +14,10 @@ import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { Attention } from "./dashboard-data.ts";
-import type { FailingHandlers } from "../process/failing-handlers.ts";
+import type { FailingHandlers } from "../watching/failing-handlers.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
-import { inSlices } from "../process/slices.ts";
-import type { TurnStopwatch, SlowTurn } from "../process/turn-stopwatch.ts";
+import { inSlices } from "./slices.ts";
+import type { TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 
 export interface Watched {
   readonly kernel: Kernel;

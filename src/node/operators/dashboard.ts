@@ -12,7 +12,7 @@ import { attentionOf, peerNames, type Watched } from "./attention.ts";
 import type { DashboardRequest, Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
 import { partOfList, type ListCommand } from "./live-lists.ts";
 import { Past, type PastQuestion } from "./past.ts";
-import { inSlices } from "../process/slices.ts";
+import { inSlices } from "./slices.ts";
 
 export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */

@@ -14,7 +14,7 @@ import { waitingCallsByStep } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { deadLetterReports, type DeadLetterReports } from "./dead-letters.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
-import { inSlices } from "../process/slices.ts";
+import { inSlices } from "./slices.ts";
 
 export type ListCommand = "dead ls" | "frames ls" | "timers ls" | "effects ls";
 

@@ -2,7 +2,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { isFingerprint } from "../../transport/identity-node.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import { parseHostPort } from "./host-port.ts";
+import { parseHostPort } from "../../transport/addresses.ts";
 
 export interface PeerAddress {
   /** Undefined if the peer connects to this node. */

@@ -10,13 +10,13 @@ import { leastMaxMessageBytes } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { accessOn, type AdminAccess } from "../http/admin-access.ts";
-import { isLoopback, parseHostPort } from "../process/host-port.ts";
+import { isLoopback, parseHostPort } from "../../transport/addresses.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { parsePeerAddress } from "../process/peer-address.ts";
-import type { StartAgain } from "../moving/predecessor.ts";
+import type { StartAgain } from "../moving/new-process.ts";
 import type { StorageOptions } from "./storage.ts";
 
 const maxDurationMs = 2 ** 31 - 1;

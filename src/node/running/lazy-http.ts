@@ -14,7 +14,7 @@ import { demandEntry, entryOf } from "../../turn/running/dispatch.ts";
 import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
 import type { MessageKind } from "../http/http-edge.ts";
 import type { Target } from "../http/http-request.ts";
-import { loadedSoon } from "../process/loaded-soon.ts";
+import { loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
 export interface LateHttpOptions

@@ -1,6 +1,6 @@
 /** Opens the socket on which a running node takes commands, from operators and from a process that takes it over. */
 import type { RunningNode } from "./running-node.ts";
-import { loadedSoon } from "../process/loaded-soon.ts";
+import { loadedSoon } from "./loaded-soon.ts";
 
 export type Commands = (request: unknown) => Promise<unknown>;
 
@@ -16,7 +16,7 @@ export async function openControl(node: RunningNode): Promise<() => Promise<void
       node.commands(),
     ]);
     const handOver = loadedSoon(
-      () => import("../moving/new-process-here.ts"),
+      () => import("../moving/old-same-machine.ts"),
       () => node.isReady,
     );
     const control = await startControlSocket(node.directory, async (request) =>

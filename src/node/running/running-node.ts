@@ -1,5 +1,5 @@
 /**
- * The node in this process, from its start to its end. Another process may have it before (predecessor.ts) and after (hand-over.ts): here is decided
+ * The node in this process, from its start to its end. Another process may have it before (new-process.ts) and after (old-process.ts): here is decided
  * who answers requests meanwhile, and why some are refused.
  */
 import { performance } from "node:perf_hooks";
@@ -19,11 +19,11 @@ import type { SubmittedRequest } from "../http/http-edge.ts";
 import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
 import { openControl, type Commands } from "./open-control.ts";
-import type { OpenedParts } from "../process/opened-parts.ts";
+import type { OpenedParts } from "./opened-parts.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { NodeStorage } from "./storage.ts";
-import type { Tracer } from "../process/tracer.ts";
-import type { TurnStopwatch } from "../process/turn-stopwatch.ts";
+import type { Tracer } from "../watching/tracer.ts";
+import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 
 const hasMoved = "another process has taken over the node";
 

@@ -11,10 +11,10 @@ import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import { collectGarbage } from "../process/memory-watch.ts";
-import type { Predecessor } from "../moving/predecessor.ts";
-import type { StandbyOptions } from "../moving/standby.ts";
-import { RenewableLock } from "../process/wait-for-directory.ts";
+import { collectGarbage } from "../watching/memory-watch.ts";
+import type { Predecessor } from "../moving/new-process.ts";
+import type { StandbyOptions } from "../moving/new-database-standby.ts";
+import { RenewableLock } from "../process/renewable-lock.ts";
 
 export interface NodeStorage {
   readonly directory: string;
@@ -72,7 +72,7 @@ export async function openStorage(
   ensureDirectory(disk, directory);
   const lock = new RenewableLock(directory);
   const old = takeOver
-    ? await (await import("../moving/take-over.ts")).TakeOver.begin(directory, lock, onNote)
+    ? await (await import("../moving/new-same-machine.ts")).TakeOver.begin(directory, lock, onNote)
     : undefined;
   if (old === undefined) await lock.take(waitMs ?? 0, onNote);
   const release = async (): Promise<void> => {
@@ -94,12 +94,12 @@ async function openDatabase(
   const [{ findDatabase, OwnedLog }, { FollowedLog }, { Standby }] = await Promise.all([
     import("../../database/owned-log.ts"),
     import("../../database/followed-log.ts"),
-    import("../moving/standby.ts"),
+    import("../moving/new-database-standby.ts"),
   ]);
   const { lock, found } = await lockWorkingDirectory(await findDatabase(url, name, waitMs ?? 0));
   const { directory } = found;
   const log = new OwnedLog(found, onNote);
-  const line = how.asks ? new (await import("../moving/owner-line.ts")).OwnerLine(directory, onNote) : undefined;
+  const line = how.asks ? new (await import("../moving/new-database-line.ts")).OwnerLine(directory, onNote) : undefined;
   const release = async (): Promise<void> => {
     await archive?.stop();
     await log.release(line?.isWanted);

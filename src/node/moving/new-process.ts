@@ -1,6 +1,6 @@
 /**
- * What the start of a node needs of the process that has the node: on this machine it is asked to end (take-over.ts), on another one a
- * standby waits for that (standby.ts).
+ * What the start of a node needs of the process that has the node: on this machine it is asked to end (new-same-machine.ts), on another one a
+ * standby waits for that (new-database-standby.ts).
  */
 import type { Outcome } from "../../base/rejection.ts";
 import type { FoundLog } from "../../driver/node-log.ts";

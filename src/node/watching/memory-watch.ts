@@ -6,7 +6,7 @@
 import { performance } from "node:perf_hooks";
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { memoryLimits, type MemoryLimits } from "./memory-limits.ts";
+import { memoryLimits, type MemoryLimits } from "../process/memory-limits.ts";
 
 const lookEveryMs = 200;
 /**

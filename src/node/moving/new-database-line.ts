@@ -1,6 +1,6 @@
 /**
  * The new process of a node whose log is in a database, as it talks to the owner of the log on another machine (decision 0049; the other side is
- * new-process-elsewhere.ts). Without a direct connection, the owner stops for it, and clients are refused until this process has begun.
+ * old-database.ts). Without a direct connection, the owner stops for it, and clients are refused until this process has begun.
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
@@ -8,9 +8,9 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { type DirectServer, listenDirectly, type MeetingPoint } from "./direct-connection.ts";
-import { LineChannel } from "../process/line-channel.ts";
+import { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
-import { answerMessage, type FromNew, type FromOld } from "./take-over-messages.ts";
+import { answerMessage, type FromNew, type FromOld } from "./conversation.ts";
 
 /** A connection on which the owner says nothing is one of several that it has tried. */
 const silentMs = 5_000;

@@ -7,12 +7,12 @@ import { delay, setTimeout } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { connectDirectly } from "./direct-connection.ts";
-import { HandOver, type NewProcess, reserve, type OldNode } from "./hand-over.ts";
-import { isLoopback, showHostPort } from "../process/host-port.ts";
-import { LineChannel } from "../process/line-channel.ts";
+import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
+import { isLoopback, showHostPort } from "../../transport/addresses.ts";
+import { LineChannel } from "./line-channel.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
-import type { FromNew, FromOld } from "./take-over-messages.ts";
+import type { FromNew, FromOld } from "./conversation.ts";
 
 /** This process still serves clients meanwhile. */
 const connectMs = 3_000;

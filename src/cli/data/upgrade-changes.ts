@@ -5,9 +5,9 @@
 import type { LogWatch } from "../../kernel/start/kernel-loader.ts";
 import type { RecordHead } from "../../kernel/records/record.ts";
 import { NodeState } from "../../turn/state/node-state.ts";
-import { type Change, type ChangedObjects, changeLine } from "../state/patch-words.ts";
-import type { TurnsRead } from "./read-turns.ts";
-import type { TurnInWords } from "./turn-words.ts";
+import { type Change, type ChangedObjects, changeLine } from "../../observe/state/patch-words.ts";
+import type { TurnsRead } from "../../observe/log/read-turns.ts";
+import type { TurnInWords } from "../../observe/log/turn-words.ts";
 
 export interface ServiceChanges {
   readonly service: string;

@@ -5,7 +5,7 @@ import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
 import { answerOf } from "./http-answer.ts";
 import type { HttpAnswer } from "./http-exchange.ts";
-import { callerOf } from "../process/user.ts";
+import { callerOf } from "./user.ts";
 
 type Identified =
   | { readonly caller: Caller }

@@ -1,7 +1,7 @@
 /**
  * The old process of a node, while a new one takes over (decision 0040). It goes on with its work until the new process is ready. Then it ends as for a
  * stop, but keeps its memory and its clients: if the new process fails before its first record is durable, this one goes on. How the two reach each other
- * is in new-process-here.ts and new-process-elsewhere.ts; the other side is in take-over.ts and owner-line.ts.
+ * is in old-same-machine.ts and old-database.ts; the other side is in new-same-machine.ts and new-database-line.ts.
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
@@ -15,9 +15,9 @@ import {
   wallMs,
 } from "../../base/timers-node.ts";
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
-import type { LineChannel } from "../process/line-channel.ts";
+import type { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
-import type { FromNew, FromOld } from "./take-over-messages.ts";
+import type { FromNew, FromOld } from "./conversation.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";

@@ -19,8 +19,8 @@ import { StandbyReads } from "../../kernel/standby-reads.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
-import type { OwnerLine } from "./owner-line.ts";
-import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./predecessor.ts";
+import type { OwnerLine } from "./new-database-line.ts";
+import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 
 /** After turns, volatile fields and the values of `persistent` are made again. If this takes long, the state is brought up to date less often. */
 const pauseFactor = 10;

@@ -7,10 +7,10 @@ import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { Conversation } from "../operators/control-socket.ts";
-import { HandOver, type NewProcess, reserve, type OldNode } from "./hand-over.ts";
-import { HandleChannel } from "../process/handle-channel.ts";
+import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
+import { HandleChannel } from "./handle-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
-import type { FromNew, FromOld } from "./take-over-messages.ts";
+import type { FromNew, FromOld } from "./conversation.ts";
 
 /** A log of this size is read in some milliseconds. */
 const shortLogBytes = 8 * 1024 * 1024;

@@ -1,5 +1,5 @@
 /**
- * The new process of a node that takes over from a running one (decision 0040; new-process-here.ts is the other side). It loads the data beside the old
+ * The new process of a node that takes over from a running one (decision 0040; old-same-machine.ts is the other side). It loads the data beside the old
  * process, tries the checks and the upgrade on a copy, and only then asks the old one to end. So the node answers nothing only while the last turns
  * are read and the first one is made durable.
  */
@@ -17,13 +17,13 @@ import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
-import { connectWithHandles, HandleChannel, type SocketHandle } from "../process/handle-channel.ts";
+import { connectWithHandles, HandleChannel, type SocketHandle } from "./handle-channel.ts";
 import { controlLine, controlPaths, untilReached } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
-import { answerMessage, type FromNew, type FromOld } from "./take-over-messages.ts";
-import { collectGarbage } from "../process/memory-watch.ts";
-import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./predecessor.ts";
-import type { RenewableLock } from "../process/wait-for-directory.ts";
+import { answerMessage, type FromNew, type FromOld } from "./conversation.ts";
+import { collectGarbage } from "../watching/memory-watch.ts";
+import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
+import type { RenewableLock } from "../process/renewable-lock.ts";
 
 /** The old process has released the lock when it says so; this is for what the system may need. */
 const lockWaitMs = 5_000;

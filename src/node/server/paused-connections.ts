@@ -4,7 +4,7 @@
  */
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
-import { handleOf, type SocketHandle } from "../process/handle-channel.ts";
+import { handleOf, type SocketHandle } from "../moving/handle-channel.ts";
 import type { PlainConnections } from "./plain-connection.ts";
 
 type Listener = (socket: Socket) => void;

@@ -1,6 +1,6 @@
 /** Reads and writes `HOST:PORT`, also `[::1]:80`. */
-import { MaceKenError } from "../../base/error.ts";
-import type { HostPort } from "../../transport/transport.ts";
+import { MaceKenError } from "../base/error.ts";
+import type { HostPort } from "./transport.ts";
 
 /** Errors: MK_USAGE, which names `what`. */
 export function parseHostPort(text: string, what: string): HostPort {
