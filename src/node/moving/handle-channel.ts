@@ -5,17 +5,7 @@
  */
 import { Socket } from "node:net";
 import { LineChannel } from "./line-channel.ts";
-
-/** A handle of Node below a socket or a server. */
-export interface SocketHandle {
-  readonly fd?: number;
-  close(): void;
-  readStart(): void;
-  readStop(): void;
-  getsockname(address: { address?: string; port?: number }): number;
-  listen?(backlog: number): number;
-  onconnection?(status: number, handle: SocketHandle): void;
-}
+import { type SocketHandle, handleOf } from "../server/paused-connections.ts";
 
 interface PipeHandle extends SocketHandle {
   open(fd: number): number;
@@ -26,10 +16,6 @@ type PipeConstructor = new (kind: number) => PipeHandle;
 
 /** The kind of a pipe that carries handles. */
 const withHandles = 2;
-
-export function handleOf(socket: object): SocketHandle | null {
-  return (socket as { readonly _handle: SocketHandle | null })._handle;
-}
 
 const withHandle = (handle: PipeHandle): Socket => new Socket({ handle, manualStart: true } as never);
 

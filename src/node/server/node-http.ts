@@ -12,7 +12,7 @@ import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
 import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { continueHttpServer, startHttpServer, type HttpServer, type SendConnection } from "./http-server.ts";
-import type { SocketHandle } from "../moving/handle-channel.ts";
+import type { SocketHandle } from "./paused-connections.ts";
 import { NodeExchange } from "./node-exchange.ts";
 
 export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOptions {

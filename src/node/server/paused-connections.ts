@@ -2,10 +2,24 @@
  * The connections of an HTTP server while its node is handed over to another process. Nothing is read from those that wait for a request, so that
  * what clients send stays in the operating system: for the other process, which gets the connections, or for this one if it goes on.
  */
+import { Socket } from "node:net";
 import type { Server } from "node:http";
-import type { Socket } from "node:net";
-import { handleOf, type SocketHandle } from "../moving/handle-channel.ts";
 import type { PlainConnections } from "./plain-connection.ts";
+
+/** A handle of Node below a socket or a server. */
+export interface SocketHandle {
+  readonly fd?: number;
+  close(): void;
+  readStart(): void;
+  readStop(): void;
+  getsockname(address: { address?: string; port?: number }): number;
+  listen?(backlog: number): number;
+  onconnection?(status: number, handle: SocketHandle): void;
+}
+
+export function handleOf(socket: object): SocketHandle | null {
+  return (socket as { readonly _handle: SocketHandle | null })._handle;
+}
 
 type Listener = (socket: Socket) => void;
 
