@@ -37,7 +37,6 @@ const sections = {
   Examples: ["examples/"],
   Changes: ["CHANGELOG.md"],
   Internals: ["ARCHITECTURE.md", "CONTRIBUTING.md", "docs/internals/", "docs/benchmarks/", "docs/paper/"],
-  Decisions: ["docs/decisions/"],
 };
 
 export const readText = (path) => readFileSync(resolve(repository, path), "utf8");

@@ -8,8 +8,8 @@ import { test } from "node:test";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { startNode, type App } from "maceken";
-import type { CommandSpec } from "#maceken/cli/command/command.js";
 import { parseCommand } from "#maceken/cli/command/parse.js";
+import { commands } from "#maceken/cli/commands.js";
 import { Folder } from "../cli/harness.ts";
 import { codeBlocks, documents, readDocument } from "../lib/markdown.ts";
 
@@ -31,7 +31,7 @@ function commandsIn(markdown: string): string[][] {
 /** What the program would say against a command; undefined when it would run. */
 async function problemOf([name = "", ...words]: string[]): Promise<string | undefined> {
   try {
-    const { command } = (await import(`#maceken/cli/${name}.js`)) as { command: CommandSpec };
+    const { command } = await commands[name]!();
     const isWhole = !words.includes("…");
     const options = Object.entries(command.options).map(([option, spec]) => [
       option,

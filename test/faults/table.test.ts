@@ -1,5 +1,5 @@
 /**
- * Goal: the table of faults in docs/internals/evidence.md tells the truth about what is tested. Method: every number is there once; every file that
+ * Goal: the table of faults in docs/internals/testing.md tells the truth about what is tested. Method: every number is there once; every file that
  * a row names has a test whose title begins with that number; what is tested does not say "not yet".
  */
 import assert from "node:assert/strict";
@@ -72,7 +72,7 @@ function problems(markdown: string): string[] {
 }
 
 test("the table of faults names all of them, and tests that there are", () => {
-  const markdown = readDocument("docs/internals/evidence.md");
+  const markdown = readDocument("docs/internals/testing.md");
   assert.deepEqual(problems(markdown), []);
   // And it would notice.
   assert.deepEqual(problems(markdown.replace("`faults/clock`", "`faults/nowhere`")), [

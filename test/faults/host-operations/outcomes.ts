@@ -1,5 +1,5 @@
 /**
- * What docs/internals/log-format.md says of a machine that refuses an operation: whether a node that was ready may end by it. Names the
+ * What docs/internals/log.md says of a machine that refuses an operation: whether a node that was ready may end by it. Names the
  * operations as the faulty file system does.
  */
 import { readDocument } from "../../lib/markdown.ts";
@@ -33,7 +33,7 @@ export function rowsOf(markdown: string): Row[] {
     .filter(({ what }) => what !== "what fails");
 }
 
-const rows = rowsOf(readDocument("docs/internals/log-format.md"));
+const rows = rowsOf(readDocument("docs/internals/log.md"));
 
 /** Rows that no operation stands for, and operations that no row speaks of. */
 export function unknownRows(): string[] {
