@@ -48,7 +48,7 @@ const knownSharedNames: readonly string[] = [];
 /** Known violations, by what they begin with, and why they are. */
 const exceptions: Readonly<Record<string, string>> = {
   "src/node/register.ts imports ../index.ts":
-    "an entry of the package like index.ts: what it loads before the loader is in place need not go through the loader (decision 0001)",
+    "an entry of the package like index.ts: what it loads before the loader is in place need not go through the loader",
   "src/testing/commonjs.ts imports ../index.ts":
     "an entry of the package, as index.ts for test runners without ES modules",
   "src/testing/commonjs.ts imports ../check/check.ts":

@@ -16,7 +16,7 @@ const million = 1_000_000;
 const bufferBytes = 16 * 1024 * 1024;
 const mustSliceMs = 2;
 const mustAuditShare = 0.02;
-/** What docs/internals/log-format.md promises ("How much space"): so many snapshots, and so many bytes beside. */
+/** What docs/internals/log.md promises ("How much space"): so many snapshots, and so many bytes beside. */
 const mustSnapshots = 5;
 const mustBytesBeside = (48 + 6 * 8) * 1024 * 1024;
 const overwritten = { objects: 100_000, bytes: 200 };

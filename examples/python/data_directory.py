@@ -1,4 +1,4 @@
-"""Reads the files of a data directory, as docs/internals/log-format.md has them."""
+"""Reads the files of a data directory, as docs/internals/log.md has them."""
 import glob
 import re
 import zlib

@@ -1,4 +1,4 @@
-"""Prints the services of a node, from its data directory: python3 state.py DIRECTORY. Written from docs/internals/heap-format.md."""
+"""Prints the services of a node, from its data directory: python3 state.py DIRECTORY. Written from docs/internals/state-format.md."""
 import copy
 import json
 import math

@@ -1,6 +1,6 @@
 """
-Prints the turns in the log of a node, and the messages that they sent: python3 turn_log.py DIRECTORY. Written from "The checkpoint record" in
-docs/internals/kernel-contract.md and "Chunks of a snapshot" in docs/internals/heap-format.md.
+Prints the turns in the log of a node, and the messages that they sent: python3 turn_log.py DIRECTORY. Written from
+docs/internals/state-format.md.
 """
 import sys
 

@@ -1,6 +1,6 @@
 /**
  * Reads messages that the program's own SQL has written to a table, for the service DatabaseMessages. It polls: NOTIFY
- * would make the program's commits wait for each other (decision 0034).
+ * would make the program's commits wait for each other (docs/internals/edge.md).
  */
 import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";

@@ -1,5 +1,5 @@
 /**
- * Goal: a version that takes a node over on another machine fails no request, and the old one goes on if it cannot begin (decision 0049). Method: both in
+ * Goal: a version that takes a node over on another machine fails no request, and the old one goes on if it cannot begin. Method: both in
  * this process, each with a working directory and ports of its own. Clients stay with the first process, as behind a balancer that has not noticed.
  */
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 /**
  * Goal: when the database of the logs was restored to an earlier time, one command lets all its nodes begin anew with their peers, wherever these are,
- * and no message is taken for an earlier one (0012). Method: two nodes in the database and one with a directory, which send each other messages.
+ * and no message is taken for an earlier one. Method: two nodes in the database and one with a directory, which send each other messages.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

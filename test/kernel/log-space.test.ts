@@ -1,5 +1,5 @@
 /**
- * Goal: the files of a node have the bound that docs/internals/log-format.md states, whatever turns throw away, and what is out of
+ * Goal: the files of a node have the bound that docs/internals/log.md states, whatever turns throw away, and what is out of
  * reach leaves the disk. Method: a heap with a log on a simulated disk, driven by the same policy as a node, at a load that writes
  * many times what is alive; the greatest sum of all files is held against the bound.
  */

@@ -330,7 +330,7 @@ const linesThat =
 export const markerRule = linesThat(markers, "has a leftover marker");
 export const wholeRunRule = linesThat(partialRuns, "leaves tests out");
 
-/** For the service library: who upgrades it has calls under way in it, and could not say who goes on in a function that has changed (decision 0016). */
+/** For the service library: who upgrades it has calls under way in it, and could not say who goes on in a function that has changed (docs/internals/service-library.md). */
 export const frameRule = linesThat(
   /\basync\s+(?:function\b|\w+\s*=>)|\basync\s*[\w$#*]*\s*[(<]/,
   "has an async function, whose calls could not outlive an upgrade",

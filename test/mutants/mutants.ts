@@ -1,5 +1,5 @@
 /**
- * Faults seeded in MaceKen itself, as edits of the built code: each breaks one promise, and must be found (docs/internals/kernel-checking.md).
+ * Faults seeded in MaceKen itself, as edits of the built code: each breaks one promise, and must be found (docs/internals/testing.md).
  * `find` must be in the file exactly once, so that a mutant that has gone stale says so.
  */
 export interface Mutant {

@@ -1,7 +1,7 @@
 /**
  * A declared world as a model that a search can explore. A state has a number for the state of each node, of each queue
  * between two nodes and of each client; an action is a turn. Under Ken the model has no crashes, because an app cannot
- * notice them (docs/decisions/0015). app-view.ts shows states to properties; breadth-first.ts and random-walk.ts decide
+ * notice them (docs/internals/testing.md). app-view.ts shows states to properties; breadth-first.ts and random-walk.ts decide
  * in which order states are explored.
  */
 import { MaceKenError } from "../../base/error.ts";

@@ -3,7 +3,7 @@
  * the object, the state is its place in the turn's list of dirty objects, otherwise a checksum for the audit. The data
  * is in three private fields, which are installed by returning the object from a base constructor, and which no program
  * can see. They take 40 bytes, because the engine makes room for three at once. A WeakMap took 3 to 5 times the memory
- * and time at 10^6 objects, and a separate object in one field took 128 bytes (docs/decisions/0004-heap.md). barrier.ts
+ * and time at 10^6 objects, and a separate object in one field took 128 bytes (docs/internals/heap.md). barrier.ts
  * decides when an object is touched; image-writer.ts writes it.
  */
 import type { Shape } from "./shapes.ts";

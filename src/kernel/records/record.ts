@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes checkpoint records. There is one for each turn, with everything that the turn changed: the input
  * consumed, the messages sent, counters, time, and the heap's patch (K1). Sequence numbers of these messages are not
- * written, because they follow from the order of the records. The layout is in docs/internals/kernel-contract.md.
+ * written, because they follow from the order of the records. The layout is in docs/internals/state-format.md.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";

@@ -1,6 +1,6 @@
 /**
  * Decides when a snapshot begins and how fast it is written, so that the size of the files is bounded
- * (docs/internals/log-format.md, "How much space"). If a snapshot has size S, the log since the last one began reaches
+ * (docs/internals/log.md, "How much space"). If a snapshot has size S, the log since the last one began reaches
  * about 2 S before the next one begins, and grows by at most about S while that is written. Writes nothing and has no
  * timer: the driver does.
  */

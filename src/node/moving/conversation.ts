@@ -1,4 +1,4 @@
-/** What the old and the new process of a node say to each other when one takes over from the other (decisions 0040 and 0049). */
+/** What the old and the new process of a node say to each other when one takes over from the other. */
 import type { Outcome } from "../../base/rejection.ts";
 import { encodeAnswer } from "../../turn/state/kept-answers.ts";
 import { copiedBytes, copyValue } from "../../turn/state/payload.ts";

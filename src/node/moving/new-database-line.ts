@@ -1,5 +1,5 @@
 /**
- * The new process of a node whose log is in a database, as it talks to the owner of the log on another machine (decision 0049; the other side is
+ * The new process of a node whose log is in a database, as it talks to the owner of the log on another machine (the other side is
  * old-database.ts). Without a direct connection, the owner stops for it, and clients are refused until this process has begun.
  */
 import type { Socket } from "node:net";

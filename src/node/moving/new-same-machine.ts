@@ -1,5 +1,5 @@
 /**
- * The new process of a node that takes over from a running one (decision 0040; old-same-machine.ts is the other side). It loads the data beside the old
+ * The new process of a node that takes over from a running one (old-same-machine.ts is the other side). It loads the data beside the old
  * process, tries the checks and the upgrade on a copy, and only then asks the old one to end. So the node answers nothing only while the last turns
  * are read and the first one is made durable.
  */

@@ -1,5 +1,5 @@
 /**
- * The new process of a node whose log is in a database, on another machine (decision 0049). It has asked for the node through the database, and this one
+ * The new process of a node whose log is in a database, on another machine. It has asked for the node through the database, and this one
  * has connected to it. Clients cannot be given to another machine, so this process passes their requests on until the load balancer has left it.
  */
 import type { Socket } from "node:net";

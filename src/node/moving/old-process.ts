@@ -1,5 +1,5 @@
 /**
- * The old process of a node, while a new one takes over (decision 0040). It goes on with its work until the new process is ready. Then it ends as for a
+ * The old process of a node, while a new one takes over. It goes on with its work until the new process is ready. Then it ends as for a
  * stop, but keeps its memory and its clients: if the new process fails before its first record is durable, this one goes on. How the two reach each other
  * is in old-same-machine.ts and old-database.ts; the other side is in new-same-machine.ts and new-database-line.ts.
  */

@@ -1,5 +1,5 @@
 /**
- * The new process of a node on the machine of the old one (decision 0040): it reads the data directory, and gets the listeners and the connections of
+ * The new process of a node on the machine of the old one: it reads the data directory, and gets the listeners and the connections of
  * the old one through the control socket.
  */
 import type { Socket } from "node:net";

@@ -1,6 +1,6 @@
 /**
  * The node's metrics in Prometheus' text format (version 0.0.4). Written without a library: it takes a dozen lines, and
- * the format has not changed in ten years (docs/decisions/0006-metrics-text.md). Changes nothing, and nothing depends
+ * the format has not changed in ten years (docs/internals/edge.md). Changes nothing, and nothing depends
  * on it.
  */
 import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
