@@ -8,6 +8,7 @@ import { app, ref, Service, type Exclusive, type Messages, type Ref } from "#mac
 import { always, call, check, world } from "#maceken/check/check.js";
 import { commitWorld } from "../../examples/two-phase-commit/world.ts";
 import { AsyncCoordinator } from "../../examples/two-phase-commit/async-coordinator.ts";
+import { appOf, Recorder } from "../lib/services.ts";
 
 test("two-phase commit with await is right in every order of its turns", async (t) => {
   for (const participants of [2, 3]) {
@@ -18,22 +19,15 @@ test("two-phase commit with await is right in every order of its turns", async (
   }
 });
 
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { pay: true };
-  pay(_who: string): boolean {
-    return true;
-  }
-}
-
 /** One seat is free. Who pays for it in between? */
 class Seats extends Service {
   static readonly messages: Messages<Seats> = { take: true };
   free = 1;
-  readonly bank: Ref<Bank> = ref<Bank>("bank/bank");
+  readonly bank: Ref<Recorder> = ref<Recorder>("bank/bank");
 
   async take(who: string): Promise<boolean> {
     if (this.free === 0) return false;
-    await this.bank.pay(who);
+    await this.bank.put(who);
     this.free--;
     return true;
   }
@@ -49,7 +43,7 @@ const seatsWorld = (Kind: typeof Seats) => {
   return world({
     nodes: {
       hall: app({ version: 1 }).service("seats", () => new Kind()),
-      bank: app({ version: 1 }).service("bank", () => new Bank()),
+      bank: appOf({ bank: Recorder }),
     },
     clients: { ann: [take("ann")], bob: [take("bob")] },
     properties: [always("no seat is sold twice", (view) => view.service<Seats>("hall/seats")!.free >= 0)],

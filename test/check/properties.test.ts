@@ -19,6 +19,7 @@ import {
 } from "#maceken/check/check.js";
 import { app, ref, Service, type Deferred, type Timer, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
+import { appOf, Recorder } from "../lib/services.ts";
 
 class Shop extends Service {
   static readonly messages: Messages<Shop> = { order: true, cancel: true };
@@ -177,21 +178,13 @@ test("calls without an answer may have happened at any time, or never", async ()
   assert.match(history.unexplained(register)!, /ann gets 0 from get\(\); possible: 1$/);
 });
 
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { pay: true };
-  readonly paid: string[] = [];
-  pay(order: string): void {
-    this.paid.push(order);
-  }
-}
-
 class Payer extends Service {
   static readonly messages: Messages<Payer> = { buy: true };
-  readonly bank: Ref<Bank> = ref<Bank>("bank/bank");
+  readonly bank: Ref<Recorder> = ref<Recorder>("bank/bank");
   buy(order: string): void {
-    this.turn.when(this.bank.pay(order), this.onPaid, order);
+    this.turn.when(this.bank.put(order), this.onPaid, order);
   }
-  private onPaid({ ok }: Outcome<void>, order: string): void {
+  private onPaid({ ok }: Outcome<number>, order: string): void {
     if (!ok) this.buy(order);
   }
 }
@@ -199,11 +192,11 @@ class Payer extends Service {
 test("a node that goes on from a backup, or from nothing, is explored where it is asked for", async () => {
   const paying = world({
     nodes: {
-      bank: app({ version: 1 }).service("bank", () => new Bank()),
+      bank: appOf({ bank: Recorder }),
       shop: app({ version: 1 }).service("shop", () => new Payer()),
     },
     clients: { ann: [call<Payer>("shop/shop").buy("shoes")] },
-    properties: [always("it is paid once", (view) => view.service<Bank>("bank/bank")!.paid.length < 2)],
+    properties: [always("it is paid once", (view) => view.service<Recorder>("bank/bank")!.got.length < 2)],
   });
   assert.equal((await check(paying)).end, "complete");
   assert.equal((await check(paying, { faults: ["lost disk"] })).end, "complete");
@@ -214,7 +207,7 @@ test("a node that goes on from a backup, or from nothing, is explored where it i
       "bank: is backed up",
       "bank: is restored from its backup",
       "shop: shop.onPaid by itself",
-      'bank: bank.pay("shoes") from shop',
+      'bank: bank.put("shoes") from shop',
     ],
   );
 });

@@ -9,18 +9,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, type Started } from "./harness.ts";
-
-const app = `import { app, ref, Service, type Messages } from "maceken";
-class Shop extends Service {
-  static readonly messages: Messages<Shop> = { order: true };
-  placed = 0;
-  order() {
-    ref<Shop>("depot/shop").order();
-    return ++this.placed;
-  }
-}
-export default app({ version: 1 }).service("shop", () => new Shop());
-`;
+import { Talker } from "../lib/services.ts";
 
 async function figure(url: string, name: string): Promise<number> {
   const page = await (await fetch(`${url}/metrics`)).text();
@@ -29,7 +18,7 @@ async function figure(url: string, name: string): Promise<number> {
 
 test("any turn comes back after the data are lost, and what peers notice is said before", async () => {
   const folder = new Folder();
-  folder.write("shop.ts", app);
+  folder.writeApp("shop.ts", { talker: Talker });
   const run = (data: string): Started =>
     folder.start([
       "run",
@@ -52,7 +41,7 @@ test("any turn comes back after the data are lost, and what peers notice is said
   while (!((await figure(url, "maceken_archive_turn")) > 0)) await delay(20);
   const turns: number[] = [];
   for (let i = 0; i < 6; i++) {
-    await call(url, "/shop/order");
+    await call(url, "/talker/tell", "depot");
     turns.push(await figure(url, "maceken_turn_durable"));
   }
   // What is left is archived at the end.
@@ -77,13 +66,13 @@ test("any turn comes back after the data are lost, and what peers notice is said
   assert.ok(!existsSync(join(folder.path, "new")));
   const restored = JSON.parse((await folder.ask("restore", "kept", "new", "--at", at, "--json")).stdout);
   assert.deepEqual(restored.peers, [{ name: "depot", calls: 0, messages: 2, since: { sent: 4, received: 0 } }]);
-  assert.equal((await folder.ask("inspect", "new", "shop.placed")).stdout, "2\n");
+  assert.equal((await folder.ask("inspect", "new", "talker.told")).stdout, "2\n");
   const last = await folder.ask("restore", "kept", "last", "--at", new Date().toISOString());
   assert.equal(last.code, 0, last.stderr);
-  assert.equal((await folder.ask("inspect", "last", "shop.placed")).stdout, "6\n");
+  assert.equal((await folder.ask("inspect", "last", "talker.told")).stdout, "6\n");
 
   const again = run("new");
-  assert.equal((await call(await again.url(), "/shop/order")).body, 3);
+  assert.equal((await call(await again.url(), "/talker/tell", "depot")).body, 3);
   await again.kill("SIGKILL");
 });
 

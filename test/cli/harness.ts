@@ -3,7 +3,7 @@
  * through a link in its node_modules.
  */
 import { fork, spawn, type ChildProcess } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const main = join(root, "dist/bundle/main.js");
 const oneProcess = fileURLToPath(new URL("one-process.mjs", import.meta.url));
+const services = fileURLToPath(new URL("../lib/services.ts", import.meta.url));
 /** They load no program, so that one process can run them again and again. */
 const asking = [
   "inspect",
@@ -78,6 +79,14 @@ export class Folder {
 
   write(name: string, text: string): void {
     writeFileSync(join(this.path, name), text);
+  }
+
+  /** Writes a program whose app is `appOf(classes)` of test/lib/services.ts. `more`: statements to run before it is made. */
+  writeApp(name: string, classes: Readonly<Record<string, new () => object>>, more = ""): void {
+    this.write("services.ts", readFileSync(services, "utf8").replace("#maceken/index.js", "maceken"));
+    const fields = Object.entries(classes).map(([service, Class]) => `${service}: services.${Class.name}`);
+    const app = `services.appOf({ ${fields.join(", ")} })`;
+    this.write(name, `import * as services from "./services.ts";\n${more}\nexport default ${app};\n`);
   }
 
   /** `prefix`: a command that runs the rest of its arguments. */

@@ -2,18 +2,11 @@
  * A node under watch, for sync-count.test.ts: answers requests one at a time and many at once, and says of each whether a sync
  * that covers it had finished before the answer. Argument: a data directory; with "stub" behind it, syncs are only pretended.
  */
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { startNode } from "#maceken/index.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { watched } from "./sync-watch.ts";
-
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true };
-  value = 0;
-  add(amount: number): number {
-    return (this.value += amount);
-  }
-}
+import { appOf, Counter } from "../lib/services.ts";
 
 export interface SyncReport {
   readonly answers: number;
@@ -31,7 +24,7 @@ if (mode === "stub") {
 }
 
 const node = await startNode({
-  app: app({ version: 1 }).service("counter", () => new Counter()),
+  app: appOf({ counter: Counter }),
   name: "counter",
   data: data!,
 });

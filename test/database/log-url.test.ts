@@ -8,11 +8,10 @@ import { pathToFileURL } from "node:url";
 import { planCommit } from "#maceken/database/commit-plan.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
 import { logTables } from "#maceken/database/tables.js";
-import { app, Service, startNode } from "maceken";
+import { startNode } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
-
-class Nothing extends Service {}
+import { appOf, Idle } from "../lib/services.ts";
 
 test("a URL names one server or several, and messages show neither user nor password", () => {
   const { ports: _, ...url } = parseLogUrl(
@@ -40,7 +39,7 @@ test("a URL names one server or several, and messages show neither user nor pass
 });
 
 test("a node has either a directory or a log in a database", async () => {
-  const none = app({ version: 1 }).service("none", () => new Nothing());
+  const none = appOf({ none: Idle });
   const log = "postgres://127.0.0.1/app";
   for (const options of [{}, { data: "data", log }, { log, durable: false }])
     await assert.rejects(startNode({ app: none, name: "a", ...options }), { code: "MK_USAGE" });

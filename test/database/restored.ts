@@ -5,27 +5,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { app, ref, Service, startNode, type MaceNode, type Messages } from "maceken";
+import { startNode, type MaceNode } from "maceken";
 import { Folder } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
+import { appOf, Recorder, Relay } from "../lib/services.ts";
 
-class Desk extends Service {
-  static readonly messages: Messages<Desk> = { put: true, tell: true, look: true };
-  got: string[] = [];
-  put(item: string): void {
-    this.got.push(item);
-  }
-  tell(node: "inner" | "outer", item: string): void {
-    ref<Desk>(`${node}/desk`).put(item);
-  }
-  look(): string[] {
-    return this.got;
-  }
-}
-const desks = app({ version: 1 }).service("desk", () => new Desk());
-type Desks = { desk: Desk };
+const desks = appOf({ desk: Recorder, relay: Relay });
+type Desks = { desk: Recorder; relay: Relay };
 
 export function testRestored(servers: () => PostgresPair): void {
   const folder = new Folder();
@@ -55,11 +43,11 @@ export function testRestored(servers: () => PostgresPair): void {
     });
     let [b, a] = (await startBoth()) as [MaceNode<Desks>, MaceNode<Desks>];
     const tell = async (item: string): Promise<void> => {
-      await a.client("desk").tell("inner", item);
-      await a.client("desk").tell("outer", item);
+      await a.client("relay").tell("inner/desk.put", item);
+      await a.client("relay").tell("outer/desk.put", item);
     };
     const has = async (node: MaceNode<Desks>, ...items: string[]): Promise<boolean> =>
-      JSON.stringify(await node.client("desk").look()) === JSON.stringify(items);
+      JSON.stringify(await node.client("desk").all()) === JSON.stringify(items);
     await tell("1");
     await until("the first message is there", async () => (await has(b, "1")) && (await has(elsewhere, "1")));
     const tables = ["maceken_nodes", "maceken_files", "maceken_pieces"];

@@ -7,11 +7,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
-import { frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
+import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { generator } from "../lib/generator.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
-import { written } from "../lib/written.ts";
+import { helloFrame, written } from "../lib/written.ts";
 
 class Desk extends Service {
   static readonly messages: Messages<Desk> = {
@@ -515,20 +515,7 @@ it("F12: a greeting that was overtaken on another connection is not taken for on
     ...kernel.step({ kind: "durable", turn: kernel.executed }, time),
   ];
   const greeting = (over: Partial<Hello>): Uint8Array =>
-    written((writer) =>
-      writeHello(writer, {
-        version: protocolVersion,
-        node: "b",
-        incarnation: "b-9",
-        knownIncarnation: "a-1",
-        received: 0,
-        consumed: 0,
-        released: 0,
-        acknowledged: 0,
-        maxMessageBytes: 1 << 24,
-        ...over,
-      }),
-    );
+    helloFrame({ node: "b", incarnation: "b-9", knownIncarnation: "a-1", ...over });
   const acknowledge = written((writer) => {
     writer.u8(frameType.acknowledgement);
     writer.uint(2);
@@ -565,19 +552,7 @@ it("F12, F14: nothing is said to a peer before it is durable that they have met,
   a.call("desk.tell", ["b", "early"]);
   const { kernel } = a;
   const time = { monotonicMs: 1e6, wallMs: test.world.nowMs };
-  const greeting = written((writer) =>
-    writeHello(writer, {
-      version: protocolVersion,
-      node: "b",
-      incarnation: "b-9",
-      knownIncarnation: "a-1",
-      received: 0,
-      consumed: 0,
-      released: 0,
-      acknowledged: 0,
-      maxMessageBytes: 1 << 24,
-    }),
-  );
+  const greeting = helloFrame({ node: "b", incarnation: "b-9", knownIncarnation: "a-1" });
   let connection = 0;
   const connect = (): KernelEffect[] => [
     ...kernel.step({ kind: "opened", connection: ++connection, key: "key of b" }, time),

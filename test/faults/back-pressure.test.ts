@@ -4,34 +4,23 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Recorder, Talker, upTo } from "../lib/services.ts";
 
 let failing = false;
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { tellMany: true, hear: true, keep: true };
-  heard: number[] = [];
-  kept: string[] = [];
-  tellMany(other: string, count: number, bytes: number) {
-    const listener = ref<Talker>(`${other}/talker`);
-    for (let i = 1; i <= count; i++) listener.hear(i, "x".repeat(bytes));
-  }
-  hear(number: number, _text: string) {
+class Picky extends Talker {
+  override hear(number: number, text: string): number {
     if (failing) throw new Error("not now");
-    this.heard.push(number);
-  }
-  keep(text: string) {
-    return this.kept.push(text);
+    return super.hear(number, text);
   }
 }
 
-const talkerApp = app({ version: 1 }).service("talker", () => new Talker()) as unknown as AppDefinition;
-const inOrder = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
+const talkerApp = appOf({ talker: Talker });
 const limits = { inboxMemoryBytes: 20_000, nodeInboxMemoryBytes: 30_000, inboxSpareBytes: 1_000, turnsPerStep: 1 };
 /** What one read may bring at once: a write of the other side. */
 const readBytes = 300_000;
@@ -49,9 +38,9 @@ describe("back-pressure", () => {
       highest = Math.max(highest, node.kernel!.channels.inboxes.heldBytes);
       paused = Math.max(paused, node.paused.size);
     };
-    a.call("talker.tellMany", ["b", 500, 10_000]);
+    a.call("talker.tell", ["b", 500, 10_000]);
     test.pass(5_000);
-    assert.deepEqual(b.service<Talker>("talker").heard, inOrder(500));
+    assert.deepEqual(b.service<Talker>("talker").heard, upTo(500));
     assert.equal(paused, 1);
     assert.ok(
       highest > limits.inboxMemoryBytes && highest < limits.inboxMemoryBytes + readBytes,
@@ -64,22 +53,22 @@ describe("back-pressure", () => {
   it("F29: a peer that is not read for long is not taken for dead, nor are we by it", () => {
     const test = new TestWorld();
     const a = test.node("a", talkerApp, ["b"]);
-    const b = test.node("b", talkerApp, [], { ...limits, retryDelaysMs: [20_000] });
+    const b = test.node("b", appOf({ talker: Picky }), [], { ...limits, retryDelaysMs: [20_000] });
     test.pass(50);
     failing = true;
-    a.call("talker.tellMany", ["b", 200, 10_000]);
+    a.call("talker.tell", ["b", 200, 10_000]);
     test.pass(45_000);
     assert.equal(b.node.paused.size, 1);
     failing = false;
     test.pass(60_000);
-    assert.deepEqual(b.service<Talker>("talker").heard, inOrder(200));
+    assert.deepEqual(b.service<Talker>("talker").heard, upTo(200));
     assert.equal(a.kernel.counters.retransmitted, 0, "the connection stood all the time");
   });
 
   it("F14: while nothing becomes durable turns stop before memory is full, then requests are held back; both go on with the first sync", () => {
     const kernel = new Kernel({
       name: "a",
-      app: talkerApp,
+      app: appOf({ recorder: Recorder }) as unknown as AppDefinition,
       peering: noPeers,
       random: () => 0,
       newIncarnation: () => "1",
@@ -103,8 +92,8 @@ describe("back-pressure", () => {
         (last = step({
           kind: "request",
           request,
-          service: "talker",
-          method: "keep",
+          service: "recorder",
+          method: "put",
           args: ["x".repeat(900)],
           via: "client",
         })),
@@ -122,7 +111,7 @@ describe("back-pressure", () => {
     ask(101);
     note(step({ kind: "durable", turn: kernel.executed }));
     assert.ok(answered.has(101));
-    assert.equal((kernel.state.services.get("talker") as Talker).kept.length, executed + 31);
+    assert.equal((kernel.state.services.get("recorder") as Recorder).got.length, executed + 31);
   });
 });
 
@@ -134,9 +123,9 @@ describe("the longest message", () => {
     const a = test.node("a", talkerApp, ["b"]);
     const b = test.node("b", talkerApp, [], { maxMessageBytes: 5_000 });
     test.pass(500);
-    assert.equal(codeOf(a.call("talker.tellMany", ["b", 1, 6_000])), "MK_TOO_LARGE");
-    assert.equal(codeOf(a.call("talker.tellMany", ["b", 1, 4_000])), "ok");
-    assert.equal(codeOf(b.call("talker.tellMany", ["a", 1, 6_000])), "MK_TOO_LARGE", "its own limit counts too");
+    assert.equal(codeOf(a.call("talker.tell", ["b", 1, 6_000])), "MK_TOO_LARGE");
+    assert.equal(codeOf(a.call("talker.tell", ["b", 1, 4_000])), "ok");
+    assert.equal(codeOf(b.call("talker.tell", ["a", 1, 6_000])), "MK_TOO_LARGE", "its own limit counts too");
     test.pass(50);
     assert.deepEqual(b.service<Talker>("talker").heard, [1]);
   });
@@ -148,7 +137,7 @@ describe("the longest message", () => {
     test.pass(500);
     b.node.staysDown = true;
     test.world.crash(b.node, "all");
-    a.call("talker.tellMany", ["b", 2, 9_000]);
+    a.call("talker.tell", ["b", 2, 9_000]);
     const options = b.node.options as { limits?: object };
     options.limits = { maxMessageBytes: 1_000 };
     b.node.staysDown = false;

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, effect, Service, type MaceKenError, type Messages } from "#maceken/index.js";
+import { effect } from "#maceken/index.js";
 import { runOf } from "#maceken/kernel/waiting/input-names.js";
 import { effectReports } from "#maceken/observe/state/effects.js";
 import type { AppDefinition } from "#maceken/service/app.js";
@@ -15,6 +15,7 @@ import { TestWorld } from "../lib/test-world.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";
 import { Supervised } from "../lib/supervised.ts";
 import { shops } from "../sim/worlds.ts";
+import { appOf, EffectUser } from "../lib/services.ts";
 
 const slips = {
   "a promise that nobody awaits": "void pause(5).then(() => { throw new Error('no analytics'); }); await pause(200);",
@@ -107,31 +108,15 @@ test("F17: an effect that only waits while its process is killed again and again
 });
 
 const effects = { mail: effect(async (_, to: string) => to) };
-class Mailer extends Service<typeof effects> {
-  static readonly messages: Messages<Mailer> = { send: true, sendOff: true };
-  outcomes: string[] = [];
-  async send(to: string): Promise<void> {
-    try {
-      this.outcomes.push(await this.turn.outside("mail", to));
-    } catch (error) {
-      this.outcomes.push((error as MaceKenError).code);
-    }
-  }
-  sendOff(to: string): void {
-    this.turn.outside("mail", to);
-  }
-}
 
 for (const [how, method, outcomes] of [
-  ["a call waits for it and gets the error", "send", ["MK_OUTSIDE_FAILED"]],
-  ["nobody waits for it", "sendOff", []],
+  ["a call waits for it and gets the error", "attempt", ["MK_OUTSIDE_FAILED"]],
+  ["nobody waits for it", "tell", []],
 ] as const) {
   test(`F17: a deadly effect is a letter that runs again under its key when an operator says so: ${how}`, () => {
     const test = new TestWorld();
     let isDeadly = true;
-    const mailer = app({ version: 1 })
-      .service("mailer", () => new Mailer())
-      .outside(effects) as unknown as AppDefinition;
+    const mailer = appOf({ mailer: EffectUser }).outside(effects) as unknown as AppDefinition;
     const a = test.node("a", mailer);
     test.pass(50);
     const shown: (string | undefined)[] = [];
@@ -141,7 +126,7 @@ for (const [how, method, outcomes] of [
       node.crashNote.write(runOf(each));
       return "all";
     };
-    a.ask(`mailer.${method}`, ["ann"]);
+    a.ask(`mailer.${method}`, ["mail", "ann"]);
     test.pass(5_000);
     assert.deepEqual(shown.slice(0, 4), [
       undefined,
@@ -151,14 +136,14 @@ for (const [how, method, outcomes] of [
     assert.equal(a.node.crashes, 6, "the first process writes nothing down");
     const { state } = a.kernel;
     assert.deepEqual([state.dead.size, state.effects.size, a.kernel.ledger.deaths.size], [1, 0, 0]);
-    assert.deepEqual(a.service<Mailer>("mailer").outcomes, outcomes);
+    assert.deepEqual(a.service<EffectUser>("mailer").answers, outcomes);
     isDeadly = false;
     const before = a.node.outside.length;
     test.world.operate(a.node, { kind: "retryDeadLetter", id: [...state.dead.keys()][0]! });
     test.pass(50);
     assert.equal(a.node.outside.length, before + 1);
     assert.equal(state.dead.size, 0);
-    assert.deepEqual(a.service<Mailer>("mailer").outcomes, outcomes, "the call has had its answer");
+    assert.deepEqual(a.service<EffectUser>("mailer").answers, outcomes, "the call has had its answer");
   });
 }
 

@@ -19,6 +19,7 @@ import { idOf } from "#maceken/heap/objects/mark.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
 import { type TestNode, TestWorld } from "../lib/test-world.ts";
+import { Relay } from "../lib/services.ts";
 
 let isBroken = true;
 const fail = (): void => {
@@ -157,22 +158,10 @@ class Vault extends Service {
 
 type Way = Exclude<keyof Till, keyof Service | "paid" | "isOpen" | "answer" | "open">;
 
-/** Asks another service, and keeps what it is told. */
-class Asker extends Service {
-  static readonly messages: Messages<Asker> = { ask: true };
-  told: Outcome<unknown> | undefined;
-  ask(to: "b/till", way: Way): void {
-    this.turn.when((ref<Till>(to) as unknown as Record<Way, () => Reply<unknown>>)[way](), this.onAnswer);
-  }
-  private onAnswer(outcome: Outcome<unknown>): void {
-    this.told = outcome;
-  }
-}
-
 const shop = app({ version: 1 })
   .service("till", () => new Till())
   .service("vault", () => new Vault())
-  .service("asker", () => new Asker())
+  .service("relay", () => new Relay())
   .outside(effects);
 
 interface Shop {
@@ -209,12 +198,12 @@ const callers: Readonly<Record<string, (shop: Shop, way: Way) => () => Outcome<u
     return () => b.answerOf(request);
   },
   "from another node": ({ a }, way) => {
-    a.ask("asker.ask", ["b/till", way]);
-    return () => a.service<Asker>("asker").told;
+    a.ask("relay.ask", [`b/till.${way}`]);
+    return () => a.service<Relay>("relay").outcomes.at(-1);
   },
   "from the same node": ({ b }, way) => {
-    b.ask("asker.ask", ["b/till", way]);
-    return () => b.service<Asker>("asker").told;
+    b.ask("relay.ask", [`b/till.${way}`]);
+    return () => b.service<Relay>("relay").outcomes.at(-1);
   },
 };
 

@@ -16,6 +16,7 @@ import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
+import { FaultyCounter, Recorder } from "../lib/services.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
@@ -38,38 +39,28 @@ test("F13: a second process refuses while the first is stopped by SIGSTOP, and s
   assert.equal((await call(await third.url(), "/bank/open", "a")).body, 3);
 });
 
-const slowStopApp = (signals: number): string => `import { app, Service, type Messages } from "maceken";
-${signals === 2 ? 'process.once("SIGTERM", () => process.kill(process.pid, "SIGTERM"));' : ""}
-export class Bank extends Service {
-  static readonly messages: Messages<Bank> = { open: true, never: true };
-  opened = 0;
-  open() { return ++this.opened; }
-  never() { this.opened++; return this.turn.deferReply(); }
-}
-export default app({ version: 1 }).service("bank", () => new Bank());
-`;
-
 test("F35: SIGTERM waits for answers under way, within bounds; a second one ends it at once; nothing durable is lost", async () => {
   const folder = new Folder();
-  let opened = 0;
+  let count = 0;
   for (const signals of [1, 2]) {
-    folder.write("bank.ts", slowStopApp(signals));
+    const secondSignal = signals === 2 ? 'process.once("SIGTERM", () => process.kill(process.pid, "SIGTERM"));' : "";
+    folder.writeApp("bank.ts", { bank: FaultyCounter }, secondSignal);
     const node = folder.start(run);
     const url = await node.url();
-    assert.deepEqual(await call(url, "/bank/open"), { status: 200, body: ++opened });
+    assert.deepEqual(await call(url, "/bank/add"), { status: 200, body: ++count });
     // An answer that does not come keeps the node from stopping at once.
-    const unanswered = call(url, "/bank/never").then(
+    const unanswered = call(url, "/bank/hang").then(
       () => "answered",
       () => "cut off",
     );
-    opened++;
-    while ((await call(url, "/bank/open")).body !== ++opened) assert.ok(opened < 100);
+    count++;
+    while ((await call(url, "/bank/add")).body !== ++count) assert.ok(count < 100);
     // It would have ended with 0 if it had waited.
     assert.equal((await node.kill("SIGTERM")).code, signals === 1 ? 0 : 128 + 15);
     await unanswered;
   }
   const node = folder.start(run);
-  assert.equal((await call(await node.url(), "/bank/open")).body, opened + 1);
+  assert.equal((await call(await node.url(), "/bank/add")).body, count + 1);
 });
 
 test("F40: nobody reads stdout and stderr, their pipes are full: turns go on", async () => {
@@ -282,21 +273,11 @@ function mountSmall(): { readonly path: string; readonly refused: string | false
 }
 const small = mountSmall();
 
-const greedyApp = `import { app, Service, type Messages } from "maceken";
-export class Store extends Service {
-  static readonly messages: Messages<Store> = { keep: true, count: true };
-  kept: string[] = [];
-  keep(text: string) { return this.kept.push(text); }
-  count() { return this.kept.length; }
-}
-export default app({ version: 1 }).service("store", () => new Store());
-`;
-
 test("F08: a full disk: requests are held back with a reason, what was answered stays, and work goes on once there is space", {
   skip: small.refused,
 }, async () => {
   const folder = new Folder();
-  folder.write("store.ts", greedyApp);
+  folder.writeApp("store.ts", { store: Recorder });
   const filler = join(small.path, "filler");
   const args = ["run", "store.ts", "--name", "store", "--data", join(small.path, "data"), "--http", "0"];
   const node = folder.start(args);
@@ -306,7 +287,7 @@ test("F08: a full disk: requests are held back with a reason, what was answered 
   let kept = 0;
   let held: { status: number; body: any } | undefined;
   for (let i = 0; i < 500 && held === undefined; i++) {
-    const answer = await call(url, "/store/keep", text);
+    const answer = await call(url, "/store/put", text);
     if (answer.status === 200) kept = answer.body as number;
     else held = answer;
   }
@@ -319,7 +300,7 @@ test("F08: a full disk: requests are held back with a reason, what was answered 
   rmSync(filler);
   let again: { status: number; body: any } | undefined;
   await until("there is space", async () => {
-    again = await call(url, "/store/keep", "small");
+    again = await call(url, "/store/put", "small");
     return again.status === 200;
   });
   assert.equal(again?.body, kept + 1, node.stderr);

@@ -8,6 +8,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
+import { upTo } from "../lib/services.ts";
 
 class Talker extends Service {
   static readonly messages: Messages<Talker> = {
@@ -82,7 +83,6 @@ class Talker extends Service {
 const limits = { outboxQuotaBytes: 20_000, retryDelaysMs: [1] };
 const softBytes = 10_000;
 const talker = (other: string) => app({ version: 1 }).service("talker", () => new Talker(other));
-const inOrder = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
 
 function world() {
   const test = new TestWorld();
@@ -132,7 +132,7 @@ describe("a peer that never acknowledges", () => {
     test.pass(5_000);
     assert.equal(a.call("talker.tell", [900], { key: "kept" }).value, taken + 1);
     test.pass(5_000);
-    assert.deepEqual(b.service<Talker>("talker").heard, inOrder(taken + 1));
+    assert.deepEqual(b.service<Talker>("talker").heard, upTo(taken + 1));
     assert.match(a.node.notes.at(-1)!.message, /accepted again/);
   });
 
@@ -144,7 +144,7 @@ describe("a peer that never acknowledges", () => {
     assert.deepEqual(a.service<Talker>("talker").refused, ["MK_OUTBOX_FULL"]);
     back(test, b);
     test.pass(10_000);
-    assert.deepEqual(b.service<Talker>("talker").heard, inOrder(fitted));
+    assert.deepEqual(b.service<Talker>("talker").heard, upTo(fitted));
   });
 
   it("F28: leaves what the node has taken on the other half: a call that waited sends, and is answered", () => {
@@ -158,7 +158,7 @@ describe("a peer that never acknowledges", () => {
     const { length } = a.kernel.channels.get("b")!.outbox;
     back(test, b);
     test.pass(5_000);
-    assert.deepEqual(b.service<Talker>("talker").heard, inOrder(length));
+    assert.deepEqual(b.service<Talker>("talker").heard, upTo(length));
   });
 
   it("F28: lets a call that waited stay where it was while the whole quota is used, and go on when there is room", () => {
@@ -172,7 +172,7 @@ describe("a peer that never acknowledges", () => {
     back(test, b);
     test.pass(5_000);
     assert.deepEqual(a.answerOf(waiting), { ok: true, value: fitted + 1 });
-    assert.deepEqual(b.service<Talker>("talker").heard, inOrder(fitted + 1));
+    assert.deepEqual(b.service<Talker>("talker").heard, upTo(fitted + 1));
   });
 
   it("lets requests wait at the peer that sends them while a node has no memory for them; answers are heard", () => {
@@ -187,7 +187,7 @@ describe("a peer that never acknowledges", () => {
     assert.deepEqual(b.service<Talker>("talker").heard, []);
     test.world.lackMemory(b.node, undefined);
     test.pass(50);
-    assert.deepEqual(b.service<Talker>("talker").heard, inOrder(5));
+    assert.deepEqual(b.service<Talker>("talker").heard, upTo(5));
     assert.equal(b.value("talker.heardCount"), 5);
   });
 
@@ -202,7 +202,7 @@ describe("a peer that never acknowledges", () => {
     back(test, b);
     test.pass(5_000);
     const { heard } = b.service<Talker>("talker");
-    assert.deepEqual(heard, inOrder(heard.length));
+    assert.deepEqual(heard, upTo(heard.length));
     assert.ok(heard.length > told, "what could not be sent was tried again when there was room");
     assert.equal(a.kernel.state.dead.size, 0);
     assert.ok(a.kernel.channels.get("b")!.outbox.weightBytes <= softBytes);
@@ -223,7 +223,7 @@ describe("a peer that never acknowledges", () => {
     for (const node of [a, b]) {
       const { heard } = node.service<Talker>("talker");
       assert.ok(heard.length > 10);
-      assert.deepEqual(heard, inOrder(heard.length));
+      assert.deepEqual(heard, upTo(heard.length));
       assert.equal(node.kernel.outboxes.crowded.size, 0);
     }
     assert.equal(b.service<Talker>("talker").answers, 1);

@@ -16,10 +16,10 @@ import {
   type Ref,
 } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
-import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
+import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/state/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { written } from "../lib/written.ts";
+import { helloFrame, written } from "../lib/written.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
 
@@ -235,19 +235,7 @@ test("F29: a flood of one peer lets the others' messages come round, turn by tur
   const { kernel } = a;
   const time = { monotonicMs: 1e6, wallMs: test.world.nowMs };
   const hello = (peer: string, count: number): Uint8Array =>
-    written((writer) =>
-      writeHello(writer, {
-        version: protocolVersion,
-        node: peer,
-        incarnation: `${peer}-9`,
-        knownIncarnation: "a-1",
-        received: 0,
-        consumed: 0,
-        released: count,
-        acknowledged: 0,
-        maxMessageBytes: 1 << 24,
-      }),
-    );
+    helloFrame({ node: peer, incarnation: `${peer}-9`, knownIncarnation: "a-1", released: count });
   const step = (input: Parameters<typeof kernel.step>[0]): void => {
     kernel.step(input, time);
     kernel.step({ kind: "durable", turn: kernel.executed }, time);

@@ -10,15 +10,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, ref, Service, startNode, type MaceNode, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import { startNode, type MaceNode } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
+import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import { TestWorld } from "../lib/test-world.ts";
 import { UnrulyProxy, type Weather } from "../lib/unruly-proxy.ts";
 import { Folder } from "../cli/harness.ts";
-import { written } from "../lib/written.ts";
+import { helloFrame, written } from "../lib/written.ts";
 import { until } from "../lib/until.ts";
+import { appOf, Talker, upTo } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-network-"));
 const ends: (() => Promise<void>)[] = [];
@@ -28,44 +29,17 @@ after(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-class Sink extends Service {
-  static readonly messages: Messages<Sink> = { put: true, got: true };
-  numbers: number[] = [];
-  put(number: number): number {
-    return this.numbers.push(number);
-  }
-  got(): number[] {
-    return this.numbers;
-  }
-}
-
-class Source extends Service {
-  static readonly messages: Messages<Source> = { send: true, answered: true };
-  sink: Ref<Sink> = ref<Sink>("b/sink");
-  sent = 0;
-  answers: unknown[] = [];
-  send(count: number): void {
-    for (let i = 0; i < count; i++) this.turn.when(this.sink.put(++this.sent), this.onPut);
-  }
-  private onPut(outcome: Outcome<number>): void {
-    this.answers.push(outcome.ok ? outcome.value : outcome.error.message);
-  }
-  answered(): unknown[] {
-    return this.answers;
-  }
-}
-
-const sourceApp = () => app({ version: 1 }).service("source", () => new Source());
-const sinkApp = () => app({ version: 1 }).service("sink", () => new Sink());
-const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
+const talkerApp = appOf({ talker: Talker });
+const answersOf = async (node: MaceNode<{ talker: Talker }>): Promise<unknown[]> =>
+  (await node.client("talker").look()).answers;
 
 test("F24: single bytes, resets in the middle of frames, delays, one way silent or both: each message once and in order, all of them once it is over", async () => {
   let port = 0;
   const proxy = new UnrulyProxy(() => port);
   const address = `127.0.0.1:${await proxy.listen()}`;
-  const startSink = async (): Promise<MaceNode<{ sink: Sink }>> => {
+  const startSink = async (): Promise<MaceNode<{ talker: Talker }>> => {
     const node = await startNode({
-      app: sinkApp(),
+      app: talkerApp,
       name: "b",
       data: join(root, "b"),
       listen: "127.0.0.1:0",
@@ -76,15 +50,15 @@ test("F24: single bytes, resets in the middle of frames, delays, one way silent 
   };
   let b = await startSink();
   port = b.address.listen!.port;
-  const a = await startNode({ app: sourceApp(), name: "a", data: join(root, "a"), peers: { b: address } });
+  const a = await startNode({ app: talkerApp, name: "a", data: join(root, "a"), peers: { b: address } });
   ends.push(
     () => a.stop(),
     () => proxy.close(),
   );
   let sent = 0;
-  const answered = async (): Promise<number> => (await a.client("source").answered()).length;
+  const answered = async (): Promise<number> => (await answersOf(a)).length;
   const send = async (): Promise<void> => {
-    await a.client("source").send(50);
+    await a.client("talker").ask("b", 50);
     sent += 50;
   };
   await send();
@@ -123,26 +97,13 @@ test("F24: single bytes, resets in the middle of frames, delays, one way silent 
   proxy.cut();
   // How soon it dials again is Dialling's, whose test shows that no delay grows; here only that nothing stays away.
   await until("everything is answered", async () => (await answered()) === sent);
-  assert.deepEqual(await b.client("sink").got(), upTo(sent));
-  assert.deepEqual(await a.client("source").answered(), upTo(sent));
+  assert.deepEqual((await b.client("talker").look()).heard, upTo(sent));
+  assert.deepEqual(await answersOf(a), upTo(sent));
   assert.equal(nodeInternals(a).kernel.channels.get("b")!.outbox.length, 0);
 });
 
 const hello = (over: Partial<Hello> = {}): Uint8Array =>
-  written((writer) =>
-    writeHello(writer, {
-      version: protocolVersion,
-      node: "b",
-      incarnation: "b-9",
-      knownIncarnation: "a-1",
-      received: 0,
-      consumed: 0,
-      released: 0,
-      acknowledged: 0,
-      maxMessageBytes: 1 << 24,
-      ...over,
-    }),
-  );
+  helloFrame({ node: "b", incarnation: "b-9", knownIncarnation: "a-1", ...over });
 const numbered = (type: number, number: number): Uint8Array =>
   written((writer) => {
     writer.u8(type);
@@ -152,8 +113,8 @@ const numbered = (type: number, number: number): Uint8Array =>
 /** A simulated node with a connection to b that this test speaks on. */
 function spoken() {
   const test = new TestWorld();
-  const a = test.node("a", sourceApp());
-  test.node("b", sinkApp());
+  const a = test.node("a", talkerApp);
+  test.node("b", talkerApp);
   test.pass(20);
   const { kernel } = a;
   let monotonicMs = 1e6;
@@ -187,7 +148,7 @@ const transmitted = (effects: KernelEffect[]): number =>
 test("F24: a half-open connection is asked for a sign of life and given up; the next one sends what was not acknowledged", () => {
   const { a, kernel, frames, open, pass, step } = spoken();
   frames(hello());
-  step({ kind: "request", request: 1, service: "source", method: "send", args: [3], via: "client" });
+  step({ kind: "request", request: 1, service: "talker", method: "ask", args: ["b", 3], via: "client" });
   assert.equal(kernel.channels.get("b")!.outbox.length, 3);
   assert.equal(transmitted(pass(1_000)), 0, "nothing is sent twice on one connection");
   assert.ok(transmitted(pass(5_000)) > 0, "a ping");
@@ -211,17 +172,17 @@ test("F30: gaps, acknowledgements of what was never sent, and a node's own frame
     ["a greeting that acknowledges too much", () => [hello({ consumed: 4, received: 4, knownIncarnation: "a-1" })]],
   ] as const) {
     const { a, kernel, frames, step } = spoken();
-    step({ kind: "request", request: 1, service: "source", method: "send", args: [3], via: "client" });
+    step({ kind: "request", request: 1, service: "talker", method: "ask", args: ["b", 3], via: "client" });
     const { executed } = kernel;
     assert.ok(closes(frames(...make())), what);
     assert.equal(kernel.executed, executed, `${what}: no turn`);
     const { outbox, received, acknowledged } = kernel.channels.get("b")!;
     assert.deepEqual([outbox.length, received, acknowledged], [3, 0, 0], what);
-    assert.deepEqual(a.service<Source>("source").answers, [], what);
+    assert.deepEqual(a.service<Talker>("talker").answers, [], what);
   }
   // Whatever the node writes comes back to it, frame by frame.
   const { a, kernel, frames, step, open } = spoken();
-  step({ kind: "request", request: 1, service: "source", method: "send", args: [3], via: "client" });
+  step({ kind: "request", request: 1, service: "talker", method: "ask", args: ["b", 3], via: "client" });
   const said = frames(hello()).flatMap((effect) => (effect.kind === "transmit" ? [effect.bytes] : []));
   const own = said.flatMap((bytes) => {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -233,55 +194,46 @@ test("F30: gaps, acknowledgements of what was never sent, and a node's own frame
   assert.equal(own.length, 5, "a greeting, the word that unknown frames are skipped, and three messages");
   open();
   assert.ok(closes(frames(...own)));
-  assert.deepEqual([a.service<Source>("source").sent, a.service<Source>("source").answers], [3, []]);
+  assert.deepEqual(a.service<Talker>("talker").look(), { told: 3, heard: [], answers: [] });
   assert.equal(kernel.channels.get("b")!.outbox.length, 3);
 });
 
 test("F12: a peer that comes back from an old backup is noticed and quarantined, loudly; others are not affected", () => {
   const test = new TestWorld();
-  const a = test.node("a", sourceApp(), ["b"]);
-  const b = test.node("b", sinkApp());
-  const other = test.node(
-    "c",
-    app({ version: 1 }).service("source", () => new Source()),
-    ["b"],
-  );
+  const a = test.node("a", talkerApp, ["b"]);
+  const b = test.node("b", talkerApp);
+  const other = test.node("c", talkerApp, ["b"]);
   test.pass(50);
-  a.call("source.send", [2]);
+  a.call("talker.ask", ["b", 2]);
   test.pass(500);
   const backup = [...b.node.durable];
-  a.call("source.send", [3]);
+  a.call("talker.ask", ["b", 3]);
   test.pass(500);
-  assert.deepEqual(b.value("sink.got"), upTo(5));
+  assert.deepEqual(b.service<Talker>("talker").heard, upTo(5));
   test.world.crash(b.node, "none");
   b.node.durable.splice(0, Infinity, ...backup);
   test.world.start(b.node);
-  a.call("source.send", [1]);
-  other.call("source.send", [1]);
+  a.call("talker.ask", ["b", 1]);
+  other.call("talker.ask", ["b", 1]);
   test.pass(5_000);
   assert.ok(
     a.node.notes.some(({ code, level }) => code === "MK_PEER_ROLLED_BACK" && level !== "info"),
     "loudly",
   );
   // Number 6 would be consumed where 3, 4 and 5 are missing.
-  assert.deepEqual(b.value("sink.got"), [1, 2, 1], "what a sent is not handled out of order, what c sent is");
+  assert.deepEqual(
+    b.service<Talker>("talker").heard,
+    [1, 2, 1],
+    "what a sent is not handled out of order, what c sent is",
+  );
   assert.equal(a.kernel.channels.get("b")!.outbox.length, 1, "what was not acknowledged is kept");
-  assert.deepEqual(a.service<Source>("source").answers, upTo(5));
-  assert.equal(other.service<Source>("source").answers.length, 1);
+  assert.deepEqual(a.service<Talker>("talker").answers, upTo(5));
+  assert.equal(other.service<Talker>("talker").answers.length, 1);
 });
-
-const quietApp = `import { app, Service, type Messages } from "maceken";
-export class Sink extends Service {
-  static readonly messages: Messages<Sink> = { put: true };
-  numbers: number[] = [];
-  put(number: number) { return this.numbers.push(number); }
-}
-export default app({ version: 1 }).service("sink", () => new Sink());
-`;
 
 test("F27, F25: 1,000 connections that never finish their handshake, and others that send rubbish, end by themselves; a peer does not notice", async () => {
   const folder = new Folder();
-  folder.write("sink.ts", quietApp);
+  folder.writeApp("sink.ts", { talker: Talker });
   const child = folder.start([
     "run",
     "sink.ts",
@@ -296,14 +248,14 @@ test("F27, F25: 1,000 connections that never finish their handshake, and others 
   ]);
   const port = Number((await child.until(/peers on 127\.0\.0\.1:(\d+)/))[1]);
   const a = await startNode({
-    app: sourceApp(),
+    app: talkerApp,
     name: "a",
     data: join(root, "patient"),
     peers: { b: `127.0.0.1:${port}` },
   });
   ends.push(() => a.stop());
-  await a.client("source").send(1);
-  await until("the peer talks", async () => (await a.client("source").answered()).length === 1);
+  await a.client("talker").ask("b", 1);
+  await until("the peer talks", async () => (await answersOf(a)).length === 1);
   const hellos: readonly Uint8Array[] = [
     new Uint8Array(0),
     Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 252]),
@@ -326,13 +278,13 @@ test("F27, F25: 1,000 connections that never finish their handshake, and others 
     if (i % 100 === 0) await delay(1);
   }
   await until("many are open at once", () => open > 200);
-  await a.client("source").send(20);
-  await until("the peer is served meanwhile", async () => (await a.client("source").answered()).length === 21);
+  await a.client("talker").ask("b", 20);
+  await until("the peer is served meanwhile", async () => (await answersOf(a)).length === 21);
   assert.ok(open > 0, "without a wait for those that say nothing");
   await until("all are closed by the node", () => open <= 0 && sockets.every((socket) => socket.destroyed));
-  await a.client("source").send(1);
-  await until("the peer is served afterwards", async () => (await a.client("source").answered()).length === 22);
-  assert.deepEqual(await a.client("source").answered(), upTo(22));
+  await a.client("talker").ask("b", 1);
+  await until("the peer is served afterwards", async () => (await answersOf(a)).length === 22);
+  assert.deepEqual(await answersOf(a), upTo(22));
   assert.ok(child.stderr.split("\n").length < 50, "knocking does not fill the log");
   assert.equal((await child.kill("SIGTERM")).code, 0);
 });

@@ -7,30 +7,15 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { app, ref, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
+import { Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { appOf, Talker } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-away-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-class Teller extends Service {
-  static readonly messages: Messages<Teller> = { tell: true, tellMany: true, count: true };
-  listener: Ref<Listener> = ref<Listener>("far/listener");
-  told = 0;
-  tell(text: string) {
-    this.listener.hear(++this.told, text);
-    return this.told;
-  }
-  count() {
-    return this.told;
-  }
-  tellMany(count: number, text: string) {
-    for (let i = 0; i < count; i++) this.tell(text);
-    return this.told;
-  }
-}
-
+/** Hears what a talker hears, but keeps no list: each of 30,000 turns would write it to the log. */
 class Listener extends Service {
   static readonly messages: Messages<Listener> = { hear: true, heardCount: true };
   last = 0;
@@ -44,16 +29,15 @@ class Listener extends Service {
   }
 }
 
-const tellerApp = app({ version: 1 }).service("teller", () => new Teller());
-const listenerApp = app({ version: 1 }).service("listener", () => new Listener());
+const talkerApp = appOf({ talker: Talker });
+const listenerApp = appOf({ talker: Listener });
 const quotaBytes = 4 * 1024 * 1024;
-const text = "x".repeat(4000);
 
 test("F28: requests that send to a peer that is away get 503, no others do, and they are taken when it has caught up", async () => {
   const [port] = await freePorts(1);
-  const start = (): Promise<MaceNode<{ teller: Teller }>> =>
+  const start = (): Promise<MaceNode<{ talker: Talker }>> =>
     startNode({
-      app: tellerApp,
+      app: talkerApp,
       name: "near",
       data: join(root, "near"),
       peers: { far: `127.0.0.1:${port}` },
@@ -62,10 +46,10 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
     });
   const tell = async (node: MaceNode<unknown>): Promise<Response> => {
     const { port: http } = node.address.http!;
-    return fetch(`http://127.0.0.1:${http}/teller/tell`, {
+    return fetch(`http://127.0.0.1:${http}/talker/tell`, {
       method: "POST",
       headers: { "content-type": "application/json" },
-      body: JSON.stringify([text]),
+      body: JSON.stringify(["far", 1, 4000]),
     });
   };
   let near = await start();
@@ -80,7 +64,7 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
   assert.ok(Number(refused.headers.get("retry-after")) > 0);
   const { code, message, remedy } = (await refused.json()) as { code: string; message: string; remedy: string };
   assert.equal(code, "MK_OUTBOX_FULL");
-  assert.match(message, /^far\/listener.hear: too many messages are waiting for far, which has not acknowledged them$/);
+  assert.match(message, /^far\/talker.hear: too many messages are waiting for far, which has not acknowledged them$/);
   assert.match(remedy, /peers forget/);
   const get = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${near.address.http!.port}/${path}`);
   assert.equal(
@@ -89,7 +73,7 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
     "or Kubernetes would take the name away by which the peer finds this node",
   );
   assert.match(await (await get("metrics")).text(), /^maceken_held_back 1$/m);
-  assert.equal(await near.client("teller").count(), taken, "who sends nothing there is answered");
+  assert.equal((await near.client("talker").look()).told, taken, "who sends nothing there is answered");
   const waiting = nodeInternals(near).kernel.channels.get("far")!.outbox.weightBytes;
   assert.ok(waiting > quotaBytes / 2 && waiting < quotaBytes, `${waiting} bytes wait`);
 
@@ -104,9 +88,9 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
     accept: "any",
   });
   const until = Date.now() + 20_000;
-  while (Date.now() < until && (await far.client("listener").heardCount()).last < taken)
+  while (Date.now() < until && (await far.client("talker").heardCount()).last < taken)
     await new Promise((resolve) => setTimeout(resolve, 20));
-  assert.deepEqual(await far.client("listener").heardCount(), { last: taken, inOrder: true });
+  assert.deepEqual(await far.client("talker").heardCount(), { last: taken, inOrder: true });
   let again = await tell(near);
   for (; again.status === 503 && Date.now() < until; again = await tell(near))
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -119,11 +103,11 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
 test("F28: what waits costs little memory, stays over a restart, and is removed from the disk when the peer has it", async () => {
   const [port] = await freePorts(1);
   const data = join(root, "near with much");
-  const start = () => startNode({ app: tellerApp, name: "near", data, peers: { far: `127.0.0.1:${port}` } });
+  const start = () => startNode({ app: talkerApp, name: "near", data, peers: { far: `127.0.0.1:${port}` } });
   const blocks = (): number => readdirSync(data).filter((name) => name.startsWith("outbox-")).length;
   let near = await start();
   const count = 30_000;
-  for (let told = 0; told < count; ) told = await near.client("teller").tellMany(250, "y".repeat(1000));
+  for (let told = 0; told < count; ) told = await near.client("talker").tell("far", 250, 1000);
   const boundBytes = 8 * 1024 * 1024;
   const outboxOf = (node: object) => nodeInternals(node).kernel.channels.get("far")!.outbox;
   assert.equal(outboxOf(near).length, count);
@@ -131,7 +115,7 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
   assert.ok(blocks() >= 20, `${blocks()} blocks`);
   await nodeInternals(near).snapshot();
   assert.ok(outboxOf(near).memoryBytes < boundBytes / 4, "before a snapshot most of the rest goes out too");
-  await near.client("teller").tellMany(10, "z");
+  await near.client("talker").tell("far", 10, 1);
   await near.stop();
   near = await start();
   assert.equal(outboxOf(near).length, count + 10);
@@ -146,10 +130,10 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
   const until = Date.now() + 60_000;
   while (
     Date.now() < until &&
-    ((await far.client("listener").heardCount()).last < count + 10 || outboxOf(near).length > 0)
+    ((await far.client("talker").heardCount()).last < count + 10 || outboxOf(near).length > 0)
   )
     await new Promise((resolve) => setTimeout(resolve, 20));
-  assert.deepEqual(await far.client("listener").heardCount(), { last: count + 10, inOrder: true });
+  assert.deepEqual(await far.client("talker").heardCount(), { last: count + 10, inOrder: true });
   assert.equal(outboxOf(near).length, 0);
   // Files are removed in the background.
   for (; Date.now() < until && blocks() > 0; await new Promise((resolve) => setTimeout(resolve, 20)))

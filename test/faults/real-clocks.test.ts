@@ -6,36 +6,24 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { call, Folder } from "../cli/harness.ts";
+import { Clock, Counter } from "../lib/services.ts";
 
-const alarms = `import { app, Service, type Messages } from "maceken";
-export class Alarms extends Service {
-  static readonly messages: Messages<Alarms> = { set: true, every: true, look: true, add: true };
-  fired: string[] = [];
-  ticks: number[] = [];
-  total = 0;
-  set(name: string, ms: number) { this.turn.schedule(this.ring, ms, name); }
-  every(ms: number) { this.turn.every(this.tick, ms); }
-  private ring(name: string) { this.fired.push(name); }
-  private tick() { this.ticks.push(this.turn.now()); }
-  add() { return ++this.total; }
-  look() { return { now: this.turn.now(), fired: this.fired, ticks: this.ticks }; }
-}
-export default app({ version: 1 }).service("alarms", () => new Alarms());
-`;
 const run = ["run", "alarms.ts", "--name", "alarms", "--data", "data", "--http", "0"];
 const hour = 3_600_000;
 
-interface Look {
-  readonly now: number;
-  readonly fired: string[];
-  readonly ticks: number[];
+/** The node's time, the timers that have fired once, and when the periodic one has. */
+async function look(url: string): Promise<{ now: number; fired: string[]; ticks: number[] }> {
+  const { now, fired }: ReturnType<Clock["look"]> = (await call(url, "/alarms/look")).body;
+  return {
+    now,
+    fired: fired.flatMap(({ name }) => (name === "tick" ? [] : name)),
+    ticks: fired.flatMap(({ name, at }) => (name === "tick" ? at : [])),
+  };
 }
-
-const look = async (url: string): Promise<Look> => (await call(url, "/alarms/look")).body;
 
 test("F23: the machine's clock is behind at some starts: no timer fires early, now() is right, a key holds, and a note says what is wrong", async () => {
   const folder = new Folder();
-  folder.write("alarms.ts", alarms);
+  folder.writeApp("alarms.ts", { alarms: Clock, counter: Counter });
   folder.write(
     "clock.mjs",
     `import { readFileSync } from "node:fs";
@@ -47,8 +35,8 @@ test("F23: the machine's clock is behind at some starts: no timer fires early, n
     folder.write("off", String(off));
     const node = folder.start(run, { NODE_OPTIONS: "--import ./clock.mjs" });
     const url = await node.url();
-    if (index === 0) await call(url, "/alarms/set", "half an hour", hour / 2);
-    const answer = await fetch(`${url}/alarms/add`, { method: "POST", headers, body: "[]" });
+    if (index === 0) await call(url, "/alarms/schedule", hour / 2, "half an hour");
+    const answer = await fetch(`${url}/counter/add`, { method: "POST", headers, body: "[]" });
     assert.equal(await answer.text(), "1");
     const { now, fired } = await look(url);
     assert.deepEqual(fired, []);
@@ -63,13 +51,13 @@ test("F23: a process that was suspended: what was due meanwhile fires at once an
   skip: process.platform === "win32",
 }, async () => {
   const folder = new Folder();
-  folder.write("alarms.ts", alarms);
+  folder.writeApp("alarms.ts", { alarms: Clock, counter: Counter });
   const node = folder.start(run);
   const url = await node.url();
   const periodMs = 500;
   await call(url, "/alarms/every", periodMs);
-  await call(url, "/alarms/set", "meanwhile", 1_000);
-  await call(url, "/alarms/set", "later", 60_000);
+  await call(url, "/alarms/schedule", 1_000, "meanwhile");
+  await call(url, "/alarms/schedule", 60_000, "later");
   node.child.kill("SIGSTOP");
   const stoppedAt = Date.now();
   await delay(4_000);

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, ref, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
+import { startNode, type MaceNode } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { DiskError } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
@@ -17,6 +17,7 @@ import { call, Folder } from "../cli/harness.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
+import { appOf, Recorder, Relay } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-storage-"));
 const running = new Set<LedgerNode>();
@@ -25,22 +26,8 @@ after(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-class Ledger extends Service {
-  static readonly messages: Messages<Ledger> = { enter: true, entries: true, tell: true };
-  lines: number[] = [];
-  enter(line: number): number {
-    return this.lines.push(line);
-  }
-  entries(): number[] {
-    return this.lines;
-  }
-  /** One-way: nothing comes back but the acknowledgement. */
-  tell(node: string, line: number): void {
-    (ref<Ledger>(`${node}/ledger` as "b/ledger") as Ref<Ledger>).enter(line);
-  }
-}
-type LedgerNode = MaceNode<{ ledger: Ledger }>;
-const ledgerApp = () => app({ version: 1 }).service("ledger", () => new Ledger());
+type LedgerNode = MaceNode<{ ledger: Recorder; relay: Relay }>;
+const ledgerApp = appOf({ ledger: Recorder, relay: Relay });
 
 test("F07: a sync that fails, once or for ever, stops the node: nothing of it or after it is acknowledged, and the next start goes on", async () => {
   const { sync, syncNow } = NodeDisk.prototype;
@@ -48,14 +35,14 @@ test("F07: a sync that fails, once or for ever, stops the node: nothing of it or
     const data = join(root, `sick-${failures}`);
     const fatal: unknown[] = [];
     const node = await startNode({
-      app: ledgerApp(),
+      app: ledgerApp,
       name: "a",
       data,
       http: "127.0.0.1:0",
       onFatal: (error) => void fatal.push(error),
     });
     const ledger = node.client("ledger");
-    assert.equal(await ledger.enter(1), 1);
+    assert.equal(await ledger.put(1), 1);
     let left = failures;
     let answered = 0;
     try {
@@ -68,7 +55,7 @@ test("F07: a sync that fails, once or for ever, stops the node: nothing of it or
         throw new DiskError("EIO", "sync", file.path);
       };
       const asked = [2, 3, 4, 5].map((line) =>
-        ledger.enter(line).then(
+        ledger.put(line).then(
           () => void answered++,
           () => {},
         ),
@@ -76,7 +63,7 @@ test("F07: a sync that fails, once or for ever, stops the node: nothing of it or
       while (fatal.length === 0) await delay(5);
       for (const line of [6, 7])
         asked.push(
-          ledger.enter(line).then(
+          ledger.put(line).then(
             () => void answered++,
             () => {},
           ),
@@ -94,14 +81,14 @@ test("F07: a sync that fails, once or for ever, stops the node: nothing of it or
       "told once",
     );
     assert.equal(answered, 0, "what came with the failing sync and after it");
-    const again = await startNode({ app: ledgerApp(), name: "a", data });
-    const entries = await again.client("ledger").entries();
+    const again = await startNode({ app: ledgerApp, name: "a", data });
+    const entries = await again.client("ledger").all();
     assert.deepEqual(
       entries,
       [1, 2, 3, 4, 5, 6, 7].slice(0, entries.length),
       "a whole prefix, with what was acknowledged",
     );
-    assert.equal(await again.client("ledger").enter(9), entries.length + 1);
+    assert.equal(await again.client("ledger").put(9), entries.length + 1);
     await again.stop();
   }
 });
@@ -134,7 +121,7 @@ test("F12, F06: a directory put back in time is noticed by whoever was told more
     const directory = mkdtempSync(join(root, "back-"));
     const start = (name: string, listen: string, peers: Record<string, string | null>): Promise<LedgerNode> =>
       startNode({
-        app: ledgerApp(),
+        app: ledgerApp,
         name,
         data: join(directory, name),
         listen,
@@ -149,9 +136,9 @@ test("F12, F06: a directory put back in time is noticed by whoever was told more
     const nodes = { a: () => a, b: () => b };
     const hearer = teller === "a" ? "b" : "a";
     const tell = async (...lines: number[]): Promise<void> => {
-      for (const line of lines) await nodes[teller]().client("ledger").tell(hearer, line);
+      for (const line of lines) await nodes[teller]().client("relay").tell(`${hearer}/ledger.put`, line);
     };
-    const heard = async (): Promise<number[]> => nodes[hearer]().client("ledger").entries();
+    const heard = async (): Promise<unknown[]> => nodes[hearer]().client("ledger").all();
     const settled = async (count: number): Promise<void> => {
       await until(
         `${count} lines are heard and acknowledged`,
@@ -162,10 +149,10 @@ test("F12, F06: a directory put back in time is noticed by whoever was told more
       assert.equal((await heard()).length, count);
     };
     // Each has heard of the other before; what follows goes one way only.
-    await nodes[hearer]().client("ledger").tell(teller, 0);
+    await nodes[hearer]().client("relay").tell(`${teller}/ledger.put`, 0);
     await tell(1, 2);
     await settled(2);
-    await until("the other way", async () => (await nodes[teller]().client("ledger").entries()).length > 0);
+    await until("the other way", async () => (await nodes[teller]().client("ledger").all()).length > 0);
     await b.stop();
     cpSync(join(directory, "b"), join(directory, "backup"), { recursive: true });
     b = await start("b", listen, address);
@@ -196,14 +183,14 @@ test("F12, F06: a directory put back in time is noticed by whoever was told more
 test("F06: the last durable turn lost without a trace on the disk is noticed by the peer that was told of it", () => {
   for (const last of ["sent", "consumed"] as const) {
     const test_ = new TestWorld();
-    const a = test_.node("a", ledgerApp(), ["b"]);
-    const b = test_.node("b", ledgerApp(), ["a"]);
+    const a = test_.node("a", ledgerApp, ["b"]);
+    const b = test_.node("b", ledgerApp, ["a"]);
     test_.pass(50);
-    a.call("ledger.tell", ["b", 1]);
-    b.call("ledger.tell", ["a", 1]);
+    a.call("relay.tell", ["b/ledger.put", 1]);
+    b.call("relay.tell", ["a/ledger.put", 1]);
     test_.pass(500);
-    if (last === "sent") b.call("ledger.tell", ["a", 2]);
-    else a.call("ledger.tell", ["b", 2]);
+    if (last === "sent") b.call("relay.tell", ["a/ledger.put", 2]);
+    else a.call("relay.tell", ["b/ledger.put", 2]);
     test_.pass(500);
     test_.world.crash(b.node, "none");
     b.node.durable.pop();
@@ -213,11 +200,8 @@ test("F06: the last durable turn lost without a trace on the disk is noticed by 
       [...a.node.notes, ...b.node.notes].some(({ code }) => code === "MK_PEER_ROLLED_BACK"),
       last,
     );
-    if (last === "consumed") a.call("ledger.tell", ["b", 3]);
+    if (last === "consumed") a.call("relay.tell", ["b/ledger.put", 3]);
     test_.pass(2_000);
-    assert.deepEqual(
-      [a.value("ledger.entries"), b.value("ledger.entries")],
-      last === "sent" ? [[1, 2], [1]] : [[1], [1]],
-    );
+    assert.deepEqual([a.value("ledger.all"), b.value("ledger.all")], last === "sent" ? [[1, 2], [1]] : [[1], [1]]);
   }
 });

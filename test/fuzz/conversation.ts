@@ -4,10 +4,10 @@
  */
 import { incarnationTowards } from "#maceken/kernel/peers/channel-restarts.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
-import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
+import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
 import type { Random } from "../lib/generator.ts";
-import { written } from "../lib/written.ts";
+import { helloFrame, written } from "../lib/written.ts";
 import { corpusArguments, corpusOutcomes, corpusValues } from "./corpus.ts";
 import { mutated } from "./mutations.ts";
 
@@ -67,19 +67,15 @@ export class Conversation {
     const received = this.#between(consumed, channel?.released ?? 0);
     const released = (channel?.received ?? 0) + more;
     const knownIncarnation = incarnationTowards(this.#kernel.state, "peer");
-    return written((writer) =>
-      writeHello(writer, {
-        version: protocolVersion,
-        node: "peer",
-        incarnation,
-        knownIncarnation,
-        received,
-        consumed,
-        released,
-        acknowledged: channel?.consumed ?? 0,
-        maxMessageBytes: 1 << 24,
-      }),
-    );
+    return helloFrame({
+      node: "peer",
+      incarnation,
+      knownIncarnation,
+      received,
+      consumed,
+      released,
+      acknowledged: channel?.consumed ?? 0,
+    });
   }
 
   #between(low: number, high: number): number {

@@ -1,27 +1,10 @@
 /** What a recovered node knows of acknowledgements without its peers (K6): what was answered does not wait again. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { TestWorld } from "../lib/test-world.ts";
+import { appOf, Talker, upTo } from "../lib/services.ts";
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { tell: true, ask: true, hear: true };
-  answered = 0;
-  heard = 0;
-  tell(other: string, count: number) {
-    for (let i = 0; i < count; i++) ref<Talker>(`${other}/talker`).hear();
-  }
-  ask(other: string) {
-    this.turn.when(ref<Talker>(`${other}/talker`).hear(), this.onAnswer);
-  }
-  private onAnswer() {
-    this.answered++;
-  }
-  hear() {
-    this.heard++;
-  }
-}
-const talkerApp = app({ version: 1 }).service("talker", () => new Talker());
+const talkerApp = appOf({ talker: Talker });
 
 function pair() {
   const test = new TestWorld();
@@ -68,7 +51,7 @@ it("what no record has told of yet waits again, and is consumed once all the sam
   b.node.staysDown = false;
   test.pass(5000);
   assert.equal(a.kernel.channels.get("b")!.acknowledged, 20);
-  assert.equal((b.kernel.state.services.get("talker") as Talker).heard, 20);
+  assert.deepEqual(b.service<Talker>("talker").heard, upTo(20));
 });
 
 it("a record tells of acknowledgements once, and a snapshot as far as it shows them", () => {

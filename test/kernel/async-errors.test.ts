@@ -4,9 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, ref, Rejection, Service, type Exclusive, type Messages } from "#maceken/index.js";
+import { ref, Rejection, Service, type Exclusive, type Messages } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
+import { appOf } from "../lib/services.ts";
 
 class Office extends Service {
   static readonly messages: Messages<Office> = { ask: true };
@@ -308,15 +309,8 @@ class Library extends Service {
 
 function begin() {
   const test = new TestWorld();
-  const a = test.node(
-    "a",
-    app({ version: 1 }).service("library", () => new Library()),
-    ["office"],
-  );
-  test.node(
-    "office",
-    app({ version: 1 }).service("office", () => new Office()),
-  );
+  const a = test.node("a", appOf({ library: Library }), ["office"]);
+  test.node("office", appOf({ office: Office }));
   test.pass(50);
   const library = (): Library => a.service<Library>("library");
   return { test, a, library };

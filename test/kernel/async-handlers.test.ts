@@ -21,6 +21,7 @@ import type { Outcome } from "#maceken/base/rejection.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf } from "../lib/services.ts";
 
 class Bank extends Service {
   static readonly messages: Messages<Bank> = { hold: true, settle: true, release: true, never: true, fail: true };
@@ -439,11 +440,7 @@ describe("exclusive", () => {
     ask(method: string, ...args: unknown[]): number;
   } {
     const test = new TestWorld();
-    const a = test.node(
-      "a",
-      app({ version: 1 }).service("seats", () => new Seats()),
-      [],
-    );
+    const a = test.node("a", appOf({ seats: Seats }), []);
     test.pass(50);
     return {
       test,
@@ -494,14 +491,10 @@ describe("exclusive", () => {
       static readonly exclusive = ["tke"];
       take(): void {}
     }
-    assert.throws(
-      () =>
-        new TestWorld().node(
-          "a",
-          app({ version: 1 }).service("typo", () => new Typo()),
-        ),
-      { code: "MK_SERVICE_INVALID", message: /tke/ },
-    );
+    assert.throws(() => new TestWorld().node("a", appOf({ typo: Typo })), {
+      code: "MK_SERVICE_INVALID",
+      message: /tke/,
+    });
   });
 });
 

@@ -9,21 +9,13 @@ import { app, ref, Service, type Messages, type Outcome, type Ref } from "#macek
 import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
-
-class Sink extends Service {
-  static readonly messages: Messages<Sink> = { put: true };
-  got: string[] = [];
-  put(item: string): number {
-    this.got.push(item);
-    return this.got.length;
-  }
-}
+import { appOf, Recorder } from "../lib/services.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
 
 class Source extends Service<typeof labels> {
   static readonly messages: Messages<Source> = { begin: true };
-  sink: Ref<Sink> = ref<Sink>("b/sink");
+  sink: Ref<Recorder> = ref<Recorder>("b/sink");
   answers: number[] = [];
   fired = 0;
   labelled: string[] = [];
@@ -48,7 +40,7 @@ class Source extends Service<typeof labels> {
 const sourceApp = app({ version: 1 })
   .service("source", () => new Source())
   .outside(labels) as unknown as AppDefinition;
-const sinkApp = app({ version: 1 }).service("sink", () => new Sink()) as unknown as AppDefinition;
+const sinkApp = appOf({ sink: Recorder }) as unknown as AppDefinition;
 const items = ["x", "y", "z"];
 
 interface Strike {
@@ -100,7 +92,7 @@ function run(
 
 function check({ a, b, request }: ReturnType<typeof run>, what: string): void {
   const source = a.kernel!.state.services.get("source") as Source;
-  const sink = b.kernel!.state.services.get("sink") as Sink;
+  const sink = b.kernel!.state.services.get("sink") as Recorder;
   assert.deepEqual(sink.got, items, `${what}: each message once and in order`);
   assert.deepEqual(source.answers, [1, 2, 3], `${what}: each answer once and in order`);
   assert.equal(source.fired, 1, `${what}: the timer fired once`);

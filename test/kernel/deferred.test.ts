@@ -4,8 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
+import { app, Service, type Messages } from "#maceken/index.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Relay } from "../lib/services.ts";
 
 class Gate extends Service {
   static readonly messages: Messages<Gate> = {
@@ -93,29 +94,15 @@ it("F21: what a guard put off runs when the next version has no such guard", () 
 });
 
 it("when a guard comes to hold, what was put off goes before what came later, whoever sent it", () => {
-  class Caller extends Service {
-    static readonly messages: Messages<Caller> = { callTwiceThenLeft: true };
-    callTwiceThenLeft(): void {
-      const gate = ref<Gate>(`a/${service}`);
-      gate.passed();
-      gate.passed();
-      gate.left("later");
-    }
-  }
   const test = new TestWorld();
   const oneByOne = { turnsPerStep: 1 };
   const a = test.node("a", gateApp(1), [], oneByOne);
-  const b = test.node(
-    "b",
-    app({ version: 1 }).service("caller", () => new Caller()),
-    ["a"],
-    oneByOne,
-  );
+  const b = test.node("b", appOf({ relay: Relay }), ["a"], oneByOne);
   test.pass(50);
   for (const which of ["first", "second"]) test.world.request(a.node, { service, method: "left", args: [which] });
   test.pass(50);
   assert.equal(a.kernel.state.deferred.size, 2);
-  b.ask("caller.callTwiceThenLeft");
+  b.ask("relay.tellAll", [[`a/${service}.passed`], [`a/${service}.passed`], [`a/${service}.left`, "later"]]);
   // While messages of b wait for their turns, somebody opens the gate.
   let isAsked = false;
   test.world.afterStep = ({ kernel }) => {

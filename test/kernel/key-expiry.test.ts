@@ -4,33 +4,19 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Service, type Deferred, type Messages } from "#maceken/index.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
-
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true, owe: true };
-  n = 0;
-  readonly owed: Deferred<number>[] = [];
-  add(): number {
-    return ++this.n;
-  }
-  owe(): Deferred<number> {
-    const deferred = this.turn.deferReply<number>();
-    this.owed.push(deferred);
-    return deferred;
-  }
-}
+import { appOf, Counter, FaultyCounter } from "../lib/services.ts";
 
 const hour = 3_600_000;
-const counterApp = () => app({ version: 1 }).service("counter", () => new Counter());
+const counterApp = appOf({ counter: Counter, faulty: FaultyCounter });
 
 test("keys are kept for their time and then go; at the bound new ones are refused and live ones stay", () => {
   const test = new TestWorld();
-  const a = test.node("a", counterApp(), [], { maxIdempotencyKeys: 3, idempotencyKeepMs: 24 * hour });
+  const a = test.node("a", counterApp, [], { maxIdempotencyKeys: 3, idempotencyKeepMs: 24 * hour });
   test.pass(50);
   assert.equal(a.call("counter.add", [], { key: "1" }).value, 1);
   // Not answered: it is not forgotten however old it is.
-  a.ask("counter.owe", [], { key: "owed" });
+  a.ask("faulty.hang", [], { key: "owed" });
   test.pass(12 * hour);
   assert.equal(a.call("counter.add", [], { key: "2" }).value, 2);
   assert.equal(codeOf(a.call("counter.add", [], { key: "3" })), "MK_KEYS_FULL");
@@ -44,7 +30,7 @@ test("keys are kept for their time and then go; at the bound new ones are refuse
 
 test("a session that is not used goes, one that is used stays, whichever is older; and one that was forgotten goes on", () => {
   const test = new TestWorld();
-  const a = test.node("a", counterApp(), [], { idempotencyKeepMs: 24 * hour });
+  const a = test.node("a", counterApp, [], { idempotencyKeepMs: 24 * hour });
   test.pass(50);
   let number = 0;
   const busy = (): unknown =>

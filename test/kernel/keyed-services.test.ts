@@ -10,6 +10,7 @@ import { always, call, check, world as declare } from "#maceken/check/check.js";
 import { simulate } from "#maceken/sim/sim.js";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { Random } from "../lib/random.ts";
+import { appOf } from "../lib/services.ts";
 
 class Cart extends Service {
   static readonly messages: Messages<Cart> = {
@@ -157,11 +158,7 @@ class Shop extends Service {
 
 test("other nodes send to keys, exactly once over crashes of both", () => {
   const { world, node, keys } = start();
-  const shop = world.node(
-    "shop",
-    app({ version: 1 }).service("shop", () => new Shop()),
-    ["carts"],
-  );
+  const shop = world.node("shop", appOf({ shop: Shop }), ["carts"]);
   for (const item of ["a", "b", "c"]) {
     shop.call("shop.sell", ["ann@example.org", item]);
     node.restart();

@@ -1,22 +1,11 @@
 /** Messages that a peer will not take, for ever or for now (F12, F26): none becomes two dead letters, and the dials for it do not multiply. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
 import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import { TestWorld } from "../lib/test-world.ts";
+import { appOf, Talker } from "../lib/services.ts";
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { tell: true, hear: true };
-  heard: number[] = [];
-  told = 0;
-  tell(other: string, count: number, length: number) {
-    for (let i = 0; i < count; i++) ref<Talker>(`${other}/talker`).hear(++this.told, "x".repeat(length));
-  }
-  hear(number: number, _text: string) {
-    this.heard.push(number);
-  }
-}
-const talkerApp = app({ version: 1 }).service("talker", () => new Talker());
+const talkerApp = appOf({ talker: Talker });
 
 it("F26: a message that has become too long for its peer does not make dials multiply", () => {
   const test = new TestWorld();

@@ -5,9 +5,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Service, type Messages } from "#maceken/index.js";
 import { generator } from "../lib/generator.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Clock, Counter } from "../lib/services.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const second = 1_000;
@@ -16,31 +16,7 @@ const hour = 60 * minute;
 const day = 24 * hour;
 const year = 365 * day;
 
-class Clock extends Service {
-  static readonly messages: Messages<Clock> = { set: true, daily: true, now: true, add: true };
-  fired: string[] = [];
-  total = 0;
-  looked = 0;
-  set(name: string, ms: number): void {
-    this.turn.schedule(this.fire, ms, name);
-  }
-  daily(): void {
-    this.turn.every(this.fire, { cron: "0 18 * * *" }, "daily");
-  }
-  private fire(name: string): void {
-    this.fired.push(name);
-  }
-  /** Writes, so that it is remembered what it said. */
-  now(): number {
-    this.looked++;
-    return this.turn.now();
-  }
-  add(): number {
-    return ++this.total;
-  }
-}
-
-const clockApp = app({ version: 1 }).service("clock", () => new Clock());
+const clockApp = appOf({ clock: Clock, counter: Counter });
 
 /** A machine with a node on it. */
 class Machine {
@@ -100,7 +76,7 @@ class Machine {
   }
 
   /** Busy: something happens each second, as on a node that is used. */
-  live(ms: number): void {
+  work(ms: number): void {
     for (let passed = 0; passed < ms; passed += Math.max(second, Math.floor(ms / 200))) {
       this.run(Math.min(ms, Math.max(second, Math.floor(ms / 200))));
       this.now();
@@ -108,14 +84,14 @@ class Machine {
   }
 
   timer(name: string, ms: number): void {
-    this.node.call("clock.set", [name, ms]);
+    this.node.call("clock.schedule", [ms, name]);
     this.#due.set(name, this.#world.nowMs - 50 + ms);
   }
 
   /** No timer has fired before its time. */
   #look(): void {
     const { fired } = this.node.service<Clock>("clock");
-    for (const name of fired.slice(this.#seen)) {
+    for (const { name } of fired.slice(this.#seen)) {
       const lateMs = this.#world.nowMs - this.#due.get(name)!;
       assert.ok(lateMs >= 0, `${name} fired ${-lateMs} ms early`);
       this.latestMs = Math.max(this.latestMs, lateMs);
@@ -136,7 +112,7 @@ class Machine {
   }
 
   pay(): number {
-    return this.node.call("clock.add", [], { key: "invoice" }).value as number;
+    return this.node.call("counter.add", [], { key: "invoice" }).value as number;
   }
 
   get notes(): string {
@@ -146,8 +122,8 @@ class Machine {
 
 const inWords = (ms: number): string => (ms === 0 ? "right" : `${ms > 0 ? "+" : ""}${ms / hour} h`);
 
-/** Each life: how wrong the clock is when the process starts, and a moment later. */
-const lives: readonly (readonly (readonly [number, number])[])[] = [
+/** For each run of the process: how wrong the clock is when the process starts, and a moment later. */
+const stories: readonly (readonly (readonly [number, number])[])[] = [
   [[0, 0], [-hour, -hour], [0, 0]],
   [[0, 0], [-year, -year], [0, 0]],
   [[0, 0], [-year, 0], [0, 0]],
@@ -156,7 +132,7 @@ const lives: readonly (readonly (readonly [number, number])[])[] = [
   [[0, 0], [-5 * hour, 0], [-5 * hour, 0], [-5 * hour, 0]],
 ]; // biome-ignore format: a table
 
-for (const story of lives) {
+for (const story of stories) {
   const title = story.map(([at, later]) => (at === later ? inWords(at) : `${inWords(at)}, then ${inWords(later)}`));
   test(`F23: a process that is started again while its machine runs knows how long it was down, whatever the wall clock says: ${title.join(" | ")}`, () => {
     const machine = new Machine();
@@ -187,7 +163,7 @@ test("F23: a clock that was wrong at birth and is set: now() follows within seco
   assert.equal(machine.pay(), 1);
   machine.run(10 * second);
   machine.setClock(0);
-  machine.live(12 * second);
+  machine.work(12 * second);
   assert.ok(Math.abs(machine.now()) < 100, `${machine.now()} ms`);
   assert.match(machine.notes, /the machine's clock was set: this\.turn\.now\(\) went forward by 365 d/);
   assert.deepEqual(machine.waiting, ["a minute", "a day"]);
@@ -202,10 +178,10 @@ test("F23: a clock that was wrong at birth and is set: now() follows within seco
 
 test("F23: a timer by the calendar keeps its time of day when the clock is set", () => {
   const machine = new Machine(-hour);
-  machine.node.call("clock.daily");
+  machine.node.call("clock.every", [{ cron: "0 18 * * *" }, "daily"]);
   machine.run(10 * second);
   machine.setClock(0);
-  machine.live(12 * second);
+  machine.work(12 * second);
   assert.ok(Math.abs(machine.now()) < 100);
   const [timer] = machine.node.kernel.state.timers.values();
   assert.equal(new Date(timer!.dueAt).toISOString().slice(11, 16), "18:00");
@@ -216,11 +192,11 @@ test("F23: a clock that is set back: now() never goes back, is slower until it i
   machine.run(minute);
   machine.setClock(0);
   machine.run(second);
-  machine.live(10 * hour);
+  machine.work(10 * hour);
   const ahead = machine.now();
   assert.ok(ahead > 0.4 * hour && ahead < 0.6 * hour, `${ahead / hour} h ahead`);
   machine.restart(second);
-  machine.live(11 * hour);
+  machine.work(11 * hour);
   assert.ok(Math.abs(machine.now()) < second, `${machine.now()} ms`);
   assert.match(
     machine.notes,
@@ -236,12 +212,12 @@ test("F23: a clock a year ahead at one start of the machine and right at the nex
   const machine = new Machine();
   machine.boot(minute, year);
   assert.equal(machine.pay(), 1);
-  machine.live(hour);
+  machine.work(hour);
   machine.boot(minute, 0);
   assert.match(machine.notes, /the machine's clock is 365 d behind this node's time, which never goes back/);
-  machine.live(hour);
+  machine.work(hour);
   machine.boot(minute, 0);
-  machine.live(hour);
+  machine.work(hour);
   assert.equal(machine.pay(), 1, "the key holds");
   machine.timer("an hour", hour);
   machine.run(30 * minute);
@@ -257,15 +233,15 @@ test("F23: a hardware clock that is an hour ahead at each start of the machine, 
     // The first time nothing tells that the clock is wrong.
     if (i > 0) machine.timer(`half an hour ${i}`, hour / 2);
     machine.boot(minute, hour);
-    machine.live(30 * second);
+    machine.work(30 * second);
     machine.setClock(0);
-    machine.live(hour);
+    machine.work(hour);
     assert.deepEqual(machine.waiting, ["30 days"]);
     assert.ok(machine.now() <= hour, `now() is ${machine.now() / hour} h ahead after ${i + 1} starts`);
   }
-  machine.live(29 * day);
+  machine.work(29 * day);
   assert.deepEqual(machine.waiting, ["30 days"]);
-  machine.live(day);
+  machine.work(day);
   assert.deepEqual(machine.waiting, []);
   assert.ok(machine.latestMs < 2 * hour, `${machine.latestMs / hour} h late`);
   assert.ok(Math.abs(machine.now()) < 3 * second);
@@ -274,19 +250,19 @@ test("F23: a hardware clock that is an hour ahead at each start of the machine, 
 test("F23: where the hardware clock was wrong once, what was due while the machine was off waits until the clock is set, or for two minutes", () => {
   const machine = new Machine();
   machine.boot(minute, hour);
-  machine.live(30 * second);
+  machine.work(30 * second);
   machine.setClock(0);
-  machine.live(minute);
+  machine.work(minute);
   machine.timer("ten minutes", 10 * minute);
   machine.boot(20 * minute, 0);
-  machine.live(90 * second);
+  machine.work(90 * second);
   assert.deepEqual(machine.waiting, ["ten minutes"]);
-  machine.live(15 * second);
+  machine.work(15 * second);
   assert.deepEqual(machine.waiting, []);
   // By now it is known to be right.
   machine.timer("ten minutes more", 10 * minute);
   machine.boot(20 * minute, 0);
-  machine.live(second);
+  machine.work(second);
   assert.deepEqual(machine.waiting, []);
 });
 
@@ -300,10 +276,10 @@ test("F23: a machine without a hardware clock, which goes on where it stopped un
     machine.boot(night, behind);
     machine.run(30 * second);
     machine.setClock(0);
-    machine.live(12 * hour);
+    machine.work(12 * hour);
     assert.ok(Math.abs(machine.now()) < 3 * second, `now() is off by ${machine.now()} ms`);
   }
-  machine.live(2 * day);
+  machine.work(2 * day);
   assert.deepEqual(machine.waiting, []);
   // The first night may be missing: nothing told by then that the clock gets right.
   assert.ok(machine.latestMs < 13 * hour, `${machine.latestMs / hour} h late`);
@@ -315,9 +291,9 @@ test("F23: a clock that was behind for a whole run of the machine, and is right 
     machine.timer("half an hour", hour / 2);
     machine.timer("30 days", 30 * day);
     machine.boot(minute, offMs);
-    machine.live(10 * minute);
+    machine.work(10 * minute);
     machine.boot(minute, 0);
-    machine.live(10 * minute);
+    machine.work(10 * minute);
     assert.deepEqual(machine.waiting, ["half an hour", "30 days"]);
     assert.ok(Math.abs(machine.now()) < 3 * second, `now() is off by ${machine.now()} ms`);
     machine.run(12 * minute);
@@ -339,7 +315,7 @@ test("F23: whatever happens to the clock while the machine runs, timers are on t
       machine.now();
     }
     machine.setClock(0);
-    machine.live(12 * second);
+    machine.work(12 * second);
     const off = machine.now();
     assert.ok(off > -3 * second, `seed ${seed}: now() is ${-off} ms behind`);
     machine.run(30 * minute);

@@ -9,8 +9,8 @@ import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelOptions, Peering } from "#maceken/kernel/contract/kernel-options.js";
-import { protocolVersion, frameType, writeHello, type Hello } from "#maceken/protocol/frame.js";
-import { written } from "../lib/written.ts";
+import { frameType, type Hello } from "#maceken/protocol/frame.js";
+import { helloFrame } from "../lib/written.ts";
 import { codeOf } from "../lib/test-world.ts";
 
 class Counter extends Service {
@@ -72,20 +72,7 @@ const kinds = (effects: readonly KernelEffect[]): string[] =>
   effects.map(({ kind }) => kind).filter((kind) => kind !== "alarm");
 const answersOf = (effects: readonly KernelEffect[]) => effects.filter((effect) => effect.kind === "answer");
 const hello = (over: Partial<Hello> = {}): Uint8Array =>
-  written((writer) =>
-    writeHello(writer, {
-      version: protocolVersion,
-      node: "x",
-      incarnation: "x-1",
-      knownIncarnation: "a-1",
-      received: 0,
-      consumed: 0,
-      released: 0,
-      acknowledged: 0,
-      maxMessageBytes: 1 << 24,
-      ...over,
-    }),
-  );
+  helloFrame({ node: "x", incarnation: "x-1", knownIncarnation: "a-1", ...over });
 
 test("connections and effects that are gone may be spoken of", () => {
   const { kernel, step } = newKernel();

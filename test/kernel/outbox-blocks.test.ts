@@ -5,41 +5,18 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, ref, Service, type Messages, type Outcome } from "#maceken/index.js";
+import { OutboxStorage } from "#maceken/kernel/peers/outbox-storage.js";
+import { Outbox } from "#maceken/protocol/outbox.js";
+import { OutboxWatch } from "#maceken/protocol/outbox-watch.js";
 import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/generator.ts";
 import { TestWorld } from "../lib/test-world.ts";
+import { appOf, Talker, upTo } from "../lib/services.ts";
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { tell: true, hear: true, ask: true };
-  heard: number[] = [];
-  told = 0;
-  lost = 0;
-  answered = 0;
-  /** From `first` on, so that a request repeated after a crash says nothing new. */
-  tell(other: string, first: number, bytes: readonly number[]) {
-    const listener = ref<Talker>(`${other}/talker`);
-    bytes.forEach((length, i) => {
-      if (first + i <= this.told) return;
-      listener.hear(++this.told, "x".repeat(length));
-    });
-  }
-  ask(other: string) {
-    this.turn.when(ref<Talker>(`${other}/talker`).hear(-1, ""), this.onAnswer);
-  }
-  private onAnswer(outcome: Outcome<unknown>) {
-    if (outcome.ok) this.answered++;
-    else if ((outcome.error as { code: string }).code === "MK_PEER_LOST") this.lost++;
-  }
-  hear(number: number, _text: string) {
-    if (number > 0) this.heard.push(number);
-  }
-}
-
-const talkerApp = app({ version: 1 }).service("talker", () => new Talker()) as unknown as AppDefinition;
+const talkerApp = appOf({ talker: Talker }) as unknown as AppDefinition;
 const limits = {
   outboxMemoryBytes: 4_000,
   nodeOutboxMemoryBytes: 6_000,
@@ -48,9 +25,8 @@ const limits = {
   retryDelaysMs: [1],
 };
 const talkerOf = (node: SimulatedNode): Talker => node.kernel!.state.services.get("talker") as Talker;
-const inOrder = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
 
-function randomLife(seed: number): { written: number; read: number } {
+function randomWorld(seed: number): { written: number; read: number } {
   const below = generator(seed);
   const world = new KernelWorld((options) => below(options));
   const counts = { written: 0, read: 0 };
@@ -69,7 +45,6 @@ function randomLife(seed: number): { written: number; read: number } {
   );
   const [a, b, c] = nodes as [SimulatedNode, SimulatedNode, SimulatedNode];
   assert.ok(world.run(200));
-  let told = 0;
   for (let round = 0; round < 40; round++) {
     crashing = true;
     const target = below(4) === 0 ? c : b;
@@ -85,12 +60,10 @@ function randomLife(seed: number): { written: number; read: number } {
     const to = target.name;
     // All to one node, so that its order can be checked: the other is away now and then, for the bound of all together.
     if (to === "b" && a.kernel !== undefined) {
-      world.request(a, { service: "talker", method: "tell", args: [to, told + 1, bytes] });
+      world.request(a, { service: "talker", method: "tellSized", args: [to, bytes] });
       assert.ok(world.run(below(40), 200_000));
       crashing = false;
       while (a.kernel === undefined) assert.ok(world.run(10));
-      // The request may have been lost with the process: what came of it is in the state.
-      ({ told } = talkerOf(a));
       const { memoryBytes } = a.kernel.channels.get("b")!.outbox;
       if (a.hasRoomForBlocks && memoryBytes > limits.outboxMemoryBytes * 3)
         assert.ok(
@@ -108,7 +81,7 @@ function randomLife(seed: number): { written: number; read: number } {
     i++
   )
     assert.ok(world.run(1_000, 500_000));
-  assert.deepEqual(talkerOf(b).heard, inOrder(talkerOf(a).told), `seed ${seed}: each message once and in order`);
+  assert.deepEqual(talkerOf(b).heard, upTo(talkerOf(a).told), `seed ${seed}: each message once and in order`);
   const { outbox } = a.kernel!.channels.get("b")!;
   assert.ok(world.run(2_000));
   assert.deepEqual(
@@ -131,7 +104,7 @@ describe("messages that wait outside memory", () => {
     let written = 0;
     let read = 0;
     for (let seed = first; seed < first + seeds; seed++) {
-      const counts = randomLife(seed);
+      const counts = randomWorld(seed);
       written += counts.written;
       read += counts.read;
     }
@@ -140,16 +113,14 @@ describe("messages that wait outside memory", () => {
   });
 
   it("F12: become dead letters when the peer begins a new life, all of them and each once, whenever this node crashes", () => {
-    const live = (crashAt: number): { readonly boundaries: number; readonly crashed: boolean } => {
+    const run = (crashAt: number): { readonly boundaries: number; readonly crashed: boolean } => {
       const test = new TestWorld();
       const a = test.node("a", talkerApp, ["b"], limits);
       const b = test.node("b", talkerApp, [], limits);
       test.pass(50);
       b.node.staysDown = true;
       test.world.crash(b.node, "all");
-      let told = 0;
-      for (let i = 0; i < 10; i++, { told } = a.service<Talker>("talker"))
-        a.call("talker.tell", ["b", told + 1, Array.from({ length: 300 }, () => 10)]);
+      for (let i = 0; i < 10; i++) a.call("talker.tell", ["b", 300, 10]);
       a.call("talker.ask", ["b"]);
       test.world.takeSnapshot(a.node);
       assert.ok(a.kernel.channels.get("b")!.outbox.blocks.length > 2, "most of it is in blocks");
@@ -169,28 +140,28 @@ describe("messages that wait outside memory", () => {
       const talker = a.service<Talker>("talker");
       const letters = [...a.kernel.state.dead.values()] as DeadLetter[];
       assert.equal(letters.length, 3001, `crash at ${crashAt}: a letter for each`);
-      assert.deepEqual([talker.lost, talker.answered], [1, 0], `crash at ${crashAt}: who waited is told once`);
+      assert.deepEqual(talker.answers, ["MK_PEER_LOST"], `crash at ${crashAt}: who waited is told once`);
       assert.equal(a.kernel.channels.get("b")!.outbox.length, 0);
       // The new life hears what is said from now on.
-      a.call("talker.tell", ["b", told + 1, [5, 5]]);
+      a.call("talker.tell", ["b", 2, 5]);
       test.pass(2_000);
-      assert.deepEqual(b.service<Talker>("talker").heard, [told + 1, told + 2]);
+      assert.deepEqual(b.service<Talker>("talker").heard, [3002, 3003]);
       return { boundaries: test.world.boundaries - from, crashed };
     };
-    const { boundaries } = live(Infinity);
-    for (let crashAt = 0; crashAt < boundaries && crashAt < 60; crashAt++) live(crashAt);
+    const { boundaries } = run(Infinity);
+    for (let crashAt = 0; crashAt < boundaries && crashAt < 60; crashAt++) run(crashAt);
   });
 
   it("become dead letters when the operator forgets the peer", () => {
     const test = new TestWorld();
     const a = test.node("a", talkerApp, ["b"], limits);
     const b = test.node("b", talkerApp, [], limits);
-    a.call("talker.tell", ["b", 1, [5]]);
+    a.call("talker.tell", ["b", 1, 5]);
     // Its acknowledgement has a second.
     test.pass(1_100);
     b.node.staysDown = true;
     test.world.crash(b.node, "all");
-    a.call("talker.tell", ["b", 2, Array.from({ length: 2500 }, () => 10)]);
+    a.call("talker.tell", ["b", 2500, 10]);
     const request = test.world.operate(a.node, { kind: "forgetPeer", peer: "b" });
     // A second one meanwhile changes nothing.
     test.world.operate(a.node, { kind: "forgetPeer", peer: "b" });
@@ -199,4 +170,33 @@ describe("messages that wait outside memory", () => {
     assert.equal(a.kernel.state.dead.size, 2500);
     assert.deepEqual([a.kernel.channels.get("b")!.sent, a.kernel.channels.get("b")!.incarnation], [0, ""]);
   });
+});
+
+it("what was written for an outbox that has begun again is removed; when there is no room, no messages are spilled for a second", () => {
+  const watch = new OutboxWatch({ softBytes: 1e9, memoryBytes: 1_000, nodeMemoryBytes: 1e9, spareBytes: 50 });
+  const effects: string[] = [];
+  let nowMs = 0;
+  const storage = new OutboxStorage(
+    watch,
+    (effect) => effects.push(`${effect.kind} ${"block" in effect ? effect.block : ""}`),
+    () => nowMs,
+  );
+  const outbox = new Outbox("b", watch);
+  const fill = (): void => {
+    outbox.release(outbox.push(new Uint8Array(3_000_000)));
+  };
+  fill();
+  storage.flush();
+  outbox.reset();
+  storage.wrote(1, true);
+  storage.flush();
+  assert.deepEqual(effects, ["writeBlock 1", "dropBlock 1"]);
+  fill();
+  assert.equal(storage.spillMessages([outbox]), true);
+  storage.wrote(2, false);
+  assert.equal(storage.spillMessages([outbox]), false, "it has just been found that there is no room");
+  storage.flush();
+  nowMs = 1_000;
+  assert.equal(storage.spillMessages([outbox]), true);
+  assert.deepEqual(effects.slice(2), ["writeBlock 2", "writeBlock 3"]);
 });

@@ -11,6 +11,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import { app, persistent, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { findLoss } from "#maceken/node/http/json-answer.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
+import { appOf } from "../lib/services.ts";
 
 /** Not compiled, and without anything that the heap could see. */
 const Cents = new Function(`
@@ -75,10 +76,7 @@ class Bank extends Service {
 
 function world() {
   const test = new TestWorld();
-  const b = test.node(
-    "b",
-    app({ version: 1 }).service("bank", () => new Bank()),
-  );
+  const b = test.node("b", appOf({ bank: Bank }));
   const tills = app({ version: 1 }).outside(effects);
   const a = test.node(
     "a",

@@ -1,20 +1,13 @@
 /** What an operator is told of each peer: connected, resting, away, unreachable since when and why, refused with which code. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { controlHandler } from "#maceken/node/operators/control-commands.js";
 import { metricsText } from "#maceken/observe/state/metrics.js";
 import type { PeerReport } from "#maceken/observe/state/peers.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Talker } from "../lib/services.ts";
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { tell: true, hear: true };
-  tell(other: string) {
-    ref<Talker>(`${other}/talker`).hear();
-  }
-  hear() {}
-}
-const talkerApp = app({ version: 1 }).service("talker", () => new Talker());
+const talkerApp = appOf({ talker: Talker });
 
 async function ask(node: TestNode, command: string): Promise<unknown> {
   return controlHandler({

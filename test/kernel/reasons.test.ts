@@ -5,8 +5,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Service, type Messages } from "#maceken/index.js";
+import { Service, type Messages } from "#maceken/index.js";
 import { TestWorld } from "../lib/test-world.ts";
+import { appOf } from "../lib/services.ts";
 
 const thrown: Record<string, [() => unknown, string]> = {
   cause: [
@@ -40,10 +41,7 @@ class Shop extends Service {
 for (const [what, [, reason]] of Object.entries(thrown)) {
   test(`the answer, the notes and the dead letter say why: ${what}`, () => {
     const world = new TestWorld();
-    const a = world.node(
-      "a",
-      app({ version: 1 }).service("shop", () => new Shop()),
-    );
+    const a = world.node("a", appOf({ shop: Shop }));
     world.pass(10);
     for (const method of ["now", "afterWait"]) {
       const outcome = a.call(`shop.${method}`, [what]);

@@ -3,24 +3,12 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { app, Service, type Messages } from "#maceken/index.js";
 import { RecordNames } from "#maceken/kernel/records/record-names.js";
 import { readRecord } from "#maceken/kernel/records/record.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Counter } from "../lib/services.ts";
 
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true, subtract: true };
-  total = 0;
-  add() {
-    this.total++;
-  }
-  subtract() {
-    this.total--;
-  }
-}
-const counterApp = app({ version: 1 }).service("counter", () => new Counter());
-
-/** As a recovery reads them: from the snapshot on, in order. */
+/** The services that the records name, as a recovery reads them: from the snapshot on, in order. */
 function told({ node }: TestNode): (string | undefined)[] {
   const names = new RecordNames();
   const found: (string | undefined)[] = [];
@@ -28,24 +16,24 @@ function told({ node }: TestNode): (string | undefined)[] {
     const reader = new Reader(bytes);
     while (!reader.done) found.push(readRecord(reader, names).head.label);
   }
-  return found.flatMap((what) => (what?.startsWith("request counter.") ? [what.slice("request counter.".length)] : []));
+  return found.flatMap((what) => /^request (\w+)\.add$/.exec(what ?? "")?.[1] ?? []);
 }
 
 it("names are told from birth, behind a snapshot, and after a restart", () => {
-  const a = new TestWorld().node("a", counterApp);
+  const a = new TestWorld().node("a", appOf({ left: Counter, right: Counter }));
   a.test.pass(50);
-  a.value("counter.add");
-  a.value("counter.subtract");
-  a.value("counter.add");
-  assert.deepEqual(told(a), ["add", "subtract", "add"]);
+  a.value("left.add");
+  a.value("right.add");
+  a.value("left.add");
+  assert.deepEqual(told(a), ["left", "right", "left"]);
   a.test.world.takeSnapshot(a.node);
-  a.value("counter.subtract");
-  a.value("counter.add");
-  a.value("counter.subtract");
-  assert.deepEqual(told(a), ["subtract", "add", "subtract"]);
+  a.value("right.add");
+  a.value("left.add");
+  a.value("right.add");
+  assert.deepEqual(told(a), ["right", "left", "right"]);
   a.restart();
-  a.value("counter.add");
-  assert.deepEqual(told(a), ["subtract", "add", "subtract", "add"]);
+  a.value("left.add");
+  assert.deepEqual(told(a), ["right", "left", "right", "left"]);
 });
 
 it("a name costs its length once, and too many begin anew", () => {

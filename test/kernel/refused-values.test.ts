@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, MaceKenError, ref, Rejection, Service, type Messages } from "#maceken/index.js";
 import { TestWorld } from "../lib/test-world.ts";
+import { appOf } from "../lib/services.ts";
 
 class Item {
   n = 1;
@@ -74,10 +75,7 @@ test("a value that cannot be sent or kept is named as the program knows it", () 
 
 test("who asks is told the call that makes the value storable, and so is the node's operator", () => {
   const world = new TestWorld();
-  const a = world.node(
-    "a",
-    app({ version: 1 }).service("shop", () => new Shop()),
-  );
+  const a = world.node("a", appOf({ shop: Shop }));
   const outcome = a.call("shop.link");
   const remedy = /persistent\(URL, \{ encode/;
   assert.ok(!outcome.ok && outcome.error instanceof MaceKenError);

@@ -4,54 +4,32 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, nodeOf, ref, Service, serviceOf, type Duration, type Messages, type Schedule } from "#maceken/index.js";
+import { nodeOf, ref, Service, serviceOf, type Messages } from "#maceken/index.js";
 import { timerReports } from "#maceken/observe/state/timers.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Clock } from "../lib/services.ts";
 
-class Diary extends Service {
-  static readonly messages: Messages<Diary> = { every: true, schedule: true, wait: true, where: true };
-  readonly at: string[] = [];
-  every(period: Duration | Schedule, what = "it"): number {
-    return this.turn.every(this.note, period, what).dueAt;
-  }
-  schedule(delay: Duration): void {
-    this.turn.schedule(this.note, delay, "once");
-  }
-  async wait(delay: Duration): Promise<string> {
-    await this.turn.sleep(delay);
-    return this.turn
-      .within(
-        "10 ms",
-        this.turn.sleep("2 s").then(() => "late"),
-      )
-      .catch(({ code }) => code);
-  }
-  where(): unknown {
-    return { ...this.turn.self, node2: nodeOf(ref(this)), service2: serviceOf(this.turn.self.address) };
-  }
-  private note(what: string): void {
-    this.at.push(`${new Date(this.turn.now()).toISOString().slice(0, 16)} ${what}`);
-  }
-}
-
-function diaryAt(start: string): { readonly world: TestWorld; readonly node: TestNode; readonly diary: () => Diary } {
+function clockAt(start: string): {
+  readonly world: TestWorld;
+  readonly node: TestNode;
+  readonly fired: () => string[];
+} {
   const world = new TestWorld();
   world.world.nowMs = Date.parse(start);
-  const node = world.node(
-    "a",
-    app({ version: 1 }).service("diary", () => new Diary()),
-  );
-  return { world, node, diary: () => node.service<Diary>("diary") };
+  const node = world.node("a", appOf({ clock: Clock }));
+  const fired = (): string[] =>
+    node.service<Clock>("clock").fired.map(({ name, at }) => `${new Date(at).toISOString().slice(0, 16)} ${name}`);
+  return { world, node, fired };
 }
 
 test("a length of time may have a unit; what is none is refused", () => {
-  const { world, node, diary } = diaryAt("2026-01-01T00:00Z");
-  node.call("diary.schedule", ["90 min"]);
-  node.call("diary.every", ["1 d"]);
+  const { world, node, fired } = clockAt("2026-01-01T00:00Z");
+  node.call("clock.schedule", ["90 min"]);
+  node.call("clock.every", ["1 d"]);
   world.pass(2 * 86_400_000);
-  assert.deepEqual(diary().at, ["2026-01-01T01:30 once", "2026-01-02T00:00 it", "2026-01-03T00:00 it"]);
+  assert.deepEqual(fired(), ["2026-01-01T01:30 once", "2026-01-02T00:00 tick", "2026-01-03T00:00 tick"]);
   for (const wrong of ["90min", "-1 min", "x", "1 year", Number.NaN, -1])
-    assert.equal(codeOf(node.call("diary.schedule", [wrong])), "MK_TIMER_PERIOD", String(wrong));
+    assert.equal(codeOf(node.call("clock.schedule", [wrong])), "MK_TIMER_PERIOD", String(wrong));
   for (const wrong of [
     "0 ms",
     { periodMs: 0 },
@@ -60,21 +38,21 @@ test("a length of time may have a unit; what is none is refused", () => {
     { cron: "x" },
     { cron: "0 2 * * *", timeZone: "Europe/Atlantis" },
   ])
-    assert.equal(codeOf(node.call("diary.every", [wrong])), "MK_TIMER_PERIOD", JSON.stringify(wrong));
+    assert.equal(codeOf(node.call("clock.every", [wrong])), "MK_TIMER_PERIOD", JSON.stringify(wrong));
 });
 
 test("a delay may be as long as a program likes, and operators can still see its timer", () => {
-  const { node } = diaryAt("2026-01-01T00:00Z");
-  node.call("diary.schedule", [Number.MAX_VALUE]);
+  const { node } = clockAt("2026-01-01T00:00Z");
+  node.call("clock.schedule", [Number.MAX_VALUE]);
   const [timer] = timerReports(node.kernel.state, 0, 1).timers;
   assert.match(timer!.dueAt, /^\+275760-/);
 });
 
 test("the last day of the month is a day of a schedule", () => {
-  const { world, node, diary } = diaryAt("2028-02-03T00:00Z");
-  node.call("diary.every", [{ cron: "0 18 L * *" }]);
+  const { world, node, fired } = clockAt("2028-02-03T00:00Z");
+  node.call("clock.every", [{ cron: "0 18 L * *" }]);
   world.pass(60 * 86_400_000);
-  assert.deepEqual(diary().at, ["2028-02-29T18:00 it", "2028-03-31T18:00 it"]);
+  assert.deepEqual(fired(), ["2028-02-29T18:00 tick", "2028-03-31T18:00 tick"]);
 });
 
 test("a daily time in a time zone follows both changes of the clocks, and a restart changes nothing", () => {
@@ -82,29 +60,29 @@ test("a daily time in a time zone follows both changes of the clocks, and a rest
     ["2026-03-27T12:00Z", ["2026-03-28T01:30", "2026-03-29T01:00", "2026-03-30T00:30"]],
     ["2026-10-23T12:00Z", ["2026-10-24T00:30", "2026-10-25T00:30", "2026-10-26T01:30"]],
   ] as const) {
-    const { world, node, diary } = diaryAt(start);
-    node.call("diary.every", [{ cron: "30 2 * * *", timeZone: "Europe/Berlin" }]);
+    const { world, node, fired } = clockAt(start);
+    node.call("clock.every", [{ cron: "30 2 * * *", timeZone: "Europe/Berlin" }]);
     world.pass(86_400_000);
     node.restart();
     world.pass(2 * 86_400_000);
     assert.deepEqual(
-      diary().at,
-      expected.map((at) => `${at} it`),
+      fired(),
+      expected.map((at) => `${at} tick`),
     );
   }
 });
 
 test("rare days come when they exist", () => {
-  const { node } = diaryAt("2026-01-31T12:00Z");
+  const { node } = clockAt("2026-01-31T12:00Z");
   const next = (cron: string): string =>
-    new Date(node.value("diary.every", { cron }) as number).toISOString().slice(0, 10);
+    new Date(node.value("clock.every", { cron }) as number).toISOString().slice(0, 10);
   assert.deepEqual([next("0 0 29 2 *"), next("0 0 31 * *")], ["2028-02-29", "2026-03-31"]);
 });
 
-test("a named timer that is set again stays, with its phase; another schedule replaces it", () => {
-  const { world, node, diary } = diaryAt("2026-01-01T00:00Z");
+test("a named timer that is set again stays, with its phase; another schedule replaces tick", () => {
+  const { world, node, fired } = clockAt("2026-01-01T00:00Z");
   const set = (schedule: unknown, what?: string): void =>
-    void node.value("diary.every", ...(what === undefined ? [schedule] : [schedule, what]));
+    void node.value("clock.every", ...(what === undefined ? [schedule] : [schedule, what]));
   set({ periodMs: "1 h", name: "report" });
   set({ periodMs: 1_000_000, name: "other" }, "other");
   world.pass(30 * 60_000);
@@ -112,17 +90,23 @@ test("a named timer that is set again stays, with its phase; another schedule re
   set({ periodMs: 3_600_000, name: "report" });
   assert.equal(node.kernel.state.timers.size, 2);
   world.pass(31 * 60_000);
-  assert.ok(diary().at.includes("2026-01-01T01:00 it"), "it keeps its phase");
+  assert.ok(fired().includes("2026-01-01T01:00 tick"), "it keeps its phase");
   set({ cron: "0 5 * * *", name: "report" });
   world.pass(5 * 3_600_000);
   assert.deepEqual(
-    diary().at.filter((entry) => entry.endsWith(" it")),
-    ["2026-01-01T01:00 it", "2026-01-01T05:00 it"],
+    fired().filter((entry) => entry.endsWith(" tick")),
+    ["2026-01-01T01:00 tick", "2026-01-01T05:00 tick"],
   );
 });
 
 test("a handler can say where it runs", () => {
-  const { node } = diaryAt("2026-01-01T00:00Z");
+  class Diary extends Service {
+    static readonly messages: Messages<Diary> = { where: true };
+    where(): unknown {
+      return { ...this.turn.self, node2: nodeOf(ref(this)), service2: serviceOf(this.turn.self.address) };
+    }
+  }
+  const node = new TestWorld().node("a", appOf({ diary: Diary }));
   assert.deepEqual(node.value("diary.where"), {
     node: "a",
     service: "diary",

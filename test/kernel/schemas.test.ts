@@ -7,8 +7,9 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runInNewContext } from "node:vm";
 import { z } from "zod";
-import { app, Service, type Messages } from "#maceken/index.js";
+import { Service, type Messages } from "#maceken/index.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
+import { appOf } from "../lib/services.ts";
 
 const answering = (validate: (value: unknown) => unknown) =>
   ({ "~standard": { version: 1, vendor: "test", validate } }) as never;
@@ -75,10 +76,7 @@ const refused: readonly [method: string, argument: unknown, code: string][] = [
 
 for (const [method, argument, code] of refused) {
   test(`a caller of ${method} gets ${code}, and the node goes on`, async () => {
-    const node = new TestWorld().node(
-      "shop",
-      app({ version: 1 }).service("shop", () => new Shop()),
-    );
+    const node = new TestWorld().node("shop", appOf({ shop: Shop }));
     assert.equal(codeOf(node.call(`shop.${method}`, [argument])), code);
     await sleep(1);
     assert.deepEqual(node.call("shop.count"), { ok: true, value: 0 });
@@ -86,10 +84,7 @@ for (const [method, argument, code] of refused) {
 }
 
 test("what the same schemas accept arrives", () => {
-  const node = new TestWorld().node(
-    "shop",
-    app({ version: 1 }).service("shop", () => new Shop()),
-  );
+  const node = new TestWorld().node("shop", appOf({ shop: Shop }));
   assert.deepEqual(node.call("shop.order", ["[1]"]), { ok: true, value: 1 });
   assert.deepEqual(node.call("shop.visit", ["https://localhost"]), { ok: true, value: 2 });
 });

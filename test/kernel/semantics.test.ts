@@ -20,6 +20,7 @@ import {
   type Timer,
 } from "#maceken/index.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
+import { appOf, Counter, Relay } from "../lib/services.ts";
 
 /** Not durable. */
 const waitFor = async (reply: PromiseLike<unknown>): Promise<unknown> => await reply;
@@ -143,7 +144,7 @@ class Worker extends Service {
   wrongWhen(which: string) {
     const reply = this.other.get();
     if (which === "arrow") this.turn.when(reply, () => {});
-    if (which === "foreign") this.turn.when(reply, Other.prototype.method as never);
+    if (which === "foreign") this.turn.when(reply, Counter.prototype.add as never);
     if (which === "twice") {
       this.turn.when(reply, this.seenOne);
       this.turn.when(reply, this.seenOne);
@@ -152,7 +153,7 @@ class Worker extends Service {
   }
   private seenOne() {}
   bad() {
-    return new Other() as never;
+    return new Counter() as never;
   }
   dateOf() {
     return new Map([[new Date(5), { x: NaN, big: 10n ** 30n }]]);
@@ -172,7 +173,7 @@ class Worker extends Service {
     throw new Error("broken for good");
   }
   askForwarded(bytes: number) {
-    this.turn.when((this.other as unknown as Ref<Forwarder>).pass(bytes), this.onAnswer, "forwarded", this.seen);
+    this.turn.when(ref<Relay>("b/relay").forward("c/worker.big", bytes), this.onAnswer, "forwarded", this.seen);
   }
   big(bytes: number) {
     return "x".repeat(bytes);
@@ -185,20 +186,6 @@ class Worker extends Service {
   }
 }
 
-class Other extends Service {
-  static readonly messages: Messages<Other> = { method: true };
-  method() {}
-}
-
-class Forwarder extends Service {
-  static readonly messages: Messages<Forwarder> = { pass: true };
-  next: Ref<Worker> = ref<Worker>("c/worker");
-  pass(bytes: number) {
-    return this.next.big(bytes);
-  }
-}
-
-const forwarderApp = app({ version: 1 }).service("worker", () => new Forwarder());
 const workerApp = app({ version: 1 }).service("worker", () => new Worker());
 
 function two() {
@@ -466,10 +453,7 @@ class Door extends Service {
 describe("guards and aspects", () => {
   it("defer, reject and drop; deferred messages stay in order, durable, and run when the state changes", () => {
     const test = new TestWorld();
-    const a = test.node(
-      "a",
-      app({ version: 1 }).service("door", () => new Door()),
-    );
+    const a = test.node("a", appOf({ door: Door }));
     const asks = ["x", "y", "z"].map((who) => a.ask("door.enter", [who], { key: who }));
     test.pass(50);
     assert.deepEqual(
@@ -496,10 +480,7 @@ describe("guards and aspects", () => {
 
   it("aspects run in the same turn and are undone with it; guards may not write", () => {
     const test = new TestWorld();
-    const a = test.node(
-      "a",
-      app({ version: 1 }).service("door", () => new Door()),
-    );
+    const a = test.node("a", appOf({ door: Door }));
     a.call("door.set", [true, true]);
     assert.deepEqual(a.value("door.log"), [[], []]);
     a.call("door.set", [true]);
@@ -701,10 +682,7 @@ class First extends Service {
 describe("life", () => {
   it("constructor and born once, restarted after each recovery", () => {
     const test = new TestWorld();
-    const a = test.node(
-      "a",
-      app({ version: 1 }).service("s", () => new First()),
-    );
+    const a = test.node("a", appOf({ s: First }));
     assert.deepEqual(a.value("s.get"), [1, ["constructed", "born"]]);
     a.restart();
     a.restart();
@@ -766,11 +744,7 @@ describe("life", () => {
     ) as new () => Service;
     const test = new TestWorld();
     assert.throws(
-      () =>
-        test.node(
-          "a",
-          app({ version: 1 }).service("s", () => new Uncompiled()),
-        ),
+      () => test.node("a", appOf({ s: Uncompiled })),
       (error: any) => error.code === "MK_NOT_COMPILED" && /maceken\/register/.test(error.remedy),
     );
     assert.throws(
@@ -794,7 +768,7 @@ describe("a continuation that fails for good", () => {
     const limits = { maxMessageBytes: 1000, retryDelaysMs: [1] };
     const small = new TestWorld();
     const front = small.node("a", workerApp, ["b"]);
-    const middle = small.node("b", forwarderApp, ["c"], limits);
+    const middle = small.node("b", appOf({ relay: Relay }), ["c"], limits);
     small.node("c", workerApp);
     small.pass(50);
     front.call("worker.askForwarded", [2000]);
@@ -900,12 +874,7 @@ describe("the turn queue", () => {
 
   it("bounds deferred messages", () => {
     const test = new TestWorld();
-    const a = test.node(
-      "a",
-      app({ version: 1 }).service("door", () => new Door()),
-      [],
-      { maxDeferred: 2 },
-    );
+    const a = test.node("a", appOf({ door: Door }), [], { maxDeferred: 2 });
     a.ask("door.enter", ["x"]);
     a.ask("door.enter", ["y"]);
     assert.equal(codeOf(a.call("door.enter", ["z"])), "MK_DEFER_FULL");

@@ -4,21 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
-import { written } from "../lib/written.ts";
-
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { say: true };
-  readonly peer: Ref<Talker> = ref<Talker>("x/talker");
-  say(): void {
-    this.peer.say();
-  }
-}
+import { frameType } from "#maceken/protocol/frame.js";
+import { helloFrame } from "../lib/written.ts";
+import { appOf, Talker } from "../lib/services.ts";
 
 class Hand {
   nowMs = 1_000;
@@ -28,7 +20,7 @@ class Hand {
   constructor(limits: Partial<KernelLimits> = {}, key = "key of a") {
     this.kernel = new Kernel({
       name: "a",
-      app: app({ version: 1 }).service("talker", () => new Talker()) as never,
+      app: appOf({ talker: Talker }) as never,
       random: () => 0.5,
       newIncarnation: () => "a-1",
       durable: true,
@@ -57,18 +49,8 @@ class Hand {
   }
 
   hello(connection: number): string[] {
-    const greeting = {
-      version: protocolVersion,
-      node: "x",
-      incarnation: "x-1",
-      knownIncarnation: "a-1",
-      received: 0,
-      consumed: 0,
-      released: 0,
-      acknowledged: 0,
-      maxMessageBytes: 1 << 24,
-    };
-    return this.step({ kind: "frames", connection, frames: [written((writer) => writeHello(writer, greeting))] });
+    const hello = helloFrame({ node: "x", incarnation: "x-1", knownIncarnation: "a-1" });
+    return this.step({ kind: "frames", connection, frames: [hello] });
   }
 
   frame(connection: number, type: number): string[] {
@@ -77,7 +59,14 @@ class Hand {
 
   /** A message to x. */
   say(): void {
-    this.step({ kind: "request", request: ++this.#requests, service: "talker", method: "say", args: [], via: "http" });
+    this.step({
+      kind: "request",
+      request: ++this.#requests,
+      service: "talker",
+      method: "tell",
+      args: ["x"],
+      via: "http",
+    });
     this.durable();
   }
 
@@ -187,7 +176,7 @@ test("K2: while the disk is slow, a key and an incarnation that come on two conn
   // One record may wait for the disk, and no turn runs meanwhile.
   const hand = new Hand({ unsyncedBytes: 1 });
   const noted = (shorts: string[]): string[] => shorts.filter((each) => each.startsWith("note"));
-  hand.step({ kind: "request", request: 1, service: "talker", method: "say", args: [], via: "http" });
+  hand.step({ kind: "request", request: 1, service: "talker", method: "tell", args: ["x"], via: "http" });
   const { executed } = hand.kernel;
   for (const connection of [1, 2]) {
     assert.deepEqual(hand.opened(connection, "x"), [`transmit ${connection}`], "a greeting");

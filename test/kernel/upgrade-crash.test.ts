@@ -6,20 +6,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Service, type Messages } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { programVersion } from "../lib/program-version.ts";
+import { appOf, Recorder } from "../lib/services.ts";
 
-class Sink extends Service {
-  static readonly messages: Messages<Sink> = { put: true };
-  got: string[] = [];
-  put(item: string): number {
-    return this.got.push(item);
-  }
-}
-const sinkApp = app({ version: 1 }).service("sink", () => new Sink()) as unknown as AppDefinition;
+const sinkApp = appOf({ sink: Recorder }) as unknown as AppDefinition;
 
 const v1 = `
   class Item { constructor(n) { this.n = n; } }
@@ -86,7 +79,7 @@ function check({ a, b }: ReturnType<typeof run>, what: string): void {
   const source = state.services.get("source") as any;
   const fresh = state.services.get("fresh") as any;
   assert.deepEqual(
-    (b.kernel!.state.services.get("sink") as Sink).got,
+    (b.kernel!.state.services.get("sink") as Recorder).got,
     ["born", "upgraded 1", "fresh 17"],
     `${what}: each message once and in order`,
   );

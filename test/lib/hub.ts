@@ -5,10 +5,10 @@ import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
+import { frameType } from "#maceken/protocol/frame.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { encodeArguments, requestPayload } from "#maceken/turn/state/payload.js";
-import { written } from "./written.ts";
+import { helloFrame, written } from "./written.ts";
 
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
@@ -77,19 +77,14 @@ export class HubNode {
   /** The peer connects; the first times its key is pinned, its incarnation is noted, and the connection closed for that. */
   connect(peer: number, released: number, consumed = 0): void {
     const name = nameOf(peer);
-    const hello = written((writer) =>
-      writeHello(writer, {
-        version: protocolVersion,
-        node: name,
-        incarnation: `${name}-1`,
-        knownIncarnation: "hub-1",
-        received: consumed,
-        consumed,
-        released,
-        acknowledged: 0,
-        maxMessageBytes: 1 << 24,
-      }),
-    );
+    const hello = helloFrame({
+      node: name,
+      incarnation: `${name}-1`,
+      knownIncarnation: "hub-1",
+      received: consumed,
+      consumed,
+      released,
+    });
     for (let attempt = 0; attempt < 3; attempt++) {
       const connection = ++this.connections;
       this.step({ kind: "opened", connection, key: `key of ${name}` });

@@ -1,8 +1,19 @@
 /** The bytes that a function writes: frames and payloads made by hand. */
 import { Writer } from "#maceken/codec/writer.js";
+import { protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
 
 export function written(fill: (writer: Writer) => void): Uint8Array {
   const writer = new Writer();
   fill(writer);
   return writer.copy();
+}
+
+/** The greeting of a peer that has sent and received nothing, unless `hello` says otherwise. */
+export function helloFrame(
+  hello: Pick<Hello, "node" | "incarnation" | "knownIncarnation"> & Partial<Hello>,
+): Uint8Array {
+  const marks = { received: 0, consumed: 0, released: 0, acknowledged: 0 };
+  return written((writer) =>
+    writeHello(writer, { version: protocolVersion, ...marks, maxMessageBytes: 1 << 24, ...hello }),
+  );
 }

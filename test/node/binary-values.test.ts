@@ -4,31 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { app, client, ref, Service, startNode, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import { client, startNode } from "#maceken/index.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-
-class Store extends Service {
-  static readonly messages: Messages<Store> = { put: true, pass: true, all: true };
-  readonly other: Ref<Store>;
-  readonly kept: unknown[] = [];
-  constructor(other: Ref<Store>) {
-    super();
-    this.other = other;
-  }
-  put(value: unknown) {
-    this.kept.push(value);
-    return value;
-  }
-  pass(value: unknown) {
-    this.turn.when(this.other.put(value), this.onPut);
-  }
-  private onPut(outcome: Outcome<unknown>) {
-    this.kept.push(outcome.ok ? outcome.value : outcome.error);
-  }
-  all() {
-    return this.kept;
-  }
-}
+import { until } from "../lib/until.ts";
+import { appOf, Recorder, Relay } from "../lib/services.ts";
 
 const values = [
   Int32Array.of(1, -2, 3),
@@ -43,7 +22,7 @@ test("typed arrays arrive as they were sent, at a peer, with its answer, and ove
   const directory = temporaryDirectory("binary");
   after(() => removeDirectory(directory));
   const b = await startNode({
-    app: app({ version: 1 }).service("store", () => new Store(ref<Store>("a/store"))),
+    app: appOf({ store: Recorder, relay: Relay }),
     name: "b",
     data: `${directory}/b`,
     listen: "127.0.0.1:0",
@@ -52,20 +31,21 @@ test("typed arrays arrive as they were sent, at a peer, with its answer, and ove
   });
   const peers = { b: `${b.address.listen!.host}:${b.address.listen!.port}` };
   const a = await startNode({
-    app: app({ version: 1 }).service("store", () => new Store(ref<Store>("b/store"))),
+    app: appOf({ store: Recorder, relay: Relay }),
     name: "a",
     data: `${directory}/a`,
     peers,
     http: "127.0.0.1:0",
   });
   after(() => Promise.all([a.stop(), b.stop()]));
-  const [storeA, storeB] = [a, b].map(({ address: { http } }) =>
-    client<Store>(`http://${http!.host}:${http!.port}/store`),
-  ) as [ReturnType<typeof client<Store>>, ReturnType<typeof client<Store>>];
-  for (const value of values) assert.deepEqual(await storeA.put(value), value);
-  await Promise.all(values.map((value) => storeA.pass(value)));
-  while (((await storeA.all()) as unknown[]).length < 2 * values.length)
-    await new Promise((resolve) => setTimeout(resolve, 10));
+  const urlOf = ({ address: { http } }: typeof a): string => `http://${http!.host}:${http!.port}`;
+  const storeA = client<Recorder>(`${urlOf(a)}/store`);
+  const storeB = client<Recorder>(`${urlOf(b)}/store`);
+  const relay = client<Relay>(`${urlOf(a)}/relay`);
+  for (const value of values) assert.deepEqual(await storeA.echo(value), value);
+  await Promise.all(values.map((value) => relay.ask("b/store.echo", value)));
+  await until("all are answered", async () => (await relay.answers()).length >= values.length);
+  assert.deepEqual(await storeA.all(), values);
   assert.deepEqual(await storeB.all(), values);
-  assert.deepEqual(await storeA.all(), [...values, ...values]);
+  assert.deepEqual(await relay.answers(), values);
 });

@@ -5,31 +5,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { controlHandler } from "#maceken/node/operators/control-commands.js";
 import { TestWorld } from "../lib/test-world.ts";
-
-class Teller extends Service {
-  static readonly messages: Messages<Teller> = { tell: true };
-  tell(count: number) {
-    for (let i = 0; i < count; i++) ref<Counter>("b/counter").add();
-  }
-}
-
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true };
-  n = 0;
-  add(): number {
-    return ++this.n;
-  }
-}
+import { appOf, Counter, Talker } from "../lib/services.ts";
 
 test("a part of the wrong type is refused, whatever it is", async () => {
   const world = new TestWorld();
-  const node = world.node(
-    "a",
-    app({ version: 1 }).service("counter", () => new Counter()),
-  );
+  const node = world.node("a", appOf({ counter: Counter }));
   world.pass(50);
   const handle = controlHandler({
     kernel: node.kernel,
@@ -68,14 +50,10 @@ test("a part of the wrong type is refused, whatever it is", async () => {
 
 test("more letters than one request does are done by several, without those that come meanwhile", async () => {
   const world = new TestWorld();
-  const a = world.node(
-    "a",
-    app({ version: 1 }).service("teller", () => new Teller()),
-    ["b"],
-  );
+  const a = world.node("a", appOf({ talker: Talker }), ["b"]);
   world.pass(50);
   const lose = (count: number): void => {
-    a.value("teller.tell", count);
+    a.value("talker.tell", "b", count);
     world.world.operate(a.node, { kind: "forgetPeer", peer: "b" });
     world.pass(200);
   };

@@ -62,7 +62,7 @@ async function survive(
   const clients = Array.from({ length: 4 }, async (_, client) => {
     for (let at = 0; !isOver; at++) {
       const item = `${client} ${at}`;
-      await ask("add", item).then(
+      await ask("put", item).then(
         () => answered.push(item),
         () => delay(5),
       );

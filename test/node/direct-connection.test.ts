@@ -9,13 +9,13 @@ import { connect } from "node:net";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { app, Service, startNode } from "#maceken/index.js";
+import { startNode } from "#maceken/index.js";
 import { connectDirectly, type MeetingPoint } from "#maceken/node/moving/direct-connection.js";
 import { handOverElsewhere } from "#maceken/node/moving/old-database.js";
 import { OwnerLine } from "#maceken/node/moving/new-database-line.js";
+import { appOf, Idle } from "../lib/services.ts";
 
-class Empty extends Service {}
-const empty = app({ version: 1 }).service("empty", () => new Empty());
+const empty = appOf({ empty: Idle });
 
 const root = mkdtempSync(join(tmpdir(), "maceken-direct-"));
 const ours = join(root, "ours");

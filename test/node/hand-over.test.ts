@@ -10,32 +10,22 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, type MaceNode, type Messages, type NodeOptions, Service, startNode } from "#maceken/index.js";
+import { type MaceNode, type NodeOptions, startNode } from "#maceken/index.js";
 import { controlLine, controlPaths } from "#maceken/node/operators/control-socket.js";
 import { HandOver, reserve } from "#maceken/node/moving/old-process.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { RunningNode } from "#maceken/node/running/running-node.js";
+import { appOf, Recorder } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-hand-over-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-class Notes extends Service {
-  static readonly messages: Messages<Notes> = { fill: true, count: true };
-  readonly notes: object[] = [];
-  fill(count: number): void {
-    for (let at = 0; at < count; at++) this.notes.push({ at });
-  }
-  count(): number {
-    return this.notes.length;
-  }
-}
-
 const start = (
   data: string,
-  options: Partial<NodeOptions<{ notes: Notes }>> = {},
-): Promise<MaceNode<{ notes: Notes }>> =>
+  options: Partial<NodeOptions<{ notes: Recorder }>> = {},
+): Promise<MaceNode<{ notes: Recorder }>> =>
   startNode({
-    app: app({ version: 1 }).service("notes", () => new Notes()),
+    app: appOf({ notes: Recorder }),
     name: "notes",
     data: join(root, data),
     onNote: () => {},
@@ -59,7 +49,7 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
 
   it("gives up a snapshot, which would free what the new one reads, and takes the next one when it goes on", async () => {
     const node = await start("snapshot");
-    await node.client("notes").fill(200_000);
+    await node.client("notes").put(Array.from({ length: 200_000 }, (_, at) => ({ at })));
     const { driver, log, snapshot } = nodeInternals(node);
     const isWritten = (): boolean => readdirSync(join(root, "snapshot")).some((name) => name.endsWith(".tmp"));
     const asked = snapshot();

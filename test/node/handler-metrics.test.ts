@@ -7,7 +7,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { app, Service, startNode, type App, type Messages } from "#maceken/index.js";
+import { app, startNode, type App } from "#maceken/index.js";
+import { appOf, FaultyCounter } from "../lib/services.ts";
 
 const data = mkdtempSync(join(tmpdir(), "maceken-metrics-"));
 after(() => rmSync(data, { recursive: true }));
@@ -28,37 +29,26 @@ async function handlersAfter(name: string, shop: App<any>, paths: readonly strin
   return Object.fromEntries(Array.from(found, ([, handler, count]) => [handler, Number(count)]));
 }
 
-class Orders extends Service {
-  static readonly messages: Messages<Orders> = { place: true, fail: true };
-  placed = 0;
-  place(): number {
-    return ++this.placed;
-  }
-  fail(): never {
-    throw new Error("broken");
-  }
-}
-
 test("messages and services that do not exist are counted together", async () => {
-  const unknown = numbers.flatMap((n) => [`orders/none${n}`, `stock${n}/place`]);
-  const shop = app({ version: 1 }).service("orders", () => new Orders());
-  const found = await handlersAfter("strangers", shop, [...unknown, "orders/place", "orders/fail", "orders/place"]);
-  assert.deepEqual(found, { others: unknown.length, "orders.place": 2, "orders.fail": 1 });
+  const unknown = numbers.flatMap((n) => [`orders/none${n}`, `stock${n}/add`]);
+  const shop = appOf({ orders: FaultyCounter });
+  const found = await handlersAfter("strangers", shop, [...unknown, "orders/add", "orders/fail", "orders/add"]);
+  assert.deepEqual(found, { others: unknown.length, "orders.add": 2, "orders.fail": 1 });
 });
 
 test("of hundreds of handlers, each has its own", async () => {
   let shop = app({ version: 1 }) as any;
-  for (const n of numbers) shop = shop.service(`orders${n}`, () => new Orders());
+  for (const n of numbers) shop = shop.service(`orders${n}`, () => new FaultyCounter());
   const found = await handlersAfter(
     "large",
     shop,
-    numbers.map((n) => `orders${n}/place`),
+    numbers.map((n) => `orders${n}/add`),
   );
-  assert.deepEqual(found, Object.fromEntries(numbers.map((n) => [`orders${n}.place`, 1])));
+  assert.deepEqual(found, Object.fromEntries(numbers.map((n) => [`orders${n}.add`, 1])));
 });
 
 test("services for any number of keys are counted together", async () => {
-  const shop = app({ version: 1 }).keyed(() => new Orders());
-  const found = await handlersAfter("keyed", shop, [...numbers.map((n) => `${n}/place`), "ann/fail", "bob/none"]);
-  assert.deepEqual(found, { "*.place": many, "*.fail": 1, others: 1 });
+  const shop = app({ version: 1 }).keyed(() => new FaultyCounter());
+  const found = await handlersAfter("keyed", shop, [...numbers.map((n) => `${n}/add`), "ann/fail", "bob/none"]);
+  assert.deepEqual(found, { "*.add": many, "*.fail": 1, others: 1 });
 });

@@ -7,9 +7,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { app, Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
+import { startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { json, post, Raw, startEdge } from "./http-harness.ts";
+import { appOf, Recorder } from "../lib/services.ts";
 
 test("bare and in quotes a key is one key; what is no whole string in quotes is a key as it stands", async () => {
   const edge = await startEdge();
@@ -45,20 +46,12 @@ test("two header lines with a key are a 400, and run nothing", async () => {
   assert.equal(edge.submitted.length, 0);
 });
 
-class Orders extends Service {
-  static readonly messages: Messages<Orders> = { place: true };
-  placed = 0;
-  place(_what: string): number {
-    return ++this.placed;
-  }
-}
-
 test("keys that earlier versions kept with their quotes, or without, are recognised in either spelling", async () => {
   const data = join(mkdtempSync(join(tmpdir(), "keys-")), "data");
   after(() => rmSync(join(data, ".."), { recursive: true, force: true }));
-  const start = (): Promise<MaceNode<{ orders: Orders }>> =>
+  const start = (): Promise<MaceNode<{ orders: Recorder }>> =>
     startNode({
-      app: app({ version: 1 }).service("orders", () => new Orders()),
+      app: appOf({ orders: Recorder }),
       name: "shop",
       data,
       http: "127.0.0.1:0",
@@ -67,14 +60,14 @@ test("keys that earlier versions kept with their quotes, or without, are recogni
   const placed: Record<string, unknown> = {};
   for (const key of ['"quoted"', "bare", '"both"', "both"]) {
     const { submit } = nodeInternals(first);
-    placed[key] = (await submit({ service: "orders", method: "place", args: ["book"], via: "http", key })).value;
+    placed[key] = (await submit({ service: "orders", method: "put", args: ["book"], via: "http", key })).value;
   }
   await first.stop();
 
   const node = await start();
   after(() => node.stop());
   const place = async (key: string): Promise<unknown> => {
-    const response = await fetch(`http://127.0.0.1:${node.address.http!.port}/orders/place`, {
+    const response = await fetch(`http://127.0.0.1:${node.address.http!.port}/orders/put`, {
       method: "POST",
       headers: { ...json, "idempotency-key": key },
       body: '["book"]',

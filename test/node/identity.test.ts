@@ -9,21 +9,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { connect as connectTls } from "node:tls";
-import {
-  app,
-  ref,
-  Service,
-  startNode,
-  type MaceNode,
-  type Messages,
-  type NodeOptions,
-  type Ref,
-} from "#maceken/index.js";
+import { startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { nodeKey } from "#maceken/cli/run/key.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
+import { appOf, Recorder, Relay } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-node-identity-"));
 const running = new Set<MaceNode<unknown>>();
@@ -32,32 +24,18 @@ after(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-class Echo extends Service {
-  static readonly messages: Messages<Echo> = { echo: true, ask: true };
-  heard: string[] = [];
-
-  echo(text: string): string {
-    this.heard.push(text);
-    return text;
-  }
-
-  ask(node: string, text: string): unknown {
-    return (ref<Echo>(`${node}/echo`) as Ref<Echo>).echo(text);
-  }
-}
-
-const echoApp = () => app({ version: 1 }).service("echo", () => new Echo());
+const echoApp = appOf({ recorder: Recorder, relay: Relay });
 const notes: Note[] = [];
 
-async function start(name: string, options: Partial<NodeOptions<{ echo: Echo }>> = {}) {
+async function start(name: string, options: Partial<NodeOptions<{ recorder: Recorder; relay: Relay }>> = {}) {
   const node = await startNode({
-    app: echoApp(),
+    app: echoApp,
     name,
     data: join(root, name),
     listen: "127.0.0.1:0",
     onNote: (note) => void notes.push(note),
     ...options,
-  } as NodeOptions<{ echo: Echo }>);
+  } as NodeOptions<{ recorder: Recorder; relay: Relay }>);
   running.add(node);
   return node;
 }
@@ -74,7 +52,7 @@ describe("peers", () => {
     notes.length = 0;
     let bank = await start("bank", { accept: "any" });
     let shop = await start("shop", { peers: { bank: address(bank) } });
-    assert.equal(await shop.client("echo").ask("bank", "one"), "one");
+    assert.equal(await shop.client("relay").forward("bank/recorder.echo", "one"), "one");
     assert.equal(channel(shop, "bank")!.key, bank.key);
     assert.equal(channel(bank, "shop")!.key, shop.key);
     assert.ok(
@@ -89,7 +67,7 @@ describe("peers", () => {
     bank = await start("bank", { peers: { shop: `#${shop.key}` } });
     shop = await start("shop", { peers: { bank: `${address(bank)}#${bank.key}` } });
     assert.deepEqual([bank.key, shop.key], keys);
-    assert.equal(await shop.client("echo").ask("bank", "two"), "two");
+    assert.equal(await shop.client("relay").forward("bank/recorder.echo", "two"), "two");
     await stop(bank);
 
     // Another node at the same place.
@@ -97,14 +75,14 @@ describe("peers", () => {
     const thief = await start("bank", { data: join(root, "thief"), accept: "any" });
     await stop(shop);
     shop = await start("shop", { peers: { bank: address(thief) } });
-    const lost = shop.client("echo").ask("bank", "three");
+    const lost = shop.client("relay").forward("bank/recorder.echo", "three");
     await until("the other key is noticed", () => noted("MK_PEER_KEY_CHANGED"));
     assert.equal(channel(shop, "bank")!.key, keys[0]);
     assert.equal(nodeInternals(thief).kernel.counters.received, 0);
     const gone = await nodeInternals(shop).operate({ kind: "forgetPeer", peer: "bank" });
     assert.ok(gone.ok);
     await assert.rejects(lost, { code: "MK_PEER_LOST" });
-    assert.equal(await shop.client("echo").ask("bank", "four"), "four");
+    assert.equal(await shop.client("relay").forward("bank/recorder.echo", "four"), "four");
     assert.equal(channel(shop, "bank")!.key, thief.key);
     await stop(shop);
     await stop(thief);
@@ -120,7 +98,7 @@ describe("peers", () => {
     const first = await start("anna", { peers: { ben: `#${key}` } });
     const second = await start("ben", { data: ben, peers: { anna: `${address(first)}#${made.key}` } });
     assert.deepEqual([first.key, second.key], [made.key, key]);
-    assert.equal(await second.client("echo").ask("anna", "hello"), "hello");
+    assert.equal(await second.client("relay").forward("anna/recorder.echo", "hello"), "hello");
     assert.deepEqual(
       notes.filter(({ level }) => level === "warn"),
       [],
@@ -145,8 +123,8 @@ describe("peers", () => {
     const other = await start("other");
     const left = await start("left", { peers: { right: `${address(right)}#${other.key}` } });
     const asked = left
-      .client("echo")
-      .ask("right", "x")
+      .client("relay")
+      .forward("right/recorder.echo", "x")
       .catch((error: unknown) => error);
     await until("the wrong key is noticed", () => noted("MK_PEER_KEY_CHANGED"));
     assert.equal(channel(left, "right")!.key, "");
@@ -160,8 +138,8 @@ describe("peers", () => {
     const host = await start("host", { listen, peers: { guest: null } });
     const guest = await start("guest", { peers: { host: listen } });
     const asked = guest
-      .client("echo")
-      .ask("host", "x")
+      .client("relay")
+      .forward("host/recorder.echo", "x")
       .catch((error: unknown) => error);
     await until("the guest is turned away", () => noted("MK_PEER_UNPINNED"));
     assert.ok(
@@ -184,7 +162,7 @@ describe("peers", () => {
   it("that call each other by other names than they do themselves understand each other", async () => {
     const first = await start("first", { accept: "any" });
     const second = await start("second", { peers: { primus: address(first) } });
-    assert.equal(await second.client("echo").ask("primus", "salve"), "salve");
+    assert.equal(await second.client("relay").forward("primus/recorder.echo", "salve"), "salve");
     assert.equal(channel(second, "primus")!.key, first.key);
     await stop(first);
     await stop(second);
@@ -223,7 +201,7 @@ describe("the port of a node", () => {
     );
     assert.equal(nodeInternals(host).kernel.channels.size, 0);
     const guest = await start("visitor", { peers: { fort: address(host) } });
-    assert.equal(await guest.client("echo").ask("fort", "still here"), "still here");
+    assert.equal(await guest.client("relay").forward("fort/recorder.echo", "still here"), "still here");
     await stop(guest);
     await stop(host);
   });
@@ -269,8 +247,8 @@ describe("the port of a node", () => {
     const host = await start("choosy", { peers: {} });
     const guest = await start("uninvited", { peers: { choosy: address(host) } });
     guest
-      .client("echo")
-      .ask("choosy", "x")
+      .client("relay")
+      .forward("choosy/recorder.echo", "x")
       .catch(() => {});
     await until("the guest is refused", () =>
       notes.some(({ code, message }) => code === "MK_PEER_REFUSED" && message.includes("not listed")),
@@ -291,7 +269,7 @@ describe("the port of a node", () => {
     });
     const left = await start("plain-left", { accept: "any", insecurePlaintext: true });
     const right = await start("plain-right", { peers: { "plain-left": address(left) }, insecurePlaintext: true });
-    assert.equal(await right.client("echo").ask("plain-left", "in the clear"), "in the clear");
+    assert.equal(await right.client("relay").forward("plain-left/recorder.echo", "in the clear"), "in the clear");
     await stop(left);
     await stop(right);
   });

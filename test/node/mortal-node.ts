@@ -4,21 +4,11 @@
  * app's version, and perhaps the step; a message names a later one.
  */
 import { OwnedLog } from "#maceken/database/owned-log.js";
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { startNode } from "#maceken/index.js";
 import { HandleChannel } from "#maceken/node/moving/handle-channel.js";
 import { LineChannel } from "#maceken/node/moving/line-channel.js";
 import { RenewableLock } from "#maceken/node/process/renewable-lock.js";
-
-class List extends Service {
-  static readonly messages: Messages<List> = { add: true, all: true };
-  readonly items: string[] = [];
-  add(item: string): void {
-    this.items.push(item);
-  }
-  all(): readonly string[] {
-    return this.items;
-  }
-}
+import { appOf, Recorder } from "../lib/services.ts";
 
 const [, , where = "", port = "", version = "", firstStep = ""] = process.argv;
 let last = firstStep;
@@ -58,7 +48,7 @@ OwnedLog.prototype.letGo = async function () {
   reach("has unlocked");
 };
 
-const list = app({ version: Number(version) }).service("list", () => new List());
+const list = appOf({ list: Recorder }, Number(version));
 const storage = where.startsWith("postgres:") ? { log: where } : { data: where };
 await startNode({ app: list, name: "list", ...storage, http: `127.0.0.1:${port}`, takeOver: true, onNote() {} });
 process.send!("ready");

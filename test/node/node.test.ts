@@ -21,29 +21,18 @@ import {
 } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { appOf, Recorder } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-node-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { put: true, total: true };
-  entries: [string, number][] = [];
-  put(who: string, amount: number) {
-    this.entries.push([who, amount]);
-    return this.entries.length;
-  }
-  total() {
-    return this.entries.reduce((sum, [, amount]) => sum + amount, 0);
-  }
-}
-
 class Shop extends Service {
   static readonly messages: Messages<Shop> = { buy: true, count: true };
-  bank: Ref<Bank> = ref<Bank>("bank/bank");
+  bank: Ref<Recorder> = ref<Recorder>("bank/bank");
   count_ = 0;
   buy(who: string, amount: number) {
     const deferred = this.turn.deferReply<number>();
-    this.turn.when(this.bank.put(who, amount), this.onPut, deferred);
+    this.turn.when(this.bank.put([who, amount]), this.onPut, deferred);
     return deferred;
   }
   private onPut(outcome: Outcome<number>, deferred: Deferred<number>) {
@@ -56,12 +45,15 @@ class Shop extends Service {
   }
 }
 
-const bankApp = app({ version: 1 }).service("bank", () => new Bank());
+const bankApp = appOf({ bank: Recorder });
 const shopApp = app({ version: 1 }).service("shop", () => new Shop());
-type BankNode = MaceNode<{ bank: Bank }>;
+type BankNode = MaceNode<{ bank: Recorder }>;
 
 const startBank = (data: string, listen = "127.0.0.1:0"): Promise<BankNode> =>
   startNode({ app: bankApp, name: "bank", data: join(root, data), listen, accept: "any" });
+
+const totalOf = async (bank: BankNode): Promise<number> =>
+  ((await bank.client("bank").all()) as [who: string, amount: number][]).reduce((sum, [, amount]) => sum + amount, 0);
 
 describe("a node", () => {
   it("may be stopped by two at once, and can be started again then", async () => {
@@ -91,7 +83,7 @@ describe("a node", () => {
       peers: { bank: `127.0.0.1:${bank.address.listen!.port}` },
     });
     assert.equal(await shop.client("shop").buy("cid", 1), 3);
-    assert.equal(await bank.client("bank").total(), 13);
+    assert.equal(await totalOf(bank), 13);
     assert.equal(await shop.client("shop").count(), 3);
     const { log } = nodeInternals(bank);
     assert.ok(log!.counters.syncs > 0 && log!.counters.groups <= log!.counters.syncs, "every group was synced");
@@ -123,7 +115,7 @@ describe("a node", () => {
         http: "127.0.0.1:0",
         onFatal: (error) => assert.fail(String(error)),
       });
-      assert.equal(await node.client("bank").put("x", 1), 1);
+      assert.equal(await node.client("bank").put(["x", 1]), 1);
       await node.stop();
     }
     stop = true;
@@ -148,7 +140,7 @@ describe("a node", () => {
     await assert.rejects(startNode({ app: {} as never, name: "x", data: join(root, "x") }), { code: "MK_APP_INVALID" });
     await assert.rejects(startNode({ app: bankApp, name: "a b", data: join(root, "x") }), { code: "MK_USAGE" });
     const again = await startBank("owned");
-    assert.equal(await again.client("bank").total(), 0);
+    assert.equal(await totalOf(again), 0);
     await again.stop();
   });
 
@@ -163,7 +155,7 @@ describe("a node", () => {
     const broken = app({ version: 1 }).service("bank", () => new Broken());
     await assert.rejects(startNode({ app: broken, name: "bank", data: join(root, "stillborn") }), /not today/);
     const bank = await startBank("stillborn");
-    assert.equal(await bank.client("bank").put("x", 1), 1);
+    assert.equal(await bank.client("bank").put(["x", 1]), 1);
     await bank.stop();
   });
 
@@ -182,7 +174,7 @@ describe("a node", () => {
       NodeDisk.prototype.syncNow = syncNow;
     }
     const bank = await startBank("sick");
-    assert.equal(await bank.client("bank").put("x", 1), 1, "nothing was acknowledged, so it is born now");
+    assert.equal(await bank.client("bank").put(["x", 1]), 1, "nothing was acknowledged, so it is born now");
     await bank.stop();
   });
 
@@ -209,21 +201,21 @@ describe("a node", () => {
           }),
       ),
     );
-    assert.equal(await bank.client("bank").put("x", 1), 1);
+    assert.equal(await bank.client("bank").put(["x", 1]), 1);
     await bank.stop();
   });
 
   it("takes snapshots while it works, and recovers from them", async () => {
     let bank = await startBank("snapshots");
     for (let round = 0; round < 3; round++) {
-      const puts = Array.from({ length: 50 }, (_, i) => bank.client("bank").put(`p${i}`, 1));
+      const puts = Array.from({ length: 50 }, (_, i) => bank.client("bank").put([`p${i}`, 1]));
       const inside = nodeInternals(bank);
       await Promise.all([inside.snapshot(), inside.snapshot()]);
       await Promise.all(puts);
-      await bank.client("bank").put("after", 1);
+      await bank.client("bank").put(["after", 1]);
       await bank.stop();
       bank = await startBank("snapshots");
-      assert.equal(await bank.client("bank").total(), (round + 1) * 51);
+      assert.equal(await totalOf(bank), (round + 1) * 51);
     }
     await bank.stop();
   });

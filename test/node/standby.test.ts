@@ -11,22 +11,16 @@ import type { OwnerSeen } from "#maceken/database/claim.js";
 import { HistoryChanged } from "#maceken/database/followed-log.js";
 import { nodePorts } from "#maceken/database/node-ports.js";
 import { findLog } from "#maceken/driver/node-log.js";
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { startNode } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { StartAgain } from "#maceken/node/moving/new-process.js";
 import { Standby } from "#maceken/node/moving/new-database-standby.js";
+import { appOf, Counter } from "../lib/services.ts";
 
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true };
-  count = 0;
-  add() {
-    return ++this.count;
-  }
-}
-const version = (number: number) => app({ version: number }).service("counter", () => new Counter());
+const version = (number: number) => appOf({ counter: Counter }, number);
 
 const directory = mkdtempSync(join(tmpdir(), "maceken-standby-"));
 const found = { directory, node: "counter", url: { ports: nodePorts } };

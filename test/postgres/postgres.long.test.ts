@@ -27,6 +27,7 @@ import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { publicEntries } from "../../scripts/reference/public-names.ts";
 import { runExample, surroundingsIn } from "../lib/run-example.ts";
 import { until } from "../lib/until.ts";
+import { appOf, EffectUser } from "../lib/services.ts";
 
 const isHere = findPostgres() !== undefined || process.env["CI"] !== undefined;
 const folder = mkdtempSync(join(tmpdir(), "postgres-"));
@@ -182,46 +183,39 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
   test("calls wait for a missing table and a stopped server, notes say what to do, and done calls leave no key", async () => {
     const notes: Note[] = [];
     const effects = { book: transaction(pool, insert) };
-    class Clerk extends Service<typeof effects> {
-      static readonly messages: Messages<Clerk> = { book: true };
-      async book(item: string, key?: string): Promise<number> {
-        return await (key === undefined
-          ? this.turn.outside("book", item)
-          : this.turn.outside({ effect: "book", idempotencyKey: key }, item));
-      }
-    }
     await using node = await startNode({
-      app: app({ version: 1 })
-        .service("clerk", () => new Clerk())
-        .outside(effects),
+      app: appOf({ clerk: EffectUser }).outside(effects),
       name: "office",
       data: join(folder, "office"),
       onNote: (note) => notes.push(note),
     });
-    const clerk = node.client("clerk");
+    const book = async (item: string, idempotencyKey?: string): Promise<number> =>
+      (await node
+        .client("clerk")
+        .call(idempotencyKey === undefined ? "book" : { effect: "book", idempotencyKey }, item)) as number;
     const noted = (code: string) => notes.find((note) => note.code === code);
     await pool.query("ALTER TABLE maceken_effects RENAME TO hidden");
-    const early = clerk.book("early");
+    const early = book("early");
     await until("a note about the table", () => noted("MK_DATABASE_TABLE"));
     assert.match(noted("MK_DATABASE_TABLE")!.message, /effect book waits: relation "maceken_effects" does not exist/);
     assert.ok((noted("MK_DATABASE_TABLE")!.fields as { remedy: string }).remedy.includes(effectsTable));
     await pool.query("ALTER TABLE hidden RENAME TO maceken_effects");
     await early;
 
-    const many = Array.from({ length: 60 }, (_, at) => clerk.book(`many ${at}`));
+    const many = Array.from({ length: 60 }, (_, at) => book(`many ${at}`));
     await Promise.any(many);
     await server.stop("immediate");
-    const late = clerk.book("late", "order 17");
+    const late = book("late", "order 17");
     await until("a note about the server", () => noted("MK_DATABASE_UNAVAILABLE"));
     await server.start();
     const ids = [...(await Promise.all(many)), await late];
-    assert.equal(await clerk.book("whatever", "order 17"), await late);
+    assert.equal(await book("whatever", "order 17"), await late);
     assert.deepEqual(
       await rowsOf("SELECT id FROM orders WHERE item ~ 'many|late' ORDER BY id"),
       ids.sort((a, b) => a - b),
     );
-    await assert.rejects(async () => clerk.book("late"), /failed 1 time: duplicate key value violates/);
-    await clerk.book("last");
+    await assert.rejects(async () => book("late"), /failed 1 time: duplicate key value violates/);
+    await book("last");
     const left = await rowsOf(
       "SELECT key FROM maceken_effects WHERE key ~ '^book [0-9a-f]+[.]' OR key = 'book order 17'",
     );

@@ -6,38 +6,16 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { writeArguments, writeMessageValue } from "#maceken/codec/message-writer.js";
-import { app, Service, type Messages } from "#maceken/index.js";
-import { firstOptionalFrame, frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
+import { firstOptionalFrame, frameType, protocolVersion, type Hello } from "#maceken/protocol/frame.js";
 import { encodeArguments, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
 import { decodeArgumentValues } from "#maceken/node/http/http-protocol.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
-import { written } from "../lib/written.ts";
-
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true };
-  n = 0;
-  add(by: number) {
-    this.n += by;
-    return this.n;
-  }
-}
+import { helloFrame, written } from "../lib/written.ts";
+import { appOf, Counter } from "../lib/services.ts";
 
 const hello = (over: Partial<Hello> = {}): Uint8Array =>
-  written((writer) =>
-    writeHello(writer, {
-      version: protocolVersion,
-      node: "peer",
-      incarnation: "p-1",
-      knownIncarnation: "a-1",
-      received: 0,
-      consumed: 0,
-      released: 0,
-      acknowledged: 0,
-      maxMessageBytes: 1 << 24,
-      ...over,
-    }),
-  );
+  helloFrame({ node: "peer", incarnation: "p-1", knownIncarnation: "a-1", ...over });
 const message = (
   number: number,
   payload = requestPayload("counter", "add", encodeArguments([1], "x"), 5),
@@ -62,14 +40,8 @@ function listening(): {
   test: TestWorld;
 } {
   const test = new TestWorld();
-  const node = test.node(
-    "a",
-    app({ version: 1 }).service("counter", () => new Counter()),
-  );
-  test.node(
-    "peer",
-    app({ version: 1 }).service("counter", () => new Counter()),
-  );
+  const node = test.node("a", appOf({ counter: Counter }));
+  test.node("peer", appOf({ counter: Counter }));
   test.pass(20);
   const connectAs = (key: string, ...frames: Uint8Array[]): KernelEffect[] => {
     const connection = ++connections;
@@ -122,7 +94,7 @@ describe("a hostile peer", () => {
     for (const [i, frames] of cases.entries()) {
       assert.ok(closed(connect(...frames)), `case ${i} is closed`);
       assert.equal(node.kernel.executed, executed, `case ${i} runs no turn`);
-      assert.equal(node.service<Counter>("counter").n, 0, `case ${i} changes nothing`);
+      assert.equal(node.service<Counter>("counter").count, 0, `case ${i} changes nothing`);
     }
   });
 
@@ -153,7 +125,7 @@ describe("a hostile peer", () => {
     assert.equal(node.kernel.channels.get("peer")!.key, "key of peer");
     // Names are each side's own: what the key is pinned for counts.
     connect(hello({ node: "alias", released: 1 }), message(1));
-    assert.equal(node.service<Counter>("counter").n, 1);
+    assert.equal(node.service<Counter>("counter").count, 1);
     assert.equal(node.kernel.channels.get("alias"), undefined);
   });
 
@@ -161,7 +133,7 @@ describe("a hostile peer", () => {
     const { node, connect } = listening();
     connect(hello({ released: 3 }), message(1), message(1), message(2), message(1));
     connect(hello({ released: 3, knownIncarnation: node.kernel.incarnation }), message(2), message(3), message(3));
-    assert.equal(node.service<Counter>("counter").n, 3);
+    assert.equal(node.service<Counter>("counter").count, 3);
   });
 
   it("F12, F30: that forgot what it sent, or claims more than was sent, is refused", () => {
@@ -173,7 +145,7 @@ describe("a hostile peer", () => {
       closed(connect(hello({ released: 2, consumed: 50, knownIncarnation: known }))),
       "acknowledges what was never sent",
     );
-    assert.equal(node.service<Counter>("counter").n, 2);
+    assert.equal(node.service<Counter>("counter").count, 2);
   });
 
   it("whose payload cannot be read loses that message only", () => {
@@ -184,7 +156,7 @@ describe("a hostile peer", () => {
       message(2, new Uint8Array([200])),
       message(3),
     );
-    assert.equal(node.service<Counter>("counter").n, 1);
+    assert.equal(node.service<Counter>("counter").count, 1);
   });
 
   it("learns that its arguments cannot be read, and its callers that an answer cannot", () => {
@@ -196,7 +168,7 @@ describe("a hostile peer", () => {
       ...payloads.map((payload, i) => message(i + 1, payload)),
       message(3),
     );
-    assert.equal(node.service<Counter>("counter").n, 1);
+    assert.equal(node.service<Counter>("counter").count, 1);
     const sent = effects.flatMap((effect) =>
       effect.kind === "transmit" ? Buffer.from(effect.bytes).toString("latin1") : [],
     );
@@ -233,7 +205,7 @@ describe("a hostile peer", () => {
       ...payloads.map((payload, i) => message(i + 1, payload)),
       message(payloads.length + 1),
     );
-    assert.equal(node.service<Counter>("counter").n, 1);
+    assert.equal(node.service<Counter>("counter").count, 1);
   });
 
   it("F25: whose few bytes would keep this node busy for ever is told that they are refused", () => {
@@ -242,7 +214,7 @@ describe("a hostile peer", () => {
     holes.length = 2 ** 32 - 1;
     const args = written((writer) => writeArguments(writer, [holes], "x", true));
     const effects = connect(hello({ released: 2 }), message(1, requestPayload("counter", "add", args, 5)), message(2));
-    assert.equal(node.service<Counter>("counter").n, 1);
+    assert.equal(node.service<Counter>("counter").count, 1);
     const sent = effects.flatMap((effect) =>
       effect.kind === "transmit" ? Buffer.from(effect.bytes).toString("latin1") : [],
     );

@@ -156,3 +156,9 @@ test("a block is read from its front, and again", () => {
     /was written for/,
   );
 });
+
+test("what waits in blocks alone counts for the soft quota after a recovery", () => {
+  const watch = new OutboxWatch({ softBytes: 1000, memoryBytes: 100, nodeMemoryBytes: 1e9, spareBytes: 50 });
+  new Outbox("b", watch).restore(0, [{ block: 1, first: 1, last: 10, payloadBytes: 5000 }], []);
+  assert.equal(watch.crowded.size, 1);
+});

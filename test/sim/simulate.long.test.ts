@@ -30,6 +30,7 @@ import { World } from "#maceken/sim/world.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { shops } from "./worlds.ts";
+import { appOf, Clock, Counter, Relay } from "../lib/services.ts";
 
 const campaignSeeds = 40;
 
@@ -62,17 +63,14 @@ test(`Ken keeps its promises over ${campaignSeeds} seeds, in which every kind of
 });
 
 test("a world of one node, and one without clients", async () => {
-  const { violation } = await simulate(
-    world({ nodes: { only: app({ version: 1 }).service("counter", () => new Counter()) } }),
-    { seeds: 10 },
-  );
+  const { violation } = await simulate(world({ nodes: { only: appOf({ counter: Counter }) } }), { seeds: 10 });
   assert.equal(violation, undefined);
 });
 
 test("a property sees what the last call was answered, though no turn comes after it", async () => {
   const { violation, figures } = await simulate(
     world({
-      nodes: { only: app({ version: 1 }).service("counter", () => new Counter()) },
+      nodes: { only: appOf({ counter: Counter }) },
       clients: { x: [call<Counter>("only/counter").add(), call<Counter>("only/counter").add()] },
       properties: [eventually("x is answered", (view) => view.answers("x").length === 2)],
     }),
@@ -98,18 +96,10 @@ describe("what Ken does not mask", () => {
   }
 });
 
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true };
-  count = 0;
-  add(): number {
-    return ++this.count;
-  }
-}
-
 test("faults of a schedule happen then: a crash is waited out, a lost disk is not, and answers say when they came", async () => {
   const calls = Array.from({ length: 40 }, () => call<Counter>("only/counter").add());
   const counting = world({
-    nodes: { only: app({ version: 1 }).service("counter", () => new Counter()) },
+    nodes: { only: appOf({ counter: Counter }) },
     clients: { x: calls },
   });
   const options = { seeds: 1, seed: 3, faults: [], faultyMs: 10_000, reference: false } as const;
@@ -141,21 +131,13 @@ test("faults of a schedule happen then: a crash is waited out, a lost disk is no
   assert.equal(late.figures.crashes, 1, "also after the time of the other faults");
 });
 
-class Asker extends Service {
-  static readonly messages: Messages<Asker> = { add: true };
-  readonly counter: Ref<Counter> = ref<Counter>("counter/counter");
-  add() {
-    return this.counter.add();
-  }
-}
-
 test("a node that is restored from a backup has forgotten what came after it, and its peers go on with it", async () => {
   const counting = world({
     nodes: {
-      asker: app({ version: 1 }).service("asker", () => new Asker()),
-      counter: app({ version: 1 }).service("counter", () => new Counter()),
+      asker: appOf({ asker: Relay }),
+      counter: appOf({ counter: Counter }),
     },
-    clients: { x: Array.from({ length: 40 }, () => call<Asker>("asker/asker").add()) },
+    clients: { x: Array.from({ length: 40 }, () => call<Relay>("asker/asker").forward("counter/counter.add")) },
   });
   const { answers, violation } = await simulate(counting, {
     seeds: 1,
@@ -210,7 +192,7 @@ test("two nodes that meet for the first time, and dial each other at the same ti
 
 test("a property that does not hold ends the run, with what led there", async () => {
   const definition = world({
-    nodes: { only: app({ version: 1 }).service("counter", () => new Counter()) },
+    nodes: { only: appOf({ counter: Counter }) },
     clients: { ann: [1, 2, 3, 4].map(() => call<Counter>("only/counter").add()) },
     properties: [
       always("it stays small", (view) => (view.service<Counter>("only/counter")?.count ?? 0) < 3 || "it is 3"),
@@ -240,7 +222,7 @@ test("a property that asks for what is not there is refused", async () => {
   ];
   for (const [message, ask] of asks) {
     const definition = world({
-      nodes: { only: app({ version: 1 }).service("counter", () => new Counter()) },
+      nodes: { only: appOf({ counter: Counter }) },
       properties: [always("it is there", (view) => ask(view) === undefined)],
     });
     await assert.rejects(
@@ -290,7 +272,7 @@ describe("a function of the world that throws is named, wherever the world runs"
   });
 
   test("and a service that has not started yet is the reason", async () => {
-    const nodes = { hall, shop: app({ version: 1 }).service("till", () => new Counter()) };
+    const nodes = { hall, shop: appOf({ till: Counter }) };
     const reads: readonly [(view: WorldView) => boolean, RegExp, RegExp][] = [
       [
         (view) => view.service<Hall>("hall/hall")!.seats + view.service<Counter>("shop/till")!.count > 0,
@@ -323,30 +305,21 @@ describe("a function of the world that throws is named, wherever the world runs"
 });
 
 test("a node that the world does not have is named by those who wait for it", async () => {
-  class Caller extends Service {
-    static readonly messages: Messages<Caller> = { call: true };
-    async call(): Promise<unknown> {
-      return await ref<Counter>("cards/cards").add();
-    }
-  }
-  const caller = app({ version: 1 }).service("caller", () => new Caller());
-  const definition = world({ nodes: { caller }, clients: { ann: [call<Caller>("caller/caller").call()] } });
+  const caller = appOf({ caller: Relay });
+  const definition = world({
+    nodes: { caller },
+    clients: { ann: [call<Relay>("caller/caller").call("cards/cards.add")] },
+  });
   const simulated = await simulate(definition, { seeds: 1, faults: [], shrink: false });
   for (const { violation } of [simulated, await check(definition)])
     assert.match(violation!.what, /caller waits for cards, which is not in this world/);
 });
 
 test("a world that waits for a timer after the time it is given names the option for more", async () => {
-  class Sleeper extends Service {
-    static readonly messages: Messages<Sleeper> = { sleep: true };
-    async sleep(): Promise<void> {
-      await this.turn.sleep("11 min");
-    }
-  }
   const definition = (properties: readonly Property[] = []) =>
     world({
-      nodes: { bed: app({ version: 1 }).service("bed", () => new Sleeper()) },
-      clients: { ann: [call<Sleeper>("bed/bed").sleep()] },
+      nodes: { bed: appOf({ bed: Clock }) },
+      clients: { ann: [call<Clock>("bed/bed").sleep("11 min")] },
       properties,
       mayWaitForever: properties.length > 0,
     });

@@ -13,6 +13,7 @@ import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts"
 import { hallWith } from "./hall.ts";
 import hallBefore from "./hall.v1.ts";
 import { ann as user, carts, orders, ordersOf, stock, type Stock } from "./shop.ts";
+import { appOf, EffectUser } from "../lib/services.ts";
 
 class Clock extends Service {
   static readonly messages: Messages<Clock> = { read: true, draw: true, sleep: true, breaks: true, breakLater: true };
@@ -353,18 +354,12 @@ describe("a mistake is named", () => {
 
   test("a call that waits for another try of an effect names the effect, the time and the error", async () => {
     const effects = { charge: effect(async () => "", { retryDelayMs: 60_000, maxRetryDelayMs: 60_000 }) };
-    class Till extends Service<typeof effects> {
-      static readonly messages: Messages<Till> = { pay: true };
-      async pay(): Promise<string> {
-        return this.turn.outside("charge");
-      }
-    }
     class Shop extends Service {
       static readonly messages: Messages<Shop> = { buy: true };
-      readonly till: Ref<Till> = ref<Till>("till/till");
-      async buy(): Promise<string> {
+      readonly till: Ref<EffectUser> = ref<EffectUser>("till/till");
+      async buy(): Promise<unknown> {
         this.turn.schedule(this.close, "1 h");
-        return this.till.pay();
+        return this.till.forward("charge");
       }
       private close(): void {}
     }
@@ -372,9 +367,7 @@ describe("a mistake is named", () => {
     charge.mock.mockImplementationOnce(() => {
       throw new Error("the bank is closed\nfor today");
     });
-    const till = app({ version: 1 })
-      .service("till", () => new Till())
-      .outside(effects);
+    const till = appOf({ till: EffectUser }).outside(effects);
     const shop = app({ version: 1 }).service("shop", () => new Shop());
     await using system = await startSystem({ shop, till }, { effects: { till: { charge } } });
     await assert.rejects(system.client("shop/shop").buy(), {

@@ -9,10 +9,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { startNode } from "#maceken/index.js";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
 import { startHttpServer, type HttpServer } from "#maceken/node/server/http-server.js";
+import { appOf, Idle } from "../lib/services.ts";
 
 /** Two addresses of this machine, where there is no IPv6 as well. */
 const two = ["127.0.0.1", "127.0.0.2"];
@@ -59,10 +60,6 @@ async function occupy(host: string): Promise<{ readonly server: Server; readonly
   return { server, port: (server.address() as { port: number }).port };
 }
 
-class Idle extends Service {
-  static readonly messages: Messages<Idle> = {};
-}
-
 test("a node that listens on a name is reached at both of its addresses, by peers and over HTTP, until it stops", {
   skip,
 }, async (t) => {
@@ -70,7 +67,7 @@ test("a node that listens on a name is reached at both of its addresses, by peer
   const data = mkdtempSync(join(tmpdir(), "listen-"));
   after(() => rmSync(data, { recursive: true, force: true }));
   const node = await startNode({
-    app: app({ version: 1 }).service("idle", () => new Idle()),
+    app: appOf({ idle: Idle }),
     name: "here",
     data,
     listen: "here.test:0",

@@ -12,10 +12,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, client, Service, startNode, type Messages } from "#maceken/index.js";
+import { client, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { failureText, rememberingLookup } from "#maceken/transport/host-lookup.js";
+import { appOf, Idle } from "../lib/services.ts";
 
 interface Names {
   asked: number;
@@ -122,10 +123,6 @@ test("a client gives up a name that nobody knows after two seconds, whatever its
   await refused;
 });
 
-class Idle extends Service {
-  static readonly messages: Messages<Idle> = {};
-}
-
 test("a node that dials a peer which is away asks for its name now and then, and says why it cannot be reached", async (t) => {
   const data = mkdtempSync(join(tmpdir(), "names-"));
   after(() => rmSync(data, { recursive: true, force: true }));
@@ -138,7 +135,7 @@ test("a node that dials a peer which is away asks for its name now and then, and
     const notes: string[] = [];
     const begunMs = performance.now();
     const node = await startNode({
-      app: app({ version: 1 }).service("idle", () => new Idle()),
+      app: appOf({ idle: Idle }),
       name: "orders",
       data: join(data, String(addresses.length)),
       peers: { stock: `stock.test:${unused}` },

@@ -4,21 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Service, type Messages } from "maceken";
+import { app } from "maceken";
 import { DatabaseMessages, type StoredMessage } from "#maceken/library/database/database-messages.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../../lib/kernel-world/world.ts";
-
-class Ledger extends Service {
-  static readonly messages: Messages<Ledger> = { note: true };
-  readonly noted: number[] = [];
-  note(entry: number) {
-    this.noted.push(entry);
-  }
-}
+import { Recorder } from "../../lib/services.ts";
 
 const ledgerApp = app({ version: 1 })
-  .service("ledger", () => new Ledger())
+  .service("ledger", () => new Recorder())
   .service("database", () => new DatabaseMessages())
   .outside({ readMessages: async () => [] }) as unknown as AppDefinition;
 
@@ -33,7 +26,7 @@ function run(crashAt: number, kept: "none" | "all"): { readonly noted: readonly 
     assert.equal(node, "a");
     table = table.filter(({ id }) => !(sent as string[]).includes(id));
     for (const entry of later.shift() ?? [])
-      table.push({ id: `${entry}`, service: "ledger", method: "note", args: [entry] });
+      table.push({ id: `${entry}`, service: "ledger", method: "put", args: [entry] });
     table.sort((a, b) => Number(a.id) - Number(b.id));
     return table.length === 0 ? undefined : { ok: true, value: table.slice(0, 2) };
   };
@@ -41,7 +34,7 @@ function run(crashAt: number, kept: "none" | "all"): { readonly noted: readonly 
   const node = world.add("a", { app: ledgerApp, dials: [] });
   assert.ok(world.run(30_000));
   assert.deepEqual(table, []);
-  return { noted: (node.kernel!.state.services.get("ledger") as Ledger).noted, crashes: node.crashes };
+  return { noted: (node.kernel!.state.services.get("ledger") as Recorder<number>).got, crashes: node.crashes };
 }
 
 for (const kept of ["none", "all"] as const)
@@ -64,14 +57,14 @@ test("a row may name a service of another node, and any key", () => {
   const rows = ["b/ann@example.org/1", "b/ann"].map((service, at) => ({
     id: `${at}`,
     service,
-    method: "note",
+    method: "put",
     args: [at],
   }));
   world.perform = (_, [, sent]) => ((sent as string[]).length > 0 ? undefined : { ok: true, value: rows });
-  const keyed = app({ version: 1 }).keyed(() => new Ledger()) as unknown as AppDefinition;
+  const keyed = app({ version: 1 }).keyed(() => new Recorder()) as unknown as AppDefinition;
   const { kernel } = world.add("b", { app: keyed, dials: [] });
   world.add("a", { app: ledgerApp, dials: ["b"] });
   assert.ok(world.run(30_000));
-  const noted = [...kernel!.state.keyed!.values()].map((service) => (service as Ledger).noted);
+  const noted = [...kernel!.state.keyed!.values()].map((service) => (service as Recorder<number>).got);
   assert.deepEqual(noted, [[0], [1]]);
 });

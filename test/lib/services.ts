@@ -1,0 +1,240 @@
+/**
+ * The services that tests use when they need some service, and not a particular one. A test declares its own class when the class is its
+ * subject: its text, its fields, its guards, the order of its steps.
+ *
+ * This file imports only the public interface, so that `Folder.writeApp` of test/cli/harness.ts can copy it into a program.
+ */
+import {
+  app,
+  ref,
+  Service,
+  type App,
+  type Deferred,
+  type Duration,
+  type Messages,
+  type Outcome,
+  type Reply,
+  type Schedule,
+} from "#maceken/index.js";
+
+/** An app with one service of each class: `appOf({ counter: Counter })`. */
+export function appOf<S extends Record<string, Service<any, any>>>(
+  classes: { readonly [Name in keyof S]: new () => S[Name] },
+  version = 1,
+): App<S> {
+  let made: App<any> = app({ version });
+  for (const [name, Class] of Object.entries(classes)) made = made.service(name as never, () => new Class());
+  return made;
+}
+
+/** Has no state and takes no messages. */
+export class Idle extends Service {}
+
+/** Counts. */
+export class Counter extends Service {
+  static readonly messages: Messages<Counter> = { add: true };
+  count = 0;
+
+  add(by = 1): number {
+    return (this.count += by);
+  }
+}
+
+/** A counter with two more messages, which count too and then go wrong. */
+export class FaultyCounter extends Counter {
+  static override readonly messages: Messages<FaultyCounter> = { add: true, fail: true, hang: true };
+  readonly unanswered: Deferred<never>[] = [];
+
+  /** Throws, so that the turn is undone. */
+  fail(): never {
+    this.count++;
+    throw new Error("broken");
+  }
+  /** Never answers. */
+  hang(): Deferred<never> {
+    this.count++;
+    const answer = this.turn.deferReply<never>();
+    this.unanswered.push(answer);
+    return answer;
+  }
+}
+
+/** Keeps what it gets, in order. */
+export class Recorder<T = unknown> extends Service {
+  static readonly messages: Messages<Recorder> = { put: true, echo: true, all: true, count: true };
+  readonly got: T[] = [];
+
+  /** Returns how many items it has now. */
+  put(item: T): number {
+    return this.got.push(item);
+  }
+  /** Like `put`, but returns the item. */
+  echo(item: T): T {
+    this.got.push(item);
+    return item;
+  }
+  all(): T[] {
+    return this.got;
+  }
+  count(): number {
+    return this.got.length;
+  }
+}
+
+/** A message of a service: `b/counter.add`. */
+type Target = `${string}/${string}.${string}`;
+
+/** Sends any message to any service, in each of the ways in which a service can. */
+export class Relay extends Service {
+  static readonly messages: Messages<Relay> = {
+    tell: true,
+    tellAll: true,
+    ask: true,
+    forward: true,
+    call: true,
+    answers: true,
+  };
+  /** Of `ask`, in the order in which they came. */
+  readonly outcomes: Outcome<unknown>[] = [];
+
+  /** One-way: nothing comes back but the acknowledgement. */
+  tell(target: Target, ...args: unknown[]): void {
+    send(target, args);
+  }
+  /** Several one-way messages in one turn. */
+  tellAll(...messages: [target: Target, ...args: unknown[]][]): void {
+    for (const [target, ...args] of messages) send(target, args);
+  }
+  /** Returns at once; a continuation keeps the outcome. */
+  ask(target: Target, ...args: unknown[]): void {
+    this.turn.when(send(target, args), this.onOutcome);
+  }
+  /** Returns the reply, so that its outcome is the caller's. */
+  forward(target: Target, ...args: unknown[]): Reply<unknown> {
+    return send(target, args);
+  }
+  /** Awaits the reply and returns its value. */
+  async call(target: Target, ...args: unknown[]): Promise<unknown> {
+    return await send(target, args);
+  }
+  answers(): unknown[] {
+    return this.outcomes.map(valueOrCode);
+  }
+  private onOutcome(outcome: Outcome<unknown>): void {
+    this.outcomes.push(outcome);
+  }
+}
+
+function send(target: Target, args: unknown[]): Reply<unknown> {
+  // Names of services may contain dots.
+  const dot = target.lastIndexOf(".");
+  const service: any = ref<Service>(target.slice(0, dot) as `${string}/${string}`);
+  return service[target.slice(dot + 1)](...args);
+}
+
+/**
+ * Sends messages with the numbers 1, 2, 3, … to the service "talker" of another node, which keeps the numbers: `heard` equals `upTo(told)`
+ * if each came once and in order.
+ */
+export class Talker extends Service {
+  static readonly messages: Messages<Talker> = { tell: true, tellSized: true, ask: true, hear: true, look: true };
+  /** The last number that it has sent. */
+  told = 0;
+  readonly heard: number[] = [];
+  /** Of `ask`: how many numbers the other had heard, or the code of the error. */
+  readonly answers: unknown[] = [];
+
+  /** One-way messages, each with a text of that many bytes. Returns the last number. */
+  tell(node: string, count = 1, bytes = 0): number {
+    return this.tellSized(node, new Array<number>(count).fill(bytes));
+  }
+  /** The same with a message for each size. */
+  tellSized(node: string, sizes: readonly number[]): number {
+    for (const bytes of sizes) ref<Talker>(`${node}/talker`).hear(++this.told, "x".repeat(bytes));
+    return this.told;
+  }
+  /** Messages whose answers it waits for. */
+  ask(node: string, count = 1): void {
+    for (let i = 0; i < count; i++) this.turn.when(ref<Talker>(`${node}/talker`).hear(++this.told, ""), this.onAnswer);
+  }
+  hear(number: number, _text: string): number {
+    return this.heard.push(number);
+  }
+  look(): { told: number; heard: number[]; answers: unknown[] } {
+    return { told: this.told, heard: this.heard, answers: this.answers };
+  }
+  private onAnswer(outcome: Outcome<number>): void {
+    this.answers.push(valueOrCode(outcome));
+  }
+}
+
+/** 1, 2, … `count`. */
+export const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
+
+/** Sets timers, and keeps which of them fired when. */
+export class Clock extends Service {
+  static readonly messages: Messages<Clock> = { schedule: true, every: true, sleep: true, now: true, look: true };
+  readonly fired: { readonly name: string; readonly at: number }[] = [];
+  lastNow = 0;
+
+  /** Returns when the timer is due. */
+  schedule(delay: Duration, name = "once"): number {
+    return this.turn.schedule(this.fire, delay, name).dueAt;
+  }
+  /** Returns when the timer is first due. */
+  every(period: Duration | Schedule, name = "tick"): number {
+    return this.turn.every(this.fire, period, name).dueAt;
+  }
+  async sleep(time: Duration): Promise<void> {
+    await this.turn.sleep(time);
+  }
+  /** Writes, so that the log remembers the time that it returns. */
+  now(): number {
+    return (this.lastNow = this.turn.now());
+  }
+  /** Writes nothing. */
+  look(): { now: number; fired: Clock["fired"] } {
+    return { now: this.turn.now(), fired: this.fired };
+  }
+  private fire(name: string): void {
+    this.fired.push({ name, at: this.turn.now() });
+  }
+}
+
+type Effect = string | { readonly effect: string; readonly idempotencyKey: string };
+
+/** Runs any outside effect of its app. The names of its messages mean what those of `Relay` mean. */
+export class EffectUser extends Service {
+  static readonly messages: Messages<EffectUser> = { tell: true, forward: true, call: true, attempt: true, look: true };
+  /** Of `attempt`: the value of each effect, or the code of its error. */
+  readonly answers: unknown[] = [];
+
+  tell(effect: Effect, ...args: unknown[]): void {
+    this.#run(effect, args);
+  }
+  async forward(effect: Effect, ...args: unknown[]): Promise<unknown> {
+    return this.#run(effect, args);
+  }
+  async call(effect: Effect, ...args: unknown[]): Promise<unknown> {
+    return await this.#run(effect, args);
+  }
+  /** Awaits the effect, and catches its error. */
+  async attempt(effect: Effect, ...args: unknown[]): Promise<void> {
+    try {
+      this.answers.push(await this.#run(effect, args));
+    } catch (error) {
+      this.answers.push((error as { code: string }).code);
+    }
+  }
+  look(): unknown[] {
+    return this.answers;
+  }
+  #run(effect: Effect, args: unknown[]): Reply<unknown> {
+    return (this.turn as any).outside(effect, ...args);
+  }
+}
+
+function valueOrCode(outcome: Outcome<unknown>): unknown {
+  if (outcome.ok) return outcome.value;
+  return "code" in outcome.error ? outcome.error.code : "rejection";
+}
