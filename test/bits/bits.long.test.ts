@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verifyLog } from "#maceken/log/reading/verify.js";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { largeDirectory, smallDirectory } from "./directories.ts";
 import { BitFlipper } from "./flips.ts";
 import { directory, recoverNode } from "./memory-node.ts";

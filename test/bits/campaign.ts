@@ -1,6 +1,6 @@
 /** `npm run bits -- --trials 100000`: every bit of a small data directory, and some of a large one, turned over one at a time. */
 import { campaignOptions, grouped, ProgressLine, randomSeed } from "../lib/campaign-command.ts";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { largeDirectory, smallDirectory } from "./directories.ts";
 import { BitFlipper, type FlipCounts } from "./flips.ts";
 import { recoverNode } from "./memory-node.ts";

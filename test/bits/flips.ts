@@ -3,7 +3,7 @@
  * Never a change in silence.
  */
 import { MaceKenError } from "#maceken/base/error.js";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import type { Built } from "./directories.ts";
 import { directory, recoverNode } from "./memory-node.ts";
 
@@ -42,7 +42,7 @@ export class BitFlipper {
   }
 
   /** Bits drawn by lot over all files, most of them where something is written. */
-  tryMany(trials: number, random: Random, progress: (done: number) => void = () => {}): void {
+  tryMany(trials: number, random: Draw, progress: (done: number) => void = () => {}): void {
     const all = this.files.reduce((sum, { usedBits }) => sum + usedBits, 0);
     for (let i = 0; i < trials; i++) {
       let bit = Math.floor((random(2 ** 30) / 2 ** 30) * all);
@@ -55,7 +55,7 @@ export class BitFlipper {
   }
 
   /** Every bit of every file, or one in so many. */
-  tryAll(oneIn: number, random: Random, progress: (done: number, of: number) => void = () => {}): void {
+  tryAll(oneIn: number, random: Draw, progress: (done: number, of: number) => void = () => {}): void {
     const all = this.files.reduce((sum, { bits }) => sum + bits, 0);
     let done = 0;
     for (const { name, bits } of this.files) {

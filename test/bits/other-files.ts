@@ -15,7 +15,7 @@ import { callControl } from "#maceken/node/operators/control-socket.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { identityName, openIdentity } from "#maceken/transport/identity-node.js";
 import { exactText } from "../lib/exact.ts";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { Archive } from "./memory-node.ts";
 
 export interface OtherCounts {
@@ -28,7 +28,7 @@ export interface OtherCounts {
 export async function flipOtherFiles(
   oneIn: number,
   starts: number,
-  random: Random,
+  random: Draw,
 ): Promise<{ readonly counts: OtherCounts; readonly violations: readonly string[] }> {
   const directory = mkdtempSync(join(tmpdir(), "maceken-bits-"));
   try {
@@ -42,7 +42,7 @@ async function flipIn(
   directory: string,
   oneIn: number,
   starts: number,
-  random: Random,
+  random: Draw,
 ): Promise<{ counts: OtherCounts; violations: string[] }> {
   const counts: OtherCounts = { tried: 0, refused: 0, starts: 0 };
   const violations: string[] = [];

@@ -15,7 +15,7 @@ import { plantAddition } from "../lib/addition.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { releases } from "../fixtures/releases.ts";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { eventually, Installation, type RunningNode } from "./installation.ts";
 
 const [first] = releases();

@@ -15,7 +15,7 @@ import { layOut } from "#maceken/database/working-copy.js";
 import { parseLogUrl, type LogUrl } from "#maceken/database/log-url.js";
 import { PostgresStore } from "#maceken/database/postgres-store.js";
 import type { FileChange } from "#maceken/log/disk/mirrored-disk.js";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 

@@ -17,7 +17,7 @@ import { eventually } from "../compatibility/installation.ts";
 import "../fixtures/everything-app.ts";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 
 const example = fileURLToPath(new URL("../../examples/python/", import.meta.url));
 const needed = `import sys, ssl, sqlite3, subprocess

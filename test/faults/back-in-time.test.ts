@@ -9,7 +9,7 @@ import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref
 import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { helloFrame, written } from "../lib/written.ts";
 

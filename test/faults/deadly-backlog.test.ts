@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const effects = { echo: ([item]: [item: number]) => item };

@@ -11,7 +11,7 @@ import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { longRunMs } from "#maceken/kernel/records/run-ledger.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { runPlans } from "./host-operations/campaign-run.ts";
 import { mayStop, unknownRows } from "./host-operations/outcomes.ts";
 import { allPlans, drawnPlans, inWords, samplePlans } from "./host-operations/plans.ts";

@@ -1,7 +1,7 @@
 /** The frame assembler against a reference that sees the whole stream at once: the same frames, and the same refusal at the same place. */
 import assert from "node:assert/strict";
 import { FrameAssembler, FrameTooLong } from "#maceken/transport/frame-assembler.js";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { joined, mutated, randomBytes } from "./mutations.ts";
 import type { FuzzTarget, Tally } from "./target.ts";
 
@@ -10,9 +10,9 @@ const lengths = [0, 0, -1, 0x7fffffff, 0x80000000, maxFrameBytes + 1, maxFrameBy
 
 export class AssemblerTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
-  readonly #random: Random;
+  readonly #random: Draw;
 
-  constructor(random: Random) {
+  constructor(random: Draw) {
     this.#random = random;
   }
 

@@ -6,7 +6,7 @@ import { incarnationTowards } from "#maceken/kernel/peers/channel-restarts.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { helloFrame, written } from "../lib/written.ts";
 import { corpusArguments, corpusOutcomes, corpusValues } from "./corpus.ts";
 import { mutated } from "./mutations.ts";
@@ -29,12 +29,12 @@ const methods = [
 ];
 
 export class Conversation {
-  readonly #random: Random;
+  readonly #random: Draw;
   readonly #kernel: Kernel;
   readonly #calls = new Set<number>();
   #life = 1;
 
-  constructor(random: Random, kernel: Kernel) {
+  constructor(random: Draw, kernel: Kernel) {
     this.#random = random;
     this.#kernel = kernel;
   }

@@ -4,7 +4,7 @@ import { parseArguments, nearestJson } from "#maceken/node/http/json-arguments.j
 import { decodeArgumentValues, parseSession, sessionHeader, valueMediaType } from "#maceken/node/http/http-protocol.js";
 import { answerFormat, bodyFormat, requestKeyOf, pathOf, targetOf } from "#maceken/node/http/http-request.js";
 import { findLoss } from "#maceken/node/http/json-answer.js";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { corpusArguments } from "./corpus.ts";
 import { mutated, randomBytes } from "./mutations.ts";
 import { takes, type FuzzTarget, type Tally } from "./target.ts";
@@ -48,9 +48,9 @@ const maxDepth = 100;
 
 export class HttpTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
-  readonly #random: Random;
+  readonly #random: Draw;
 
-  constructor(random: Random) {
+  constructor(random: Draw) {
     this.#random = random;
   }
 

@@ -13,7 +13,7 @@ import { Reader } from "#maceken/codec/reader.js";
 import type { Channel } from "#maceken/protocol/channel.js";
 import { readHello } from "#maceken/protocol/frame.js";
 import { exactText } from "../lib/exact.ts";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { Conversation } from "./conversation.ts";
 import { verdictOn } from "./frame-oracle.ts";
 import { disordered, mutated, randomBytes } from "./mutations.ts";
@@ -78,7 +78,7 @@ export class Keeper extends Service {
   }
 }
 
-const newKernel = (key: string, random: Random): Kernel =>
+const newKernel = (key: string, random: Draw): Kernel =>
   new Kernel({
     name: "a",
     app: app({ version: 1 }).service("keeper", () => new Keeper()) as never,
@@ -105,7 +105,7 @@ const newKernel = (key: string, random: Random): Kernel =>
 
 export class KernelTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
-  readonly #random: Random;
+  readonly #random: Draw;
   readonly #key: string;
   readonly #kernel: Kernel;
   readonly #conversation: Conversation;
@@ -123,7 +123,7 @@ export class KernelTarget implements FuzzTarget {
   #recoverAt = recoverEvery;
 
   /** `plain`: no keys are proved, names are believed. */
-  constructor(random: Random, plain: boolean) {
+  constructor(random: Draw, plain: boolean) {
     this.#random = random;
     this.#key = plain ? "" : "key of a";
     this.#kernel = newKernel(this.#key, random);

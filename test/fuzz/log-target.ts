@@ -17,7 +17,7 @@ import { pieceHeader, pieceKinds } from "#maceken/log/format/snapshot-format.js"
 import { examineTurnLog } from "#maceken/log/reading/recover.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { decodeTurn, directory, smallSegments, TestNode } from "../log/harness.ts";
 import { joined, mutated, randomBytes } from "./mutations.ts";
 import { recordedRun } from "./recorded-run.ts";
@@ -42,7 +42,7 @@ function written(): { disk: MemoryDisk; lives: readonly number[] } {
 
 export class LogTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
-  readonly #random: Random;
+  readonly #random: Draw;
   readonly #disk: MemoryDisk;
   readonly #lives: readonly number[];
   readonly #names: readonly string[];
@@ -52,7 +52,7 @@ export class LogTarget implements FuzzTarget {
   readonly #manifest: Uint8Array;
   readonly #block: Uint8Array;
 
-  constructor(random: Random) {
+  constructor(random: Draw) {
     this.#random = random;
     ({ disk: this.#disk, lives: this.#lives } = written());
     this.#names = this.#disk.list(directory);

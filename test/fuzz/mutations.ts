@@ -1,5 +1,5 @@
 /** What hostile or broken senders do to bytes and to sequences of frames. All of it follows from the generator that is handed in. */
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 
 const hostileBytes = [0, 1, 2, 0x7f, 0x80, 0xc0, 0xc1, 0xed, 0xf5, 0xfe, 0xff];
 /** Lengths and counts that trip readers: varints of 2^53 - 1, beyond it and without an end; 0, 2^31, 2^32 - 1 and -1 in four bytes. */
@@ -24,18 +24,18 @@ const hostileRuns = [
   [22, ...Buffer.from("constructor")],
 ].map((run) => Uint8Array.from(run));
 
-export function randomBytes(random: Random, most: number): Uint8Array {
+export function randomBytes(random: Draw, most: number): Uint8Array {
   return Uint8Array.from({ length: random(most + 1) }, () => random(256));
 }
 
 /** A changed copy. `others`: what pieces are spliced in from. */
-export function mutated(random: Random, bytes: Uint8Array, others: readonly Uint8Array[]): Uint8Array {
+export function mutated(random: Draw, bytes: Uint8Array, others: readonly Uint8Array[]): Uint8Array {
   let result: Uint8Array = bytes.slice();
   for (let changes = 1 + random(3); changes > 0; changes--) result = mutatedOnce(random, result, others);
   return result;
 }
 
-function mutatedOnce(random: Random, bytes: Uint8Array, others: readonly Uint8Array[]): Uint8Array {
+function mutatedOnce(random: Draw, bytes: Uint8Array, others: readonly Uint8Array[]): Uint8Array {
   if (bytes.length === 0) return randomBytes(random, 8);
   const at = random(bytes.length);
   switch (random(10)) {
@@ -81,7 +81,7 @@ function mutatedOnce(random: Random, bytes: Uint8Array, others: readonly Uint8Ar
 }
 
 /** Another order of frames: some left out, doubled, exchanged, random ones between. */
-export function disordered(random: Random, frames: readonly Uint8Array[]): Uint8Array[] {
+export function disordered(random: Draw, frames: readonly Uint8Array[]): Uint8Array[] {
   const result = [...frames];
   for (let changes = 1 + random(3); changes > 0 && result.length > 0; changes--) {
     const at = random(result.length);

@@ -8,7 +8,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import { decodeArgumentValues, decodeOutcome } from "#maceken/node/http/http-protocol.js";
 import { readPayload, requestPayload, type Payload } from "#maceken/turn/state/payload.js";
 import { exactText } from "../lib/exact.ts";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { corpusArguments, corpusOutcomes } from "./corpus.ts";
 import { mutated, randomBytes } from "./mutations.ts";
 import { takes, type FuzzTarget, type Tally } from "./target.ts";
@@ -18,9 +18,9 @@ const payloads = [...requests, ...corpusOutcomes];
 
 export class PayloadTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
-  readonly #random: Random;
+  readonly #random: Draw;
 
-  constructor(random: Random) {
+  constructor(random: Draw) {
     this.#random = random;
   }
 

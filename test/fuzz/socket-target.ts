@@ -15,7 +15,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { controlFileName } from "#maceken/node/process/control-file.js";
 import { openIdentity, type NodeIdentity } from "#maceken/transport/identity-node.js";
 import { exactText } from "../lib/exact.ts";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 import { corpusArguments } from "./corpus.ts";
 import { jsonBodies } from "./http-target.ts";
 import { joined, mutated, randomBytes } from "./mutations.ts";
@@ -38,7 +38,7 @@ const endsWithinMs = 20_000;
 
 export class SocketTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
-  readonly #random: Random;
+  readonly #random: Draw;
   readonly #root: string;
   readonly #node: MaceNode<{ keeper: Keeper }>;
   readonly #stranger: NodeIdentity;
@@ -47,7 +47,7 @@ export class SocketTarget implements FuzzTarget {
   #kept = 0;
 
   private constructor(
-    random: Random,
+    random: Draw,
     root: string,
     node: MaceNode<{ keeper: Keeper }>,
     stranger: NodeIdentity,
@@ -61,7 +61,7 @@ export class SocketTarget implements FuzzTarget {
     this.#control = readFileSync(join(root, "node", controlFileName), "utf8").trim();
   }
 
-  static async open(random: Random): Promise<SocketTarget> {
+  static async open(random: Draw): Promise<SocketTarget> {
     const root = mkdtempSync(join(tmpdir(), "maceken-fuzz-"));
     const fatal: unknown[] = [];
     const node = await startNode({

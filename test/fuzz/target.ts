@@ -1,7 +1,7 @@
 /** What is fuzzed, as the worker sees it: something that is fed, and that answers each input in one of two ways. */
 import { MaceKenError } from "#maceken/base/error.js";
 import { DecodeError } from "#maceken/codec/reader.js";
-import type { Random } from "../lib/generator.ts";
+import type { Draw } from "../lib/random.ts";
 
 export interface Tally {
   /** Inputs that were taken as valid. */
@@ -17,7 +17,7 @@ export interface FuzzTarget {
   close?(): Promise<void>;
 }
 
-export type MakeTarget = (random: Random) => FuzzTarget | Promise<FuzzTarget>;
+export type MakeTarget = (random: Draw) => FuzzTarget | Promise<FuzzTarget>;
 
 /** Runs a reader. True when it took the input; only the documented errors refuse one, everything else is a bug and thrown. */
 export function takes(tally: Tally, read: () => unknown): boolean {

@@ -2,7 +2,7 @@
  * One process of the fuzzing campaign: feeds each target its share, round by round, and says so over IPC. Told everything by one JSON
  * argument. What a target throws ends it. Memory is measured after forced collections: after the warm-up it must not grow.
  */
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import type { FuzzTarget, Tally } from "./target.ts";
 import { plantedFaults, targets } from "./targets.ts";
 

@@ -8,7 +8,7 @@ import { setImmediate as nextRound } from "node:timers/promises";
 import { persistent } from "#maceken/heap/classes/persistent.js";
 import { collectGarbage } from "#maceken/node/watching/memory-watch.js";
 import { exactText } from "../lib/exact.ts";
-import { generator, type Random } from "../lib/generator.ts";
+import { generator, type Draw } from "../lib/random.ts";
 import { HeapHarness } from "../lib/heap-harness.ts";
 
 class Amount {
@@ -54,7 +54,7 @@ const world = () => ({
 });
 type World = ReturnType<typeof world>;
 
-function change(state: World, random: Random): void {
+function change(state: World, random: Draw): void {
   const { accounts, byName, seen, list } = state;
   const account = accounts[random(accounts.length)]!;
   const keys = [...byName.keys()];

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exactText } from "../lib/exact.ts";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { HeapHarness } from "../lib/heap-harness.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
@@ -25,7 +25,7 @@ class Pile extends Array<unknown> {
   label = "pile";
 }
 
-type Random = (below: number) => number;
+type Draw = (below: number) => number;
 
 function world(size: number) {
   const dictionary: Record<string, unknown> = {};
@@ -52,7 +52,7 @@ function world(size: number) {
 
 type World = ReturnType<typeof world>;
 
-function change(r: World & Record<string, any>, random: Random): void {
+function change(r: World & Record<string, any>, random: Draw): void {
   const key = random(4) === 0 ? `k${random(200)}` : random(200);
   const value = [random(1000), `v${random(9)}`, { n: random(5) }, r.map, -0, NaN, undefined][random(7)];
   const at = random(Math.max(1, r.array.length));

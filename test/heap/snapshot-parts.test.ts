@@ -9,7 +9,7 @@ import { describe, it, test } from "node:test";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { largeMin } from "#maceken/heap/images/large-image.js";
 import { exactText } from "../lib/exact.ts";
-import { generator, type Random } from "../lib/generator.ts";
+import { generator, type Draw } from "../lib/random.ts";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
@@ -39,7 +39,7 @@ class Stack extends Array<unknown> {
 const large = largeMin.elements + 20;
 const numbers = (count: number): unknown[] => Array.from({ length: count }, (_, i) => i);
 
-function makeWorld(random: Random): Root {
+function makeWorld(random: Draw): Root {
   const objects = Array.from({ length: large }, (_, n) => ({ n }));
   const map = new Map<unknown, unknown>(numbers(large).map((i) => [random(3) === 0 ? `k${i as number}` : i, i]));
   const members = new Set<unknown>(objects);
@@ -78,7 +78,7 @@ const names = ["map", "set", "members", "owned", "bag", "pile", "array", "list",
 /** Those that a turn took out of the graph, in a variable of the program. */
 type Kept = Map<string, object>;
 
-function change(root: any, random: Random, kept: Kept): void {
+function change(root: any, random: Draw, kept: Kept): void {
   const name = names[random(names.length)]!;
   const { here, there, objects } = root;
   const holder = name in here ? here : name in there ? there : undefined;
@@ -121,7 +121,7 @@ function change(root: any, random: Random, kept: Kept): void {
 
 function changeMap(
   map: Map<unknown, unknown> & { name?: unknown; label?: unknown },
-  random: Random,
+  random: Draw,
   key: unknown,
   value: unknown,
 ): void {
@@ -178,7 +178,7 @@ function changeMap(
   }
 }
 
-function changeSet(set: Set<unknown> & { name?: unknown }, random: Random, key: unknown): void {
+function changeSet(set: Set<unknown> & { name?: unknown }, random: Draw, key: unknown): void {
   const present = [...Set.prototype.values.call(set)];
   const some = present.length === 0 ? key : present[random(4) === 0 ? 0 : random(present.length)];
   switch (random(10)) {
@@ -222,7 +222,7 @@ function changeSet(set: Set<unknown> & { name?: unknown }, random: Random, key: 
 
 function changeArray(
   array: unknown[] & { name?: unknown; top?: number },
-  random: Random,
+  random: Draw,
   index: number,
   value: unknown,
 ): void {
@@ -290,7 +290,7 @@ function changeArray(
   }
 }
 
-function changeBytes(bytes: Uint8Array | Float64Array | DataView, random: Random): void {
+function changeBytes(bytes: Uint8Array | Float64Array | DataView, random: Draw): void {
   if (bytes instanceof DataView) bytes.setInt32(random(bytes.byteLength - 4), random(9999));
   else if (bytes instanceof Float64Array) bytes[random(bytes.length)] = random(9) / 3;
   else if (random(3) > 0) bytes[random(bytes.length)] = random(256);

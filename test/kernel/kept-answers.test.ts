@@ -11,7 +11,7 @@ import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
 class Maker extends Service {

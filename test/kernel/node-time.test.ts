@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Clock, Counter } from "../lib/services.ts";
 

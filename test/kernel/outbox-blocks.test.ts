@@ -12,7 +12,7 @@ import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";
 

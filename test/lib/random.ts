@@ -1,4 +1,9 @@
-/** A seeded generator (mulberry32): one seed, one sequence, so that what a test or a campaign has drawn can be drawn again. */
+/**
+ * Seeded random numbers: one seed, one sequence, so that what a test or a campaign has drawn can be drawn again. Neither sequence may
+ * change, because tests with fixed seeds rely on reaching the cases that these seeds reach.
+ */
+
+/** Mulberry32. */
 export class Random {
   #state: number;
 
@@ -31,4 +36,16 @@ export class Random {
   from<T>(list: readonly T[]): T {
     return list[this.below(list.length)]!;
   }
+}
+
+/** Draws a whole number from 0 to `bound` - 1. */
+export type Draw = (bound: number) => number;
+
+/** Park and Miller's generator, for code that needs nothing but `Draw`. */
+export function generator(seed: number): Draw {
+  let state = (seed % 2147483646) + 1;
+  return (bound) => {
+    state = (state * 48271) % 2147483647;
+    return state % bound;
+  };
 }

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { LoadedBlock, encodeBlock } from "#maceken/protocol/outbox-block.js";
 import { Outbox } from "#maceken/protocol/outbox.js";
 import { OutboxWatch } from "#maceken/protocol/outbox-watch.js";
-import { generator } from "../lib/generator.ts";
+import { generator } from "../lib/random.ts";
 
 const limits = { softBytes: 3_000, memoryBytes: 2_000, nodeMemoryBytes: Infinity, spareBytes: 500 };
 

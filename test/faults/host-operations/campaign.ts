@@ -1,7 +1,7 @@
 /** `npm run faults -- --trials 500 --seed 7`: every operation of a node's disk fails, once or for ever, in one way or another. */
 import { availableParallelism } from "node:os";
 import { campaignOptions, grouped, ProgressLine, randomSeed, wrong } from "../../lib/campaign-command.ts";
-import { generator } from "../../lib/generator.ts";
+import { generator } from "../../lib/random.ts";
 import { runPlans } from "./campaign-run.ts";
 import { allPlans, drawnPlans, errors } from "./plans.ts";
 import { runTrial } from "./trial.ts";

@@ -1,5 +1,5 @@
 /** Which operations of which lives are made to fail how: taken from a run without faults, so that what a node does is what is tried. */
-import type { Random } from "../../lib/generator.ts";
+import type { Draw } from "../../lib/random.ts";
 import type { Plan, TrialResult } from "./trial.ts";
 
 export const errors = ["EIO", "ENOSPC", "EDQUOT", "EFBIG", "EMFILE", "ENFILE", "short"] as const;
@@ -31,12 +31,12 @@ function occurrences(count: number): number[] {
 }
 
 /** Each kind of operation once, with the file, the life, the occurrence and the error drawn by lot. */
-export function samplePlans(plans: readonly Plan[], random: Random): Plan[] {
+export function samplePlans(plans: readonly Plan[], random: Draw): Plan[] {
   return [...byKind(plans).values()].map((list) => list[random(list.length)]!);
 }
 
 /** A number of them, each at most once. */
-export function drawnPlans(plans: readonly Plan[], count: number, random: Random): Plan[] {
+export function drawnPlans(plans: readonly Plan[], count: number, random: Draw): Plan[] {
   const left = [...plans];
   for (let i = 0; i < Math.min(count, left.length); i++) {
     const other = i + random(left.length - i);
