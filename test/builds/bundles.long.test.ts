@@ -11,7 +11,7 @@ import { removeDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";
 import { buildProject, run, writeRelease } from "./build-project.ts";
 import { built, esbuild, register, rolldown } from "./bundlers.ts";
-import { expectState, liveThroughReleases } from "./life.ts";
+import { expectState, liveThroughReleases } from "./releases.ts";
 import { stateAfter } from "./shop.ts";
 
 const project = buildProject(["esbuild", "rolldown"]);

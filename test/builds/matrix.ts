@@ -5,7 +5,7 @@
 import { test } from "node:test";
 import { allBuilds, builds } from "../lib/builds.ts";
 import { campaignOptions } from "../lib/campaign-command.ts";
-import { liveThroughReleases, simulateReleases } from "./life.ts";
+import { liveThroughReleases, simulateReleases } from "./releases.ts";
 import { type Group, install } from "./matrix-packages.ts";
 import { allBundles } from "./more-bundlers.ts";
 import { jest, jestSettings, runtime, vitest } from "./runners.ts";

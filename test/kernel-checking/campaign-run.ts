@@ -4,7 +4,7 @@
  */
 import { seededChance } from "#maceken/sim/time/seeded-chance.js";
 import { departuresOf, explore, type Depth } from "./exhaustive.ts";
-import { livesScenarios } from "./lives.ts";
+import { livesScenarios } from "./incarnations.ts";
 import { run, type Counts } from "./run.ts";
 import type { Scenario } from "./scenario.ts";
 import { faultyScenarios, scenarios } from "./scenarios.ts";

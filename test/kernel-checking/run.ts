@@ -11,7 +11,7 @@ import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-n
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { BadTransport } from "./bad-transport.ts";
 import { Client, isSettled } from "./client.ts";
-import { checkLives } from "./lives.ts";
+import { checkLives } from "./incarnations.ts";
 import { Past } from "./past.ts";
 import { checkEnd } from "./expected.ts";
 import type { Scenario } from "./scenario.ts";

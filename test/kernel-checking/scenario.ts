@@ -46,7 +46,7 @@ export interface Scenario {
   readonly badTransport?: boolean;
   /** The wall clock is set, back or forth, whenever a process starts. */
   readonly badClock?: boolean;
-  /** Nodes lose their past: what must hold then is in lives.ts. */
+  /** Nodes lose their past: what must hold then is in incarnations.ts. */
   readonly lives?: boolean;
   /** Disks take their time, so that much is executed that is not durable; or only for files whose names contain this. */
   readonly slowDisk?: "all" | "outbox-" | "snapshot-" | "log-";

@@ -4,7 +4,7 @@
  */
 import { seededChance } from "#maceken/sim/time/seeded-chance.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
-import { livesScenarios } from "./lives.ts";
+import { livesScenarios } from "./incarnations.ts";
 import { outcomeCount, outcomesOf } from "./outcomes.ts";
 import { run, type Boundary, type Counts, type Plan } from "./run.ts";
 import type { Scenario } from "./scenario.ts";
