@@ -1,5 +1,5 @@
 /**
- * Goal: an archive has every turn of a node, and each can be restored, whenever the node or the archive's writer is ended; lives and gaps are told
+ * Goal: an archive has every turn of a node, and each can be restored, whenever the node or the archive's writer is ended; incarnations and gaps are told
  * apart; what is damaged is named; what is too old goes, and nothing else. Method: a real node in this process, and a writer that is driven step by
  * step, with a store in memory that fails before and after its operations.
  */
@@ -128,7 +128,7 @@ class Archived {
     return { turn: kernel.executed, value: (kernel.state.services.get("counter") as unknown as Counter).value };
   }
 
-  /** Goes on from there, as a new life. */
+  /** Goes on from there, as a new incarnation. */
   async startRestored(wanted: Wanted): Promise<void> {
     const { directory } = await this.restore(wanted);
     const { backup: _, ...manifest } = readManifest(disk, directory)!;
@@ -287,7 +287,7 @@ test("a damaged, shortened or missing object is named, and other turns can still
   assert.equal((await archived.valueAt({ turn: first! })).value, 1);
 });
 
-test("a restored node has a line of its own, and the turn of the newer life is meant", async () => {
+test("a restored node has a line of its own, and the turn of the newer incarnation is meant", async () => {
   const archived = await new Archived({ keepMs: 8 * day }).start();
   await archived.archive();
   await archived.add(6);
@@ -301,9 +301,9 @@ test("a restored node has a line of its own, and the turn of the newer life is m
   const { turn: later } = archived.node;
   await archived.add(5);
   await archived.archive();
-  const lives = await stretchesIn(archived.store);
-  assert.deepEqual(lives.map(({ incarnation }) => incarnation).slice(1), ["feedfeedfeed"]);
-  assert.deepEqual(gapsBetween(lives), []);
+  const stretches = await stretchesIn(archived.store);
+  assert.deepEqual(stretches.map(({ incarnation }) => incarnation).slice(1), ["feedfeedfeed"]);
+  assert.deepEqual(gapsBetween(stretches), []);
   assert.deepEqual(await archived.valueAt({ turn: later }), { turn: later, value: 4 });
   assert.deepEqual(await archived.valueAt({ ms: stretch!.to.ms }), { turn: stretch!.to.turn, value: 6 });
   // When the older one has ended long ago, all of it goes.
@@ -311,7 +311,7 @@ test("a restored node has a line of its own, and the turn of the newer life is m
   while (await archived.writer.step());
   assert.deepEqual(
     (await stretchesIn(archived.store)).map(({ folder }) => folder),
-    [lives[1]!.folder],
+    [stretches[1]!.folder],
   );
   assert.equal((await archived.store.folders()).length, 1);
   await archived.node.stop();

@@ -30,7 +30,7 @@ export function show(value: unknown): string {
 
 const jobsMax = 10_000;
 /** Compiling takes longer than everything else. */
-const livesMax = 2;
+const restartsMax = 2;
 
 // ---- as it is written
 
@@ -172,11 +172,11 @@ export function runDurable(program: string, mode: Mode = "reload"): Outcome {
   const Program = evaluate(body, classPath);
   const random = new Random(body.length);
   let text = body;
-  let lives = 0;
+  let restarts = 0;
   let moves: ReadonlyMap<object, FrameMove> = new Map();
-  /** The next life of the program begins with another text, if everything that waits can go on there. */
+  /** The next run of the program begins with another text, if everything that waits can go on there. */
   const reloadEdited = (): void => {
-    lives++;
+    restarts++;
     const next = editedProgram(body, random);
     forgetPackage(packageName);
     evaluate(next, classPath);
@@ -202,7 +202,7 @@ export function runDurable(program: string, mode: Mode = "reload"): Outcome {
       unhandledRejections();
     };
     if (mode === "undo") harness.undone(run);
-    if (mode === "repair" && lives < livesMax && random.chance(10)) {
+    if (mode === "repair" && restarts < restartsMax && random.chance(10)) {
       harness.undone((root) => {
         change(root["world"] as World);
         runJobs(1 + random.below(3));
@@ -214,7 +214,7 @@ export function runDurable(program: string, mode: Mode = "reload"): Outcome {
     // Now and then from a snapshot, as a node's log does not begin with its birth for ever.
     if (mode === "reload")
       harness = ++turns % 8 === 0 ? harness.recoveredFromSnapshot(1e9, () => {}) : harness.recoveredOver();
-    else if (mode === "edit" && lives < livesMax && random.chance(10)) reloadEdited();
+    else if (mode === "edit" && restarts < restartsMax && random.chance(10)) reloadEdited();
     else if (mode === "audit") {
       const audit = harness.heap.openAudit(true);
       audit.everything();

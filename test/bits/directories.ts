@@ -25,7 +25,7 @@ const value = (i: number): unknown =>
   [i, `text ${i}`, { list: [i, null, undefined], at: new Date(i * 1e9) }, new Map([[i, new Set([`${i}`])]])][i % 4];
 
 /**
- * Two lives, a snapshot, several segments; work of every kind is pending. `ending`: with a mark, which says that the last group was durable;
+ * Two runs, a snapshot, several segments; work of every kind is pending. `ending`: with a mark, which says that the last group was durable;
  * killed before it was written; or without the last group.
  */
 export function smallDirectory(ending: "marked" | "unmarked" | "one less"): Built {

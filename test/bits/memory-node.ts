@@ -248,7 +248,7 @@ export class MemoryNode {
       this.#step({ kind: "frames", connection: this.#connection, frames });
       this.#settle();
       this.#step({ kind: "closed", connection: this.#connection });
-      // The first greeting of its life only pins the key.
+      // The first greeting of its run only pins the key.
       if (this.kernel.channels.get("peer")!.received > received) return;
     }
   }

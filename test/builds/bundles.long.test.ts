@@ -11,7 +11,7 @@ import { removeDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";
 import { buildProject, run, writeRelease } from "./build-project.ts";
 import { built, esbuild, register, rolldown } from "./bundlers.ts";
-import { expectState, liveThroughReleases } from "./releases.ts";
+import { expectState, runThroughReleases } from "./releases.ts";
 import { stateAfter } from "./shop.ts";
 
 const project = buildProject(["esbuild", "rolldown"]);
@@ -30,7 +30,7 @@ const sample = [
 ];
 
 describe("state goes on from the sources through two releases built with", () => {
-  for (const build of ofTheDay(sample, 2)) test(build.name, () => liveThroughReleases(project, build));
+  for (const build of ofTheDay(sample, 2)) test(build.name, () => runThroughReleases(project, build));
 });
 
 test("a source map that is deployed later counts, although the bundle was compiled without it", async () => {

@@ -5,7 +5,7 @@
 import { test } from "node:test";
 import { allBuilds, builds } from "../lib/builds.ts";
 import { campaignOptions } from "../lib/campaign-command.ts";
-import { liveThroughReleases, simulateReleases } from "./releases.ts";
+import { runThroughReleases, simulateReleases } from "./releases.ts";
 import { type Group, install } from "./matrix-packages.ts";
 import { allBundles } from "./more-bundlers.ts";
 import { jest, jestSettings, runtime, vitest } from "./runners.ts";
@@ -38,7 +38,7 @@ function check(name: string, group: Group, work: (folder: string) => Promise<voi
 
 for (const build of allBuilds)
   if (isMeant(build.name)) void test(build.name, () => simulateReleases(build, builds[0]!));
-for (const build of allBundles) check(build.name, "builds", (folder) => liveThroughReleases(folder, build));
+for (const build of allBundles) check(build.name, "builds", (folder) => runThroughReleases(folder, build));
 for (const server of servers) check(server.name, server.group, (folder) => countThroughKills(folder, server));
 for (const setting of Object.keys(jestSettings) as (keyof typeof jestSettings)[])
   check(`Jest, ${setting}`, "jest", (folder) => jest(folder, setting));

@@ -71,7 +71,7 @@ const program = (release: 1 | 2): string => `
 `;
 
 /** Both releases, with a crash after each. Returns what was seen. */
-function life(first: Build, second: Build, last: 1 | 2 = 2): unknown[] {
+function runAndRestart(first: Build, second: Build, last: 1 | 2 = 2): unknown[] {
   const node = new TestWorld().node("n", programVersion(first.compile(program(1))));
   const seen: unknown[] = [node.value("counter.add", 5), node.value("counter.add", 6)];
   seen.push(node.call("counter.fail").ok, node.value("counter.state"));
@@ -86,7 +86,7 @@ function life(first: Build, second: Build, last: 1 | 2 = 2): unknown[] {
 
 /** What a program shows whose compiler keeps private fields. */
 const native = builds[0]!;
-const expected = life(native, native);
+const expected = runAndRestart(native, native);
 
 test("what the other builds are compared with is right", () => {
   const entry = (size: number): unknown[] => [size, true, "none", "7new"];
@@ -107,15 +107,15 @@ test("what the other builds are compared with is right", () => {
 describe("state outlives crashes and releases in a program built with", () => {
   for (const build of builds)
     test(build.name, () => {
-      if (build.isMinified) assert.deepEqual(life(build, build, 1), life(native, native, 1));
-      else assert.deepEqual(life(build, build), expected);
+      if (build.isMinified) assert.deepEqual(runAndRestart(build, build, 1), runAndRestart(native, native, 1));
+      else assert.deepEqual(runAndRestart(build, build), expected);
     });
 });
 
 describe("a program goes on when its compiler keeps private fields from now on, or no longer, with", () => {
   for (const build of builds.filter(({ isMinified }) => !isMinified))
     test(build.name, () => {
-      assert.deepEqual(life(build, native), expected);
-      assert.deepEqual(life(native, build), expected);
+      assert.deepEqual(runAndRestart(build, native), expected);
+      assert.deepEqual(runAndRestart(native, build), expected);
     });
 });

@@ -19,7 +19,7 @@ export async function expectState(
 }
 
 /** The sources begin, and two releases of the build go on. */
-export async function liveThroughReleases(project: string, { name, build }: Build): Promise<void> {
+export async function runThroughReleases(project: string, { name, build }: Build): Promise<void> {
   writeRelease(project, 1);
   const begun = join(project, "data/begun");
   if (!existsSync(begun)) await expectState(project, [...register, "src/main.ts"], "begun", 0);

@@ -87,7 +87,7 @@ export const servers: readonly Server[] = [
 ];
 
 /**
- * Two visits in each of three lives, one to a route of the program and one to the node that it has mounted; the server is
+ * Two visits in each of three runs, one to a route of the program and one to the node that it has mounted; the server is
  * built anew before the last one.
  */
 export async function countThroughKills(folder: string, { build, group }: Server): Promise<void> {
@@ -95,8 +95,8 @@ export async function countThroughKills(folder: string, { build, group }: Server
   for (const name of group === "next" ? [] : ["express", "fastify", "hono", "nest", "visits"])
     cpSync(join(examples, `${name}.ts`), join(folder, `${name}.ts`));
   let command = await build(folder, 1);
-  for (const life of [0, 1, 2]) {
-    if (life === 2) command = await build(folder, 2);
+  for (const restarts of [0, 1, 2]) {
+    if (restarts === 2) command = await build(folder, 2);
     const [port] = await freePorts(1);
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const child = spawn(process.execPath, command, {
@@ -106,10 +106,10 @@ export async function countThroughKills(folder: string, { build, group }: Server
     });
     try {
       const url = `http://127.0.0.1:${port}`;
-      assert.equal(await get(child, `${url}/visits/home`), String(2 * life + 1));
+      assert.equal(await get(child, `${url}/visits/home`), String(2 * restarts + 1));
       const headers = { "content-type": "application/json" };
       const mounted = await fetch(`${url}/api/visits/count`, { method: "POST", body: '["home"]', headers });
-      assert.equal(await mounted.text(), String(2 * life + 2));
+      assert.equal(await mounted.text(), String(2 * restarts + 2));
     } finally {
       const ended = new Promise((resolve) => child.once("exit", resolve));
       if (child.exitCode === null && child.kill("SIGKILL")) await ended;

@@ -158,7 +158,7 @@ test("where the trace goes: another folder, nowhere, or into the JSON; diagrams 
   assert.ok(!existsSync(join(folder.path, "lost.trace.json")));
 });
 
-test("random walks and lives without Ken leave traces that are walked again", async () => {
+test("random walks and runs without Ken leave traces that are walked again", async () => {
   const folder = folderOfWorlds();
   assert.equal((await folder.ask("check", "lost.ts", "--walk", "10000", "--seed", "1")).code, exitCode.violated);
   assert.equal((await folder.ask("replay", "lost.trace.json")).code, exitCode.ok);

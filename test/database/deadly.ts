@@ -49,8 +49,8 @@ export function testDeadly(servers: () => PostgresPair): void {
       // Two stops in a row may go by before a process writes down what it runs.
       for (; ends < 8; ends++) {
         const ended = node.ended.then(() => true);
-        const lives = until("a letter", async () => (await letters()).length > 0).then(() => false);
-        if (!(await Promise.race([ended, lives]))) break;
+        const survives = until("a letter", async () => (await letters()).length > 0).then(() => false);
+        if (!(await Promise.race([ended, survives]))) break;
         node = start(method);
       }
       assert.ok(ends >= 6 && ends <= 7, `${ends} ends`);

@@ -1,6 +1,6 @@
 /**
  * Goal: whatever becomes of the data of two nodes that talk (restored, wiped, forgotten, put back by hand), they begin anew where
- * somebody meant it and refuse each other where nobody did; nothing is answered to the wrong life (fault 12). Method: simulated nodes;
+ * somebody meant it and refuse each other where nobody did; nothing is answered to the wrong incarnation (fault 12). Method: simulated nodes;
  * each row of "Who knows whom" in docs/internals/protocol.md, and random histories against what was meant.
  */
 import assert from "node:assert/strict";
@@ -166,7 +166,7 @@ describe("put back by hand", () => {
     }
   });
 
-  it("F12: in a life that has ended, it is refused, and the new life too when it comes after", () => {
+  it("F12: in an incarnation that has ended, it is refused, and the new incarnation too when it comes after", () => {
     for (const dialler of ["a", "b"] as const) {
       const both = pair(dialler);
       const { test, a, b } = both;
@@ -202,7 +202,7 @@ describe("put back by hand", () => {
     }
   });
 
-  it("F12: in a life of which a restored peer has not heard, it is refused", () => {
+  it("F12: in an incarnation of which a restored peer has not heard, it is refused", () => {
     const both = pair();
     const { test, a, b } = both;
     flows(both, "first");
@@ -263,7 +263,7 @@ describe("put back by hand", () => {
   });
 });
 
-describe("a new life", () => {
+describe("a new incarnation", () => {
   for (const dialler of ["a", "b", "both"] as const) {
     it(`F12: of a restored node: both begin anew, who waits is told on both sides, once (${dialler} dials)`, () => {
       for (const snapshots of [false, true]) {
@@ -627,9 +627,9 @@ it("F12: random histories: what was meant begins anew and is never suspected, wh
         channel.incarnation === towards ||
         (other.kernel.state.histories?.get(node.node.name)?.ended ?? []).includes(towards);
       goBack(both, node, copy);
-      // A life of which the other has never heard, or that it was told to forget, may be as good as a new one.
+      // An incarnation of which the other has never heard, or that it was told to forget, may be as good as a new one.
       if (!known) {
-        if (!quarantined(a, b)) flows(both, "a life never heard of");
+        if (!quarantined(a, b)) flows(both, "an incarnation never heard of");
         continue;
       }
       refused++;

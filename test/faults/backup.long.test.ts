@@ -1,5 +1,5 @@
 /**
- * Goal: `maceken backup` of a node under load is whole, `maceken restore` begins a new life that its peers take up, a copy put back by hand
+ * Goal: `maceken backup` of a node under load is whole, `maceken restore` begins a new incarnation that its peers take up, a copy put back by hand
  * is refused until somebody decides, and whatever is interrupted is never taken for whole (fault 12). Method: the command line as its own
  * processes, two nodes that talk, kills.
  */
@@ -142,7 +142,7 @@ const refused = (ended: Ended, code: string): void => {
   assert.match(ended.stderr, new RegExp(`^${code}: `, "m"));
 };
 
-test("F12: a backup of a node under load is whole; restored, both sides begin anew, who waits is told, nothing is doubled within a life", async () => {
+test("F12: a backup of a node under load is whole; restored, both sides begin anew, who waits is told, nothing is doubled within an incarnation", async () => {
   const pair = new Pair(await freePorts(2));
   const { folder } = pair;
   await pair.start("b");
@@ -233,11 +233,11 @@ test("F12: a backup of a node under load is whole; restored, both sides begin an
   assert.deepEqual(
     got,
     [1, 2, 3].map((i) => back.sent + i),
-    "the new life's messages, once and in order",
+    "the new incarnation's messages, once and in order",
   );
   assert.doesNotMatch(pair.stderr("a") + pair.stderr("b"), /MK_PEER_ROLLED_BACK/);
 
-  // Stopped in order and started again it is the same life.
+  // Stopped in order and started again it is the same incarnation.
   await pair.end("a", "SIGTERM");
   await pair.start("a");
   await pair.flows();
@@ -281,7 +281,7 @@ test("F12: a directory put back by hand is refused on both sides, with what to d
       cpSync(at("new"), at("a"), { recursive: true });
       await pair.start("a");
     }
-    await pair.until("b takes the new life up", () =>
+    await pair.until("b takes the new incarnation up", () =>
       (end === "forget" ? /a was removed from the peers/ : /a restarted with/).test(pair.stderr("b")),
     );
     await pair.until("a is told", async () => ((await pair.facts("a")).outcomes["MK_PEER_LOST"] ?? 0) >= 1);

@@ -187,12 +187,12 @@ test("F17: random kills while thousands of pending inputs are tried park none of
     };
     test.world.crashBefore = (node) =>
       node === b.node && random(30) === 0 ? (kills++, outcomes[random(3)]) : undefined;
-    for (let life = 0; life < 40; life++) {
+    for (let run = 0; run < 40; run++) {
       if (b.node.kernel === undefined) start();
       test.pass(100);
     }
     test.world.crashBefore = () => undefined;
-    for (let life = 0; life < 9; life++) {
+    for (let run = 0; run < 9; run++) {
       if (b.node.kernel === undefined) start();
       test.pass(10_000);
     }

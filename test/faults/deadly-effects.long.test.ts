@@ -72,7 +72,7 @@ for (const [how, slip] of ofTheDay(Object.entries(slips), 3)) {
     assert.deepEqual([letter!.what, letter!.attempts], ["outside mail", 5]);
     assert.match(letter!.error, /the process ended 5 times while the effect mail ran/);
     // The first end may come before anything is written down.
-    assert.ok(node.codes.length === 5 || node.codes.length === 6, node.lives());
+    assert.ok(node.codes.length === 5 || node.codes.length === 6, node.history());
     assert.equal((await node.until("an answer", () => node.ask("k2", "add")))!.body, 1);
     const { body } = await node.until("all pages", async () => {
       const answer = await node.ask("", "look");
@@ -92,7 +92,7 @@ test("F17: an effect that only waits while its process is killed again and again
 }, async () => {
   const node = await Supervised.start(shop(""));
   await node.until("the first answer", () => node.ask("k1", "welcome"));
-  for (let life = 1; life <= 8; life++) {
+  for (let run = 1; run <= 8; run++) {
     await node.until("an answer", () => node.ask("", "look"));
     await delay(100);
     await node.kill();

@@ -330,7 +330,7 @@ test("F17: a process that dies after the turn has come to its end does not count
   const { test, a, b } = pair({ limits: { retryDelaysMs: [1_000] } });
   b.node.staysDown = true;
   a.call("tool.spoilt");
-  for (let life = 0; life < 20; life++) {
+  for (let run = 0; run < 20; run++) {
     test.world.crash(b.node, "all");
     test.world.start(b.node);
     // It has thrown, and waits for its next try.

@@ -58,8 +58,8 @@ for (const { how, code, env, more } of ofTheDay(manners, 3)) {
     assert.match(letters[0]!.error, /ended 5 times while shop\.swallow ran/);
     // The other timer ran once, and nothing of the deadly one is there.
     assert.deepEqual(await node.until("an answer", () => node.ask("k2", "add")), { status: 200, body: 3 });
-    // The first life may have ended before anything was suspected.
-    assert.ok(node.codes.length === 5 || node.codes.length === 6, node.lives());
+    // The first run may have ended before anything was suspected.
+    assert.ok(node.codes.length === 5 || node.codes.length === 6, node.history());
     assert.deepEqual(new Set(node.codes), new Set([code]));
     const ended = await node.stop();
     assert.equal(ended.code, 0);
@@ -83,7 +83,7 @@ test("F17: one of thousands of timers that are due ends the process: it is parke
     [["shop.swallow", 5]],
   );
   // Beside the five that count, the first one, and those that narrowed it down.
-  assert.ok(node.codes.length >= 6 && node.codes.length <= 8, node.lives());
+  assert.ok(node.codes.length >= 6 && node.codes.length <= 8, node.history());
   assert.equal((await node.stop()).code, 0);
 });
 
@@ -94,7 +94,7 @@ test("F17: a request whose client repeats it under its key gets MK_PARKED in the
   const answer = await node.until("an answer", () => node.ask("k1", "swallow", "kill"));
   assert.deepEqual([answer.status, answer.body.code], [500, "MK_PARKED"]);
   assert.match((answer.body as { remedy?: string }).remedy!, /the process ended each time it ran.*dead retry/);
-  assert.ok(node.codes.length === 5 || node.codes.length === 6, node.lives());
+  assert.ok(node.codes.length === 5 || node.codes.length === 6, node.history());
   assert.deepEqual(
     (await node.letters()).map(({ what }) => what),
     ["shop.swallow"],

@@ -56,7 +56,7 @@ test("the table of what the machine may refuse speaks of all that a node does, a
 
 test("an answer after a failed sync would be found", async () => {
   const { violations } = await runTrial({
-    life: 1,
+    run: 1,
     operation: "sync log",
     at: 1,
     forever: true,
@@ -82,8 +82,8 @@ test("F07, F08: system calls themselves fail, from the second on", { skip: noStr
   await Promise.all(
     calls.map(async ([call, error]) => {
       // With -D the node, not the tracer, is the child that is told to stop.
-      const prefix = (life: number): string[] =>
-        life === 2
+      const prefix = (run: number): string[] =>
+        run === 2
           ? [
               "strace",
               "-D",

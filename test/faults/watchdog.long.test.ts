@@ -144,7 +144,7 @@ test("F18: a message that loops again at the next start, before the node is read
   assert.equal((await ask(await urlOf(first), "/shop/spinAfter", 600)).body, 1);
   assert.equal((await soon("SIGKILL", first.kill("SIGKILL"))).code, null);
   await delay(700);
-  for (let life = 0; life < 2; life++) {
+  for (let starts = 0; starts < 2; starts++) {
     const ended = await endOf(folder.start(run("--max-turn-ms", "300")));
     assert.equal(ended.code, exitCode.turnTooLong, ended.stderr);
     assert.match(ended.stderr, named("shop\\.spin"));

@@ -32,7 +32,7 @@ export class Conversation {
   readonly #random: Draw;
   readonly #kernel: Kernel;
   readonly #calls = new Set<number>();
-  #life = 1;
+  #incarnations = 1;
 
   constructor(random: Draw, kernel: Kernel) {
     this.#random = random;
@@ -61,7 +61,7 @@ export class Conversation {
   #hello(
     more: number,
     consumed = this.#between(this.#channel?.acknowledged ?? 0, this.#channel?.released ?? 0),
-    incarnation = this.#channel?.incarnation || `p-${this.#life}`,
+    incarnation = this.#channel?.incarnation || `p-${this.#incarnations}`,
   ): Uint8Array {
     const channel = this.#channel;
     const received = this.#between(consumed, channel?.released ?? 0);
@@ -97,13 +97,13 @@ export class Conversation {
     });
   }
 
-  /** A greeting and what follows it. Now and then of a peer that began a new life. */
+  /** A greeting and what follows it. Now and then of a peer that began a new incarnation. */
   frames(): Uint8Array[] {
     const random = this.#random;
     const count = random(8);
-    const isNewLife = random(300) === 0;
+    const isNewIncarnation = random(300) === 0;
     const channel = this.#channel;
-    const frames = [isNewLife ? this.#hello(count, 0, `p-${++this.#life}`) : this.#hello(count)];
+    const frames = [isNewIncarnation ? this.#hello(count, 0, `p-${++this.#incarnations}`) : this.#hello(count)];
     let number = channel?.received ?? 0;
     for (let i = 0; i < count; i++) frames.push(this.#message(++number, this.#payload()));
     for (let i = random(3); i > 0; i--) frames.splice(1 + random(frames.length), 0, this.#small());

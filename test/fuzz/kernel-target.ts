@@ -263,7 +263,7 @@ export class KernelTarget implements FuzzTarget {
     this.#step({ kind: "opened", connection, key: this.#key === "" ? "" : "key of peer" });
     const [hello, ...rest] = this.#conversation.honest();
     this.#step({ kind: "frames", connection, frames: [hello!] });
-    // The first greeting of a life is answered when it is durable that it was heard, and messages may follow the answer only.
+    // The first greeting of a run is answered when it is durable that it was heard, and messages may follow the answer only.
     this.#durable();
     const isClosed = this.#closed === connection;
     if (!isClosed) {

@@ -24,7 +24,7 @@ import { recordedRun } from "./recorded-run.ts";
 import { takes, type FuzzTarget, type Tally } from "./target.ts";
 
 /** Small enough that a thousand mutations a second are read whole. */
-function written(): { disk: MemoryDisk; lives: readonly number[] } {
+function written(): { disk: MemoryDisk; writers: readonly number[] } {
   const disk = new MemoryDisk();
   disk.makeDirectory(directory);
   const node = new TestNode(disk);
@@ -37,14 +37,14 @@ function written(): { disk: MemoryDisk; lives: readonly number[] } {
   }
   disk.settle();
   node.log.markDurable();
-  return { disk: disk.crash(() => true), lives: node.truth.lives };
+  return { disk: disk.crash(() => true), writers: node.truth.writers };
 }
 
 export class LogTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
   readonly #random: Draw;
   readonly #disk: MemoryDisk;
-  readonly #lives: readonly number[];
+  readonly #writers: readonly number[];
   readonly #names: readonly string[];
   readonly #contents: readonly Uint8Array[];
   readonly #records: readonly Uint8Array[];
@@ -54,7 +54,7 @@ export class LogTarget implements FuzzTarget {
 
   constructor(random: Draw) {
     this.#random = random;
-    ({ disk: this.#disk, lives: this.#lives } = written());
+    ({ disk: this.#disk, writers: this.#writers } = written());
     this.#names = this.#disk.list(directory);
     this.#contents = this.#names.map((name) => this.#disk.contents(`${directory}/${name}`));
     ({ records: this.#records, channels: this.#channels } = recordedRun());
@@ -166,17 +166,17 @@ export class LogTarget implements FuzzTarget {
 
   #demandPrefix(disk: MemoryDisk): void {
     const { snapshot, records } = examineTurnLog(disk, { directory, ...smallSegments, onDurable() {}, onFailed() {} });
-    const lives: number[] = [];
+    const writers: number[] = [];
     for (const chunk of snapshot?.chunks() ?? []) {
       const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-      for (let at = 0; at < chunk.length; at += 4) lives.push(view.getUint32(at));
+      for (let at = 0; at < chunk.length; at += 4) writers.push(view.getUint32(at));
     }
     for (const { bytes } of records) {
-      const { turn, life } = decodeTurn(bytes);
-      assert.equal(turn, lives.length + 1);
-      lives.push(life);
+      const { turn, run } = decodeTurn(bytes);
+      assert.equal(turn, writers.length + 1);
+      writers.push(run);
     }
-    assert.deepEqual(lives, this.#lives.slice(0, lives.length));
+    assert.deepEqual(writers, this.#writers.slice(0, writers.length));
   }
 }
 

@@ -45,9 +45,9 @@ test("very many instances of a class are recovered as they were, and go on", () 
       born.map((_, i) => new Wide(i)),
     ],
   });
-  for (let life = 0; life < 2; life++) {
+  for (let run = 0; run < 2; run++) {
     const before = exactText(harness.root);
-    harness = life === 0 ? harness.recovered() : harness.recoveredFromSnapshot(64 * 1024, () => {});
+    harness = run === 0 ? harness.recovered() : harness.recoveredFromSnapshot(64 * 1024, () => {});
     assert.equal(exactText(harness.root), before);
     const [points, places, nothings, wides] = harness.root["all"] as [Point[], Place[], Nothing[], Wide[]];
     for (const [list, Class] of [
@@ -62,7 +62,7 @@ test("very many instances of a class are recovered as they were, and go on", () 
     const change = (): void => {
       for (let i = 0; i < count; i += 7) {
         points[i]!.x += 0.5;
-        (points[i] as unknown as Record<string, unknown>)[`life${life}`] = i;
+        (points[i] as unknown as Record<string, unknown>)[`run${run}`] = i;
         delete wides[i]!["field3"];
         wides[i]!["field4"] = points[i];
       }

@@ -1,4 +1,4 @@
-/** What the heap keeps beside an object: invisible, for objects of any form, and for as many ids as a long life gives out. */
+/** What the heap keeps beside an object: invisible, for objects of any form, and for as many ids as a long run gives out. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Heap } from "#maceken/heap/heap.js";

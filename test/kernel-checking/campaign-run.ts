@@ -4,7 +4,7 @@
  */
 import { seededChance } from "#maceken/sim/time/seeded-chance.js";
 import { departuresOf, explore, type Depth } from "./exhaustive.ts";
-import { livesScenarios } from "./incarnations.ts";
+import { incarnationScenarios } from "./incarnations.ts";
 import { run, type Counts } from "./run.ts";
 import type { Scenario } from "./scenario.ts";
 import { faultyScenarios, scenarios } from "./scenarios.ts";
@@ -107,8 +107,8 @@ export function everySingle(going: Going, oneIn = 1): void {
 }
 
 /** Nodes that lose their past, a crash at every boundary around it. */
-export function everyLife(going: Going, oneIn = 1): void {
-  exploreAll("new lives", livesScenarios.map(plain), { strikes: 1, window: 0, oneIn }, going);
+export function everyIncarnation(going: Going, oneIn = 1): void {
+  exploreAll("new incarnations", incarnationScenarios.map(plain), { strikes: 1, window: 0, oneIn }, going);
 }
 
 export function everySingleLogged(going: Going, oneIn = 1): void {
@@ -124,8 +124,13 @@ export function pairsLogged(going: Going, oneIn = 1): void {
   exploreAll("two crashes, turn log", scenarios.map(logged), { strikes: 2, window: 40, oneIn }, going);
 }
 
-export function pairsOfLives(going: Going, oneIn = 1): void {
-  exploreAll("new lives, two crashes", livesScenarios.map(plain), { strikes: 2, window: 30, oneIn }, going);
+export function pairsOfIncarnations(going: Going, oneIn = 1): void {
+  exploreAll(
+    "new incarnations, two crashes",
+    incarnationScenarios.map(plain),
+    { strikes: 2, window: 30, oneIn },
+    going,
+  );
 }
 
 export function triples(going: Going, oneIn = 1): void {
@@ -191,11 +196,11 @@ export function storm(seed: number, counts: Counts, tell?: (line: string) => voi
     most: [20, 150, 300][below(3)]!,
     comparesStates: below(5) === 0,
   };
-  const lives = seed % 6 === 0 ? livesScenarios[below(livesScenarios.length)] : undefined;
-  const plan = stormPlan(seed, lives === undefined ? options : { ...options, logged: false });
+  const renewal = seed % 6 === 0 ? incarnationScenarios[below(incarnationScenarios.length)] : undefined;
+  const plan = stormPlan(seed, renewal === undefined ? options : { ...options, logged: false });
   trying(
     () => `storm ${seed}`,
-    () => run(lives ?? stormScenario(seed), { ...plan, ...(tell === undefined ? {} : { tell }) }, counts),
+    () => run(renewal ?? stormScenario(seed), { ...plan, ...(tell === undefined ? {} : { tell }) }, counts),
   );
 }
 
@@ -243,11 +248,11 @@ export function campaign(points: number, sample: Sample, going: Going): void {
   everyFault(upTo(1));
   everyOrder(upTo(1), sample.orders);
   everySingle(upTo(1));
-  everyLife(upTo(1));
+  everyIncarnation(upTo(1));
   everySingleLogged(upTo(0.25), sample.logged);
   // Each of these crashes has a run of its own; a storm's run has a hundred, and two thirds of what these cost are what came before.
   pairs(upTo(0.015), sample.pairs);
-  pairsOfLives(upTo(0.005), sample.pairs);
+  pairsOfIncarnations(upTo(0.005), sample.pairs);
   pairsLogged(upTo(0.01), sample.pairsLogged);
   triples(upTo(0.005), sample.triples);
   triplesLogged(upTo(0.01), sample.triples);

@@ -23,12 +23,12 @@ export function sampleHalf(index: 0 | 1): void {
   );
   console.log(`# before ${list(counts.byKind)}`);
   console.log(`# on the way ${list(counts.seen)}`);
-  for (const part of ["a fault, no crash", "one crash", "new lives"])
+  for (const part of ["a fault, no crash", "one crash", "new incarnations"])
     assert.ok(parts.get(part)?.isWhole, `${part} was cut off`);
   for (const part of [
     "one crash, turn log",
     "two crashes",
-    "new lives, two crashes",
+    "new incarnations, two crashes",
     "two crashes, turn log",
     "three crashes",
     "three crashes, turn log",

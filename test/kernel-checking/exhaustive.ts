@@ -30,7 +30,7 @@ function* strikesAfter(trial: Trial, met: Met, window: number): Iterable<Trial> 
   }
 }
 
-/** Where states are not needed for what goes on from there, one in so many is compared with a life without failures all the same. */
+/** Where states are not needed for what goes on from there, one in so many is compared with a run without failures all the same. */
 const comparedOneIn = 8;
 
 /** Runs every trial, of the first crashes only those that are `mine`. Answers false when it was ended. */

@@ -23,13 +23,13 @@ const lastWords = (to: string): Doing[] => [wait, ...talk("z", to), wait];
 
 const scenario = (name: string, a: readonly Doing[], more: Partial<Scenario> = {}): Scenario => ({
   name,
-  lives: true,
+  hasNewIncarnations: true,
   nodes: mesh("ab", { limits }),
   clients: [{ node: "a", doings: a }],
   ...more,
 });
 
-export const livesScenarios: readonly Scenario[] = [
+export const incarnationScenarios: readonly Scenario[] = [
   scenario("a peer is born anew", [
     ...talk("1", "b"),
     wait,
@@ -94,7 +94,7 @@ export const livesScenarios: readonly Scenario[] = [
     ...talk("3", "b"),
     wait,
   ]),
-  scenario("a peer comes back from before its new life", [
+  scenario("a peer comes back from before its new incarnation", [
     ...talk("1", "b"),
     wait,
     { kind: "backup", node: "b" },
@@ -142,7 +142,7 @@ export const livesScenarios: readonly Scenario[] = [
   ),
 ];
 
-export function checkLives(world: KernelWorld, past: Past): void {
+export function checkIncarnations(world: KernelWorld, past: Past): void {
   for (const teller of world.nodes.values()) {
     const { told, answers, orderOf } = workerOf(teller);
     for (const [to, items] of told) {
@@ -183,7 +183,7 @@ function checkTold(teller: SimulatedNode, listener: SimulatedNode, items: readon
     if (item === "tz" || item === "qz")
       hold(arrived, () => `liveness: ${item} did not come to ${listener.name}, when all was well`);
     if (item === "tx" || item === "qx")
-      hold(!arrived || !hasEnded, () => `K3: ${item} came to ${listener.name} in a life that has ended`);
+      hold(!arrived || !hasEnded, () => `K3: ${item} came to ${listener.name} in an incarnation that has ended`);
     const holds = (payload: string): boolean => payload.includes(item);
     hold(
       arrived ||

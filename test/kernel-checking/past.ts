@@ -12,7 +12,7 @@ export class Past {
   readonly #copies = new Map<SimulatedNode, DiskCopy>();
   /** By node, then by who told it: what it has got in pasts that are gone. */
   readonly got = new Map<string, Map<string, Set<string>>>();
-  /** Nodes that run on older data, in the same life: nobody may talk with them. */
+  /** Nodes that run on older data, in the same incarnation: nobody may talk with them. */
   readonly rolledBack = new Set<string>();
 
   constructor(world: KernelWorld, witness: Witness) {

@@ -96,7 +96,7 @@ export class Replay {
     while (this.#ran.length > 0 && this.#ran.at(-1)!.turn > turn) this.#ran.pop();
   }
 
-  /** What is different from a life without failures, in words. */
+  /** What is different from a run without failures, in words. */
   compare(text: string): string | undefined {
     if (this.#isPartial) return undefined;
     const { app } = this.#kernel.options;

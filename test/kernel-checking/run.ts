@@ -11,7 +11,7 @@ import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-n
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { BadTransport } from "./bad-transport.ts";
 import { Client, isSettled } from "./client.ts";
-import { checkLives } from "./incarnations.ts";
+import { checkIncarnations } from "./incarnations.ts";
 import { Past } from "./past.ts";
 import { checkEnd } from "./expected.ts";
 import type { Scenario } from "./scenario.ts";
@@ -78,7 +78,7 @@ class Run {
   readonly #witness: Witness;
   readonly #clients: Client[];
   readonly #snapshotAt = new Map<SimulatedNode, number>();
-  readonly #lives = new Map<SimulatedNode, unknown>();
+  readonly #kernels = new Map<SimulatedNode, unknown>();
   readonly #transport: BadTransport | undefined;
   readonly #past: Past;
   readonly #beganAtMs: number;
@@ -98,7 +98,7 @@ class Run {
     const { comparesStates, textBefore, remembers } = plan;
     this.#witness = new Witness({
       comparesStates,
-      hasLives: scenario.lives === true,
+      hasNewIncarnations: scenario.hasNewIncarnations === true,
       ...(textBefore === undefined ? {} : { textBefore }),
       ...(remembers === undefined ? {} : { remembers }),
     });
@@ -233,8 +233,8 @@ class Run {
 
   #stepped(node: SimulatedNode): void {
     this.#witness.stepped(node);
-    if (this.#lives.get(node) !== node.kernel) {
-      this.#lives.set(node, node.kernel);
+    if (this.#kernels.get(node) !== node.kernel) {
+      this.#kernels.set(node, node.kernel);
       for (const client of this.#clients ?? []) client.started(node);
     }
     if (killed.item === "") return;
@@ -292,14 +292,14 @@ class Run {
       this.#runUntilQuiet(quietMs);
       this.#runRounds(10, quietMs);
       for (const node of this.#world.nodes.values()) this.#tally(node);
-      if (this.#scenario.lives === true) checkLives(this.#world, this.#past);
+      if (this.#scenario.hasNewIncarnations === true) checkIncarnations(this.#world, this.#past);
       else
         checkEnd(
           this.#world,
           this.#scenario,
           this.#clients.flatMap(({ ordered }) => ordered),
         );
-      if (this.#plan.comparesStates && this.#scenario.lives !== true) this.#witness.finished();
+      if (this.#plan.comparesStates && this.#scenario.hasNewIncarnations !== true) this.#witness.finished();
     } catch (error) {
       // An assertion of the product's that fails, or anything else that it throws, has found something too.
       if (error instanceof AssertionFailure || error instanceof Violation) throw error;

@@ -9,7 +9,7 @@ export type Doing =
   /** Time passes. */
   | { readonly kind: "pass"; readonly ms: number }
   | { readonly kind: "down" | "up"; readonly node: string }
-  /** A node loses its disk; its data are copied; go on from the copy in a new life; are put back as they were, which nobody may do. */
+  /** A node loses its disk; its data are copied; go on from the copy in a new incarnation; are put back as they were, which nobody may do. */
   | { readonly kind: "rebirth" | "backup" | "restore" | "old"; readonly node: string }
   | { readonly kind: "forget"; readonly node: string; readonly peer: string }
   /** An operator repairs the code, and retries or drops the calls that are held, until none is left. */
@@ -47,7 +47,7 @@ export interface Scenario {
   /** The wall clock is set, back or forth, whenever a process starts. */
   readonly badClock?: boolean;
   /** Nodes lose their past: what must hold then is in incarnations.ts. */
-  readonly lives?: boolean;
+  readonly hasNewIncarnations?: boolean;
   /** Disks take their time, so that much is executed that is not durable; or only for files whose names contain this. */
   readonly slowDisk?: "all" | "outbox-" | "snapshot-" | "log-";
   /** From one slice of a snapshot to the next: turns run meanwhile. */

@@ -4,7 +4,7 @@
  */
 import { seededChance } from "#maceken/sim/time/seeded-chance.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
-import { livesScenarios } from "./incarnations.ts";
+import { incarnationScenarios } from "./incarnations.ts";
 import { outcomeCount, outcomesOf } from "./outcomes.ts";
 import { run, type Boundary, type Counts, type Plan } from "./run.ts";
 import type { Scenario } from "./scenario.ts";
@@ -53,7 +53,9 @@ export function trialName({ scenario, logged, strikes, departure }: Trial): stri
 /** Errors: a text that names no trial. */
 export function trialNamed(name: string): Trial {
   const [scenarioName, ...rest] = name.split(", ");
-  const scenario = [...scenarios, ...faultyScenarios, ...livesScenarios].find((each) => each.name === scenarioName);
+  const scenario = [...scenarios, ...faultyScenarios, ...incarnationScenarios].find(
+    (each) => each.name === scenarioName,
+  );
   if (scenario === undefined) throw new Error(`there is no scenario ${scenarioName}`);
   const strikes: Strike[] = [];
   let logged = false;

@@ -51,8 +51,8 @@ export interface WitnessOptions {
   readonly textBefore?: (node: string, turn: number) => string | undefined;
   /** For such runs. */
   readonly remembers?: (node: string, turn: number, text: string) => void;
-  /** Nodes begin new lives: channels begin anew, and states change with them. */
-  readonly hasLives: boolean;
+  /** Nodes begin new incarnations: channels begin anew, and states change with them. */
+  readonly hasNewIncarnations: boolean;
 }
 
 const textOf = (bytes: Uint8Array): string =>
@@ -111,7 +111,7 @@ export class Witness {
     if (executed === before) return;
     const text = this.#options.comparesStates ? stateText(kernel) : undefined;
     for (let turn = before + 1; turn <= executed; turn++) {
-      // Two turns of one step are one with its record of a life's event: the state is that of both.
+      // Two turns of one step are one with its record of an event of the run: the state is that of both.
       book.texts[turn] = executed - before <= 2 ? text : undefined;
       book.times[turn] = kernel.clock.now;
       if (text !== undefined && executed - before <= 2) this.#options.remembers?.(node.name, turn, text);
@@ -124,7 +124,7 @@ export class Witness {
     const { sentIn, payloads, consumedIn } = known;
     const begun = node.kernel!.state.histories?.get(channel.peer)?.begun ?? 0;
     if (begun !== known.begun) {
-      hold(this.#options.hasLives, () => `K6: the channel of ${node.name} to ${channel.peer} began anew`);
+      hold(this.#options.hasNewIncarnations, () => `K6: the channel of ${node.name} to ${channel.peer} began anew`);
       known.begun = begun;
       sentIn.length = payloads.length = consumedIn.length = 1;
     }
@@ -149,7 +149,7 @@ export class Witness {
     );
   }
 
-  /** A process has come to life: what it found must be what the last turn on its disk had left. */
+  /** A process has started: what it found must be what the last turn on its disk had left. */
   #begins(node: SimulatedNode, book: NodeBook, kernel: Kernel): void {
     book.kernel = kernel;
     const isBirth = kernel.durable === 0;
@@ -161,15 +161,15 @@ export class Witness {
     );
     hold(isBirth || kernel.clock.now >= (book.times[found] ?? 0), () => `K9: the time of ${node.name} went back`);
     const text = book.texts[found] ?? this.#options.textBefore?.(node.name, found);
-    if (!isBirth && text !== undefined && !this.#options.hasLives) {
+    if (!isBirth && text !== undefined && !this.#options.hasNewIncarnations) {
       const now = stateText(kernel);
       hold(
         now === text,
         () => `K1: the state of ${node.name} after turn ${found} is recovered as another one: ${difference(text, now)}`,
       );
     }
-    if (isBirth || this.#options.hasLives) book.channels.clear();
-    if (this.#options.hasLives) {
+    if (isBirth || this.#options.hasNewIncarnations) book.channels.clear();
+    if (this.#options.hasNewIncarnations) {
       // A turn that began a channel anew may have been lost: what is there now is what it was.
       for (const channel of kernel.channels.all())
         book.channels.set(
@@ -181,7 +181,7 @@ export class Witness {
     for (const [request, turn] of book.answers) if (turn > found) book.answers.delete(request);
     for (const [key, turn] of book.effects) if (turn > found) book.effects.delete(key);
     book.texts.length = book.times.length = found + 1;
-    if (this.#options.comparesStates && !this.#options.hasLives) {
+    if (this.#options.comparesStates && !this.#options.hasNewIncarnations) {
       if (isBirth) book.replay = new Replay(node.name, kernel);
       else book.replay?.cut(found);
     }
@@ -272,7 +272,7 @@ export class Witness {
     const durable = durableTurn(from);
     const known = this.#book(from).channels.get(to.name);
     // A greeting may have been written before the channel began anew, in the same step.
-    const unknown = this.#options.hasLives ? 0 : Infinity;
+    const unknown = this.#options.hasNewIncarnations ? 0 : Infinity;
     const demandDurable = (turns: readonly number[] | undefined, number: number, what: string): void => {
       const turn = number === 0 ? 0 : (turns?.[number] ?? unknown);
       hold(

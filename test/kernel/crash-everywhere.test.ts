@@ -53,7 +53,7 @@ function run(
   options: { snapshots?: boolean } = {},
 ): { world: KernelWorld; a: SimulatedNode; b: SimulatedNode; crashed: number; request: number } {
   const world = new KernelWorld(() => 0);
-  const marks = new Map<string, { executed: number; durable: number; life: number }>();
+  const marks = new Map<string, { executed: number; durable: number; crashes: number }>();
   let crashed = 0;
   world.crashBefore = (_, __, boundary) => {
     const strike = strikes.find((each) => each.boundary === boundary);
@@ -64,11 +64,11 @@ function run(
     const { executed, durable } = node.kernel!;
     const before = marks.get(node.name);
     assert.ok(durable <= executed, "K7: durable is not ahead of executed");
-    if (before !== undefined && before.life === node.crashes)
-      assert.ok(executed >= before.executed && durable >= before.durable, "K7: marks are monotone within a life");
-    if (before !== undefined && before.life !== node.crashes)
+    if (before !== undefined && before.crashes === node.crashes)
+      assert.ok(executed >= before.executed && durable >= before.durable, "K7: marks are monotone within a run");
+    if (before !== undefined && before.crashes !== node.crashes)
       assert.ok(executed >= before.durable, "K1: what was reported durable is recovered");
-    marks.set(node.name, { executed, durable, life: node.crashes });
+    marks.set(node.name, { executed, durable, crashes: node.crashes });
     if (
       options.snapshots === true &&
       node.kernel!.executed % 3 === 0 &&

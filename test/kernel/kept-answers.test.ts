@@ -1,6 +1,6 @@
 /**
  * Goal: what is kept for idempotency keys has a bound in bytes, and whatever crashes, a repetition gets the same answer and runs nothing (K10),
- * though long answers move into files. Method: seeded random lives of one node with small limits, with and without the real turn log, that
+ * though long answers move into files. Method: seeded random histories of one node with small limits, with and without the real turn log, that
  * die before effects and operations of the disk, take snapshots meanwhile, and are asked everything again in the end.
  */
 import assert from "node:assert/strict";
@@ -29,7 +29,7 @@ const makerApp = () => app({ version: 1 }).service("maker", () => new Maker());
 const hour = 3_600_000;
 const limits = { answerMemoryBytes: 3_000, idempotencyKeepMs: 24 * hour, turnsPerStep: 3 };
 
-function randomLife(seed: number, isLogged: boolean): { files: number; reads: number; crashes: number } {
+function randomHistory(seed: number, isLogged: boolean): { files: number; reads: number; crashes: number } {
   const below = generator(seed);
   const world = new KernelWorld((options) => below(options));
   const seen = { files: 0, reads: 0, crashes: 0 };
@@ -113,8 +113,8 @@ describe("answers that are kept for idempotency keys", () => {
       const seen = { files: 0, reads: 0, crashes: 0 };
       for (let seed = 1; seed <= 12 * Number(process.env["MACEKEN_EFFORT"] ?? 1); seed++) {
         try {
-          const life = randomLife(seed, isLogged);
-          for (const what of ["files", "reads", "crashes"] as const) seen[what] += life[what];
+          const counts = randomHistory(seed, isLogged);
+          for (const what of ["files", "reads", "crashes"] as const) seen[what] += counts[what];
         } catch (error) {
           throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
         }

@@ -47,7 +47,7 @@ test("space is bounded by the live heap, however much turns throw away", () => {
     largest = Math.max(largest, node.log.snapshotBytes);
     if (turn % 1_500 === 1_499) {
       if (node.takesSnapshot) interrupted++;
-      // Another life knows how large the snapshot was.
+      // Another run knows how large the snapshot was.
       [snapshots, written] = [snapshots + node.log.counters.snapshots, written + node.log.counters.bytesWritten];
       node.log.close();
       disk.settle();
@@ -115,7 +115,7 @@ test("when a snapshot is due", () => {
     false,
     "a large heap's log has many segments",
   );
-  assert.equal(due(1_000, 16, 0), true, "short lives leave many");
+  assert.equal(due(1_000, 16, 0), true, "short runs leave many");
   assert.equal(due(1_000, 1, 0, policy.droppedBytes), true, "blocks that only the last one keeps");
   assert.equal(due(1_000, 1, policy.droppedBytes + 1, policy.droppedBytes), false);
 });

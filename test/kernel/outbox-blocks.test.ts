@@ -1,7 +1,7 @@
 /**
  * Messages that wait outside memory (K3, K4, K6): whatever crashes, whenever snapshots are taken in between, whether or not there is
  * room for blocks, the peer has every message once and in order, and memory has its bound. Method: seeded random worlds of two nodes
- * with small limits; and peers that begin a new life while much waits for them.
+ * with small limits; and peers that begin a new incarnation while much waits for them.
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -112,7 +112,7 @@ describe("messages that wait outside memory", () => {
     assert.ok(written > seeds && read > seeds / 2, `${written} blocks written, ${read} read: the worlds must try them`);
   });
 
-  it("F12: become dead letters when the peer begins a new life, all of them and each once, whenever this node crashes", () => {
+  it("F12: become dead letters when the peer begins a new incarnation, all of them and each once, whenever this node crashes", () => {
     const run = (crashAt: number): { readonly boundaries: number; readonly crashed: boolean } => {
       const test = new TestWorld();
       const a = test.node("a", talkerApp, ["b"], limits);
@@ -142,7 +142,7 @@ describe("messages that wait outside memory", () => {
       assert.equal(letters.length, 3001, `crash at ${crashAt}: a letter for each`);
       assert.deepEqual(talker.answers, ["MK_PEER_LOST"], `crash at ${crashAt}: who waited is told once`);
       assert.equal(a.kernel.channels.get("b")!.outbox.length, 0);
-      // The new life hears what is said from now on.
+      // The new incarnation hears what is said from now on.
       a.call("talker.tell", ["b", 2, 5]);
       test.pass(2_000);
       assert.deepEqual(b.service<Talker>("talker").heard, [3002, 3003]);

@@ -679,7 +679,7 @@ class First extends Service {
   private gone() {}
 }
 
-describe("life", () => {
+describe("birth and restarts", () => {
   it("constructor and born once, restarted after each recovery", () => {
     const test = new TestWorld();
     const a = test.node("a", appOf({ s: First }));
@@ -824,7 +824,7 @@ describe("a peer that is forgotten", () => {
   });
 });
 
-describe("peers that begin a new life", () => {
+describe("peers that begin a new incarnation", () => {
   it("who waits is told, what was not acknowledged becomes dead letters, and the channel goes on from 1", () => {
     const { test, a, b } = two();
     test.world.crash(b.node, "none");

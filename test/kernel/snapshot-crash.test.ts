@@ -1,6 +1,6 @@
 /**
  * Goal: a crash at any operation of the disk while a snapshot is written, in parts and with turns between, leaves a state that is
- * exactly the one after some turn, none before the last durable one (K1, K8); an unfinished snapshot is never used. Method: a life
+ * exactly the one after some turn, none before the last durable one (K1, K8); an unfinished snapshot is never used. Method: a run
  * with two snapshots of large collections is repeated with a crash before each operation and several outcomes of what was not synced.
  */
 import assert from "node:assert/strict";
@@ -36,7 +36,7 @@ function change(root: any, turn: number): void {
 /** What the state was after each turn. */
 type States = string[];
 
-function live(disk: MemoryDisk, states: States, report: (node: LoggedHeap) => void): void {
+function work(disk: MemoryDisk, states: States, report: (node: LoggedHeap) => void): void {
   const node = new LoggedHeap(disk, segmentBytes, makeRoot);
   report(node);
   const note = () => void (states[node.turns] = exactText(node.root));
@@ -72,7 +72,7 @@ const every = effort > 1 ? 1 : 4;
 test("F01, F10: a crash before any operation of the disk, around snapshots in parts", () => {
   const rehearsal = new MemoryDisk();
   rehearsal.makeDirectory(directory);
-  live(rehearsal, [], () => {});
+  work(rehearsal, [], () => {});
   let runs = 0;
   for (let at = Math.floor(Math.random() * every); at < rehearsal.operations; at += every) {
     const disk = new MemoryDisk();
@@ -81,7 +81,7 @@ test("F01, F10: a crash before any operation of the disk, around snapshots in pa
     const states: States = [];
     let node: LoggedHeap | undefined;
     try {
-      live(disk, states, (begun) => void (node = begun));
+      work(disk, states, (begun) => void (node = begun));
       continue;
     } catch (error) {
       if (!(error instanceof SimulatedCrash)) throw error;
@@ -97,7 +97,7 @@ test("F01, F10: a crash before any operation of the disk, around snapshots in pa
         `${what}: turn ${node?.durable} was durable, ${after.turns} recovered`,
       );
       assert.equal(exactText(after.root) === states[after.turns], true, `${what}: the state after turn ${after.turns}`);
-      // It lives on, and what it writes is recovered too.
+      // It runs on, and what it writes is recovered too.
       after.turn((root) => change(root, 50));
       after.log.flush();
       after.disk.settle();

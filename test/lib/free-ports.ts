@@ -9,7 +9,7 @@ export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
     const port = firstPort + Math.floor(Math.random() * portCount);
-    // Its twin is held for good: while a node is down between two lives, its port looks free to everybody.
+    // Its twin is held for good: while a node is down between two runs, its port looks free to everybody.
     if ((await canListen(port + portCount, "keep")) && (await canListen(port, "close"))) ports.push(port);
   }
   return ports;

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "./free-ports.ts";
 
-/** Nobody waits longer than this for ten lives, on a machine that does much else. */
+/** Nobody waits longer than this for ten runs, on a machine that does much else. */
 const withinMs = 400_000;
 
 export class Supervised {
@@ -51,11 +51,11 @@ export class Supervised {
       const answer = await Promise.race([ask().catch(() => undefined), delay(5_000, undefined)]);
       if (answer !== undefined) return answer;
     }
-    throw new Error(`${what} did not come; ${this.lives()}; now: ${this.#node.stderr}`);
+    throw new Error(`${what} did not come; ${this.history()}; now: ${this.#node.stderr}`);
   }
 
-  lives(): string {
-    return `lives ended with ${this.codes.join(", ")}: ${this.#said.join("\n")}`;
+  history(): string {
+    return `runs ended with ${this.codes.join(", ")}: ${this.#said.join("\n")}`;
   }
 
   /** With a key, but for what only reads: an answer may be lost with the process. Not yet answered is undefined. */

@@ -27,12 +27,12 @@ const manifest = (turn: number): Manifest => ({
 });
 const copy = (disk: MemoryDisk) =>
   copyDirectory(disk, { from: directory, to: "/copy", salt, also: ["extra"], manifest });
-const livesOf = (disk: MemoryDisk): number[] =>
+const writersOf = (disk: MemoryDisk): number[] =>
   readAll(
     openTurnLog(disk, { directory: "/copy", ...smallSegments, born: true, onDurable: () => {}, onFailed: () => {} }),
   );
 
-function someLife(): { disk: MemoryDisk; node: TestNode } {
+function usedDirectory(): { disk: MemoryDisk; node: TestNode } {
   const disk = new MemoryDisk();
   disk.makeDirectory(directory);
   disk.syncDirectoryNow("");
@@ -53,7 +53,7 @@ test("F12: a copy of a log that is written meanwhile is a whole prefix with all 
   let again = 0;
   for (let round = 0; round < 300 * effort; round++) {
     const random = generator(seed + round);
-    const { disk, node } = someLife();
+    const { disk, node } = usedDirectory();
     // A log that is written as fast as it is copied is never whole: it slows down with each try.
     let pace = random() * 0.6;
     let within = false;
@@ -90,10 +90,10 @@ test("F12: a copy of a log that is written meanwhile is a whole prefix with all 
       }
     }
     disk.fault = null;
-    const lives = livesOf(disk);
-    assert.ok(lives.length >= durable, `seed ${seed}, round ${round}: ${lives.length} of ${durable}`);
-    assert.deepEqual(lives, node.truth.lives.slice(0, lives.length));
-    assert.equal(readManifest(disk, "/copy")!.backup!.turn, lives.length);
+    const writers = writersOf(disk);
+    assert.ok(writers.length >= durable, `seed ${seed}, round ${round}: ${writers.length} of ${durable}`);
+    assert.deepEqual(writers, node.truth.writers.slice(0, writers.length));
+    assert.equal(readManifest(disk, "/copy")!.backup!.turn, writers.length);
     assert.equal(
       codeOf(() => openDataDirectory(disk, { path: "/copy", name: "bank", salt: () => 1 })),
       "MK_DIRECTORY_BACKUP",
@@ -103,9 +103,9 @@ test("F12: a copy of a log that is written meanwhile is a whole prefix with all 
 });
 
 test("F12, F01: a copy interrupted before any operation is none, or is whole; it can be made again", () => {
-  const { disk: original, node } = someLife();
+  const { disk: original, node } = usedDirectory();
   const before = original.operations;
-  const lives = node.truth.lives.length;
+  const turns = node.truth.writers.length;
   let struck = 0;
   for (let strike = 0; ; strike++) {
     let crashed = false;
@@ -136,7 +136,7 @@ test("F12, F01: a copy interrupted before any operation is none, or is whole; it
           copy(after);
         } else continue;
       }
-      assert.equal(livesOf(after).length, lives);
+      assert.equal(writersOf(after).length, turns);
     }
     if (!crashed) break;
   }
@@ -152,7 +152,7 @@ test("F12: what cannot be copied whole is not: a log without a turn, a file that
     codeOf(() => copy(empty)),
     "MK_LOG_DAMAGED",
   );
-  const { disk } = someLife();
+  const { disk } = usedDirectory();
   const extra = disk.open(`${directory}/extra`, "write");
   disk.write(extra, 0, new Uint8Array(100), 0, 100);
   disk.fault = (operation, path) => {
@@ -169,7 +169,7 @@ test("F12: what cannot be copied whole is not: a log without a turn, a file that
 });
 
 test("a copy has nothing of what an old segment held that waits to be used again", () => {
-  const { disk, node } = someLife();
+  const { disk, node } = usedDirectory();
   for (let i = 0; i < 5; i++) {
     for (let n = 0; n < 12; n++) {
       node.append(90);
@@ -184,20 +184,20 @@ test("a copy has nothing of what an old segment held that waits to be used again
   assert.ok(used(directory) > 500);
   copy(disk);
   assert.equal(used("/copy"), frameHeaderBytes);
-  assert.equal(livesOf(disk).length, node.truth.lives.length);
+  assert.equal(writersOf(disk).length, node.truth.writers.length);
 });
 
 test("F12: a whole copy that is not wanted any more is cleared for the next", () => {
-  const { disk, node } = someLife();
+  const { disk, node } = usedDirectory();
   copy(disk);
   clearUnfinished(disk, "/copy", ["extra"]);
   assert.deepEqual(disk.list("/copy"), []);
   copy(disk);
-  assert.equal(livesOf(disk).length, node.truth.lives.length);
+  assert.equal(writersOf(disk).length, node.truth.writers.length);
 });
 
 test("F12, F05: a copy does not make damage look like an end", () => {
-  const { disk: original } = someLife();
+  const { disk: original } = usedDirectory();
   const names = original.list(directory).filter((name) => name.startsWith("log-"));
   let found = 0;
   let silent = 0;

@@ -1,5 +1,5 @@
 /**
- * Crashes before every operation of a life full of appends, changes of segment, snapshots and recycling, with many
+ * Crashes before every operation of a run full of appends, changes of segment, snapshots and recycling, with many
  * outcomes of what was not synced, then crashes in the recoveries that follow, three deep (faults 1-4, 10; K1, K8).
  */
 import assert from "node:assert/strict";
@@ -37,8 +37,8 @@ const outcomes: Record<string, Outcome> = {
 };
 const names = Object.keys(outcomes);
 
-/** A life with everything in it. Never returns normally from a crash. */
-function live(disk: MemoryDisk, truth: Truth, syncPolicy: SyncPolicy, random: () => number): void {
+/** A run with everything in it. Never returns normally from a crash. */
+function work(disk: MemoryDisk, truth: Truth, syncPolicy: SyncPolicy, random: () => number): void {
   const node = new TestNode(disk, truth, { syncPolicy });
   for (let i = 0; i < 14; i++) {
     for (let n = Math.floor(random() * 3); n >= 0; n--) node.append(Math.floor(random() * 150));
@@ -103,21 +103,21 @@ function recover(disk: MemoryDisk, truth: Truth, depth: number, random: () => nu
 }
 
 function crashEverywhere(syncPolicy: SyncPolicy, seed: number, pasts: number): number {
-  const lifeSeed = seed % 1000;
+  const workSeed = seed % 1000;
   const random = generator(seed);
-  // The life begins on a disk that already has a past: recycled segments, a snapshot, a reserve.
+  // The run begins on a disk that already has a past: recycled segments, a snapshot, a reserve.
   const past = new MemoryDisk();
   past.makeDirectory(directory);
   const truth = new Truth();
-  for (let i = 0; i < pasts; i++) live(past, truth, syncPolicy, generator(lifeSeed + i));
+  for (let i = 0; i < pasts; i++) work(past, truth, syncPolicy, generator(workSeed + i));
   const rehearsal = past.restart();
-  live(rehearsal, truth.copy(), syncPolicy, generator(lifeSeed));
+  work(rehearsal, truth.copy(), syncPolicy, generator(workSeed));
   let runs = 0;
   for (let at = 0; at < rehearsal.operations; at++) {
     const disk = past.restart();
     const known = truth.copy();
     disk.fault = (_, __, index) => (index === at ? "crash" : null);
-    if (!crashes(() => live(disk, known, syncPolicy, generator(lifeSeed)))) continue;
+    if (!crashes(() => work(disk, known, syncPolicy, generator(workSeed)))) continue;
     for (const name of names) {
       // In CI each outcome is followed to one depth, in long runs to every one.
       const only = effort > 1 ? -1 : Math.floor(random() * 4);
@@ -142,8 +142,8 @@ for (const [name, policy] of [
   ["blocking", alwaysBlocking],
 ] as const) {
   for (const pasts of [0, 2]) {
-    test(`F01, F02, F03: crash before every operation, recovery three deep; ${name} syncs, after ${pasts} lives`, () => {
-      const seed = testSeed(`crash, ${name}, ${pasts} lives`);
+    test(`F01, F02, F03: crash before every operation, recovery three deep; ${name} syncs, after ${pasts} runs`, () => {
+      const seed = testSeed(`crash, ${name}, ${pasts} runs`);
       let runs = 0;
       for (let i = 0; i < effort; i++) runs += crashEverywhere(policy, seed + i, pasts);
       console.log(`# ${runs} recoveries`);
@@ -157,7 +157,7 @@ test("F02: crash before every operation of a recovery, and of the recovery after
   const disk = new MemoryDisk();
   disk.makeDirectory(directory);
   const truth = new Truth();
-  live(disk, truth, alwaysAsynchronous, generator(5));
+  work(disk, truth, alwaysAsynchronous, generator(5));
   // The last group is written and not synced: the one that recovery must copy.
   const node = new TestNode(disk, truth, { syncPolicy: alwaysAsynchronous });
   node.append(30);

@@ -159,8 +159,8 @@ test("a segment of an older backup put among newer ones loses nothing in silence
   const disk = new MemoryDisk();
   disk.makeDirectory(directory);
   let truth = new TestNode(disk).truth;
-  const lives: MemoryDisk[] = [];
-  for (let life = 0; life < 3; life++) {
+  const disks: MemoryDisk[] = [];
+  for (let run = 0; run < 3; run++) {
     const node = new TestNode(disk, truth);
     for (let i = 0; i < 6; i++) {
       node.append(60);
@@ -170,14 +170,14 @@ test("a segment of an older backup put among newer ones loses nothing in silence
     node.log.close();
     disk.settle();
     truth = node.truth;
-    lives.push(disk.crash(() => true));
+    disks.push(disk.crash(() => true));
   }
-  // The newest files but for one, which is as it was a life ago.
+  // The newest files but for one, which is as it was a run ago.
   let refused = 0;
-  for (const name of lives[1]!.list(directory)) {
-    const mixed = lives[2]!.restart();
+  for (const name of disks[1]!.list(directory)) {
+    const mixed = disks[2]!.restart();
     if (mixed.kind(`${directory}/${name}`) === null) continue;
-    const before = lives[1]!.contents(`${directory}/${name}`);
+    const before = disks[1]!.contents(`${directory}/${name}`);
     const file = mixed.open(`${directory}/${name}`, "write");
     mixed.truncate(file, 0);
     mixed.write(file, 0, before, 0, before.length);

@@ -107,7 +107,7 @@ test("F11: another node's directory, another format, a damaged manifest, a missi
   );
 });
 
-test("F12: a directory says in which life it goes on after a restore; the mark of a restore that was done goes with the first opening", () => {
+test("F12: a directory says in which incarnation it goes on after a restore; the mark of a restore that was done goes with the first opening", () => {
   const memory = new MemoryDisk();
   memory.makeDirectory("/node");
   const restored = openDataDirectory(memory, { path: "/node", name: "bank", salt: () => salt });
@@ -176,17 +176,17 @@ test("a disk that refuses to write makes the directory unusable, fresh or not", 
 });
 
 test("F10: a crash at any operation of making or changing the manifest leaves the old or the new one", () => {
-  const life = (memory: MemoryDisk): void => {
+  const work = (memory: MemoryDisk): void => {
     const directory = openDataDirectory(memory, { path: "/d", name: "n", salt: () => salt, meta: new Uint8Array([1]) });
     directory.markBorn();
     directory.setMeta(new Uint8Array([2]));
   };
   const rehearsal = new MemoryDisk();
-  life(rehearsal);
+  work(rehearsal);
   for (let at = 0; at < rehearsal.operations; at++) {
     const memory = new MemoryDisk();
     memory.fault = (_, __, index) => (index === at ? "crash" : null);
-    assert.throws(() => life(memory), SimulatedCrash);
+    assert.throws(() => work(memory), SimulatedCrash);
     const known = ((copy) => (copy.kind("/d") === null ? null : readManifest(copy, "/d")))(memory.restart());
     const choices: ((index: number) => boolean)[] = [
       () => true,

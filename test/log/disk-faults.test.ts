@@ -17,8 +17,8 @@ function newDisk(): MemoryDisk {
   return disk;
 }
 
-/** Lives until the end or until the log fails. The harness asserts that nothing is reported durable after a failure. */
-function live(disk: MemoryDisk, truth: Truth, syncPolicy: SyncPolicy): MaceKenError | null {
+/** Works until the end or until the log fails. The harness asserts that nothing is reported durable after a failure. */
+function work(disk: MemoryDisk, truth: Truth, syncPolicy: SyncPolicy): MaceKenError | null {
   let node: TestNode;
   try {
     node = new TestNode(disk, truth, { syncPolicy });
@@ -52,9 +52,9 @@ for (const [name, policy] of [
     test(`F07, F08: every operation fails with ${code}, once and for ever; ${name} syncs`, () => {
       const past = newDisk();
       const truth = new Truth();
-      live(past, truth, policy);
+      work(past, truth, policy);
       const rehearsal = past.restart();
-      assert.equal(live(rehearsal, truth.copy(), policy), null);
+      assert.equal(work(rehearsal, truth.copy(), policy), null);
       for (let at = 0; at < rehearsal.operations; at++) {
         for (const once of [true, false]) {
           const disk = past.restart();
@@ -64,7 +64,7 @@ for (const [name, policy] of [
             if (index === at) operation = what;
             return index === at || (!once && index > at && what === operation) ? code : null;
           };
-          const failure = live(disk, known, policy);
+          const failure = work(disk, known, policy);
           if (operation === "sync" && failure === null)
             assert.equal(code, "ENOSPC", "a failed sync may only pass for lack of space");
           disk.fault = null;
@@ -119,7 +119,7 @@ test("a tail that only the cache holds survives the loss of power after the next
   const second = disk.restart();
   const again = new TestNode(second, node.truth);
   assert.equal(again.recovered, 2);
-  // The second life saw turn 2, and whatever it sends stands on it.
+  // The second run saw turn 2, and whatever it sends stands on it.
   assert.equal(
     new TestNode(
       second.crash(() => false),

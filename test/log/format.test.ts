@@ -64,7 +64,7 @@ for (const [kind, age, by] of [
   });
 }
 
-test("newer records, and those of before the first release: by the format that the first of a life says, and by a part that is not known", () => {
+test("newer records, and those of before the first release: by the format that the first of a run says, and by a part that is not known", () => {
   const head = {
     turn: 1,
     elapsedMs: 0,

@@ -1,6 +1,6 @@
 /**
- * A small node around a log, for tests: its turns carry (turn, life, filler), so that a recovered sequence shows gaps,
- * doubles and groups of another life. Keeps the truth beside it: what was appended, what was reported durable.
+ * A small node around a log, for tests: its turns carry (turn, run, filler), so that a recovered sequence shows gaps,
+ * doubles and groups of another run. Keeps the truth beside it: what was appended, what was reported durable.
  */
 import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
@@ -25,56 +25,56 @@ export function generator(seed: number): () => number {
   };
 }
 
-export function encodeTurn(turn: number, life: number, filler: number): Uint8Array {
+export function encodeTurn(turn: number, run: number, filler: number): Uint8Array {
   const bytes = new Uint8Array(8 + filler);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, turn);
-  view.setUint32(4, life);
-  bytes.fill((turn * 31 + life * 7) & 0xff, 8);
+  view.setUint32(4, run);
+  bytes.fill((turn * 31 + run * 7) & 0xff, 8);
   return bytes;
 }
 
-export function decodeTurn(bytes: Uint8Array): { turn: number; life: number } {
+export function decodeTurn(bytes: Uint8Array): { turn: number; run: number } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const turn = view.getUint32(0);
-  const life = view.getUint32(4);
-  for (let i = 8; i < bytes.length; i++) assert.equal(bytes[i], (turn * 31 + life * 7) & 0xff, "filler");
-  return { turn, life };
+  const run = view.getUint32(4);
+  for (let i = 8; i < bytes.length; i++) assert.equal(bytes[i], (turn * 31 + run * 7) & 0xff, "filler");
+  return { turn, run };
 }
 
-/** What outlives a crash in the tester's head: lives[t - 1] is the life that appended turn t. */
+/** What outlives a crash in the tester's head: writers[t - 1] is the run that appended turn t. */
 export class Truth {
-  lives: number[] = [];
+  writers: number[] = [];
   durable = 0;
-  life = 0;
+  run = 0;
 
   copy(): Truth {
     const truth = new Truth();
-    truth.lives = this.lives.slice();
+    truth.writers = this.writers.slice();
     truth.durable = this.durable;
-    truth.life = this.life;
+    truth.run = this.run;
     return truth;
   }
 }
 
-/** Reads everything that was recovered: the life of each turn. */
+/** Reads everything that was recovered: the run of each turn. */
 export function readAll(opened: OpenedLog): number[] {
-  const lives: number[] = [];
+  const writers: number[] = [];
   if (opened.snapshot !== null) {
     for (const chunk of opened.snapshot.chunks()) {
       const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-      for (let at = 0; at < chunk.length; at += 4) lives.push(view.getUint32(at));
+      for (let at = 0; at < chunk.length; at += 4) writers.push(view.getUint32(at));
     }
-    assert.equal(lives.length, opened.snapshot.atTurn);
+    assert.equal(writers.length, opened.snapshot.atTurn);
   }
   for (const { bytes, lastTurn } of opened.records) {
-    const { turn, life } = decodeTurn(bytes);
-    assert.equal(turn, lives.length + 1, "turns without gaps or doubles");
+    const { turn, run } = decodeTurn(bytes);
+    assert.equal(turn, writers.length + 1, "turns without gaps or doubles");
     assert.equal(lastTurn, turn);
-    lives.push(life);
+    writers.push(run);
   }
-  assert.equal(opened.lastTurn, lives.length);
-  return lives;
+  assert.equal(opened.lastTurn, writers.length);
+  return writers;
 }
 
 export class TestNode {
@@ -111,31 +111,31 @@ export class TestNode {
         options.onReserved?.(reserved);
       },
     });
-    const lives = readAll(opened);
-    assert.ok(lives.length >= truth.durable, `turn ${truth.durable} was durable, ${lives.length} recovered`);
-    assert.deepEqual(lives, truth.lives.slice(0, lives.length));
+    const writers = readAll(opened);
+    assert.ok(writers.length >= truth.durable, `turn ${truth.durable} was durable, ${writers.length} recovered`);
+    assert.deepEqual(writers, truth.writers.slice(0, writers.length));
     this.log = opened.log;
-    this.recovered = lives.length;
-    truth.lives = lives;
-    truth.durable = lives.length;
-    truth.life++;
+    this.recovered = writers.length;
+    truth.writers = writers;
+    truth.durable = writers.length;
+    truth.run++;
   }
 
   append(filler = 20): void {
-    const { lives, life } = this.truth;
-    lives.push(life);
-    this.log.append(encodeTurn(lives.length, life, filler), lives.length);
+    const { writers, run } = this.truth;
+    writers.push(run);
+    this.log.append(encodeTurn(writers.length, run, filler), writers.length);
   }
 
   /** A snapshot in chunks of `chunkTurns` turns. */
   snapshot(callback: (error: MaceKenError | null) => void = () => {}, chunkTurns = 7): void {
-    const { lives } = this.truth;
-    const writer = this.log.beginSnapshot(lives.length);
-    for (let at = 0; at < lives.length; at += chunkTurns) {
-      const part = lives.slice(at, at + chunkTurns);
+    const { writers } = this.truth;
+    const writer = this.log.beginSnapshot(writers.length);
+    for (let at = 0; at < writers.length; at += chunkTurns) {
+      const part = writers.slice(at, at + chunkTurns);
       const chunk = new Uint8Array(part.length * 4);
       const view = new DataView(chunk.buffer);
-      part.forEach((life, index) => view.setUint32(index * 4, life));
+      part.forEach((run, index) => view.setUint32(index * 4, run));
       writer.write(chunk);
     }
     writer.finish(new Set(), callback);

@@ -1,7 +1,7 @@
 /**
- * Goal: a segment's number of use is never given twice, so that nothing that a torn life wrote is taken for a later one's (K1, K8). Method: a
+ * Goal: a segment's number of use is never given twice, so that nothing that a torn run wrote is taken for a later one's (K1, K8). Method: a
  * recovery that copies the last group into a reserve dies before each of its operations, and everything unsynced is lost, names among it; the
- * next life writes another group of that number, and dies with each subset of what it had not synced.
+ * next run writes another group of that number, and dies with each subset of what it had not synced.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,10 +10,10 @@ import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js
 import { directory, TestNode, Truth } from "./harness.ts";
 
 const options = { syncPolicy: alwaysAsynchronous };
-/** Reserves of later lives are larger than the segments of the first, and used before them. */
+/** Reserves of later runs are larger than the segments of the first, and used before them. */
 const later = { ...options, segmentBytes: 2048 };
 
-/** All is proved to be durable; then a life that leaves a segment in reserve, and of whose own words only the page cache has any. */
+/** All is proved to be durable; then a run that leaves a segment in reserve, and of whose own words only the page cache has any. */
 function torn(): { disk: MemoryDisk; truth: Truth } {
   const disk = new MemoryDisk();
   disk.makeDirectory(directory);
@@ -31,7 +31,7 @@ function torn(): { disk: MemoryDisk; truth: Truth } {
   return { disk: proved.restart(), truth };
 }
 
-test("what a recovery wrote that lost its segment's name is not read as the next life's", () => {
+test("what a recovery wrote that lost its segment's name is not read as the next run's", () => {
   let operations = 0;
   for (let at = 0; ; at++) {
     const { disk, truth } = torn();

@@ -1,6 +1,6 @@
 /**
  * Blocks of messages beside the log (K1, K6, K8): one that a snapshot names is there after any crash, whole, until a snapshot without
- * it is durable; others are removed. Damage is named, want of room is told, other failures end the log. Method: a life with three
+ * it is durable; others are removed. Damage is named, want of room is told, other failures end the log. Method: a run with three
  * snapshots on the simulated disk, crashed before every operation.
  */
 import assert from "node:assert/strict";
@@ -31,7 +31,7 @@ function fresh(): MemoryDisk {
 const filesOf = (disk: MemoryDisk): string[] => disk.list(directory).filter((name) => name.startsWith("outbox-"));
 
 /** Blocks 1 to 5; snapshots that name {1, 2}, {2, 3}, {}. */
-function live(disk: MemoryDisk): void {
+function work(disk: MemoryDisk): void {
   const { log } = open(disk);
   let turn = 0;
   const work = (): void => {
@@ -71,14 +71,14 @@ function live(disk: MemoryDisk): void {
 
 test("F01: a crash before every operation: what a snapshot names is there, what none names is removed", () => {
   const rehearsal = fresh();
-  live(rehearsal);
+  work(rehearsal);
   assert.deepEqual(filesOf(rehearsal), [], "nothing is left when nobody needs it");
   let named = 0;
   for (let at = 0; at < rehearsal.operations; at++) {
     const disk = fresh();
     disk.fault = (_, __, index) => (index === at ? "crash" : null);
     try {
-      live(disk);
+      work(disk);
     } catch (error) {
       if (!(error instanceof SimulatedCrash)) throw error;
     }

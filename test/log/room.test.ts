@@ -99,14 +99,14 @@ test("a group of which a part was written is written over there, also when it ha
   }
 });
 
-test("F08, F15: lives on a disk that is full now and then, each ended by a crash: nothing durable is lost, no life ends by itself", () => {
+test("F08, F15: runs on a disk that is full now and then, each ended by a crash: nothing durable is lost, no run ends by itself", () => {
   const seed = testSeed("full disks");
   const random = generator(seed);
   let waited = 0;
   for (let trial = 0; trial < 60 * effort; trial++) {
     let disk = newDisk(random() < 0.5);
     let truth: TestNode["truth"] | undefined;
-    for (let life = 0; life < 4; life++) {
+    for (let run = 0; run < 4; run++) {
       disk.capacityBytes = Infinity;
       const node = new TestNode(disk, truth, { syncPolicy: random() < 0.5 ? alwaysAsynchronous : alwaysBlocking });
       truth = node.truth;
@@ -173,15 +173,15 @@ test("F08: a node can be started on the disk that held it back, however full, an
     let { truth } = node;
     let again = disk.restart();
     let heldBack = 0;
-    for (let life = 0; life < 8; life++) {
+    for (let run = 0; run < 8; run++) {
       const next = new TestNode(again, truth);
       again.settle();
       work(next, again, 1);
       assert.equal(next.failure, null);
-      assert.equal(next.truth.durable, 4 + life, "there is room for the little that a start has to write");
+      assert.equal(next.truth.durable, 4 + run, "there is room for the little that a start has to write");
       if (!next.log.reserved) heldBack++;
       truth = next.truth;
-      again = life % 2 === 0 ? again.restart() : again.crash(() => false);
+      again = run % 2 === 0 ? again.restart() : again.crash(() => false);
     }
     assert.ok(heldBack >= 5, `${heldBack} of 8 were held back, and alive`);
     again.capacityBytes = Infinity;

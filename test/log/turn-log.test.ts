@@ -24,9 +24,9 @@ test("an empty log is empty, and stays so over restarts", () => {
 test("appends come back one by one, in order, over many segments and restarts", () => {
   const disk = newDisk();
   let truth = new TestNode(disk).truth;
-  for (let life = 0; life < 8; life++) {
+  for (let run = 0; run < 8; run++) {
     const node = new TestNode(disk, truth);
-    assert.equal(node.recovered, life * 30);
+    assert.equal(node.recovered, run * 30);
     for (let i = 0; i < 30; i++) {
       node.append(i * 5);
       if (i % 3 === 0) node.log.flush();
@@ -34,7 +34,7 @@ test("appends come back one by one, in order, over many segments and restarts", 
     }
     node.log.flush();
     disk.settle();
-    assert.equal(truth.durable, (life + 1) * 30);
+    assert.equal(truth.durable, (run + 1) * 30);
     node.log.close();
     disk.settle();
     truth = node.truth;

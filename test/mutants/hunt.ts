@@ -5,14 +5,14 @@
 import {
   crashesInOtherOrders,
   everyFault,
-  everyLife,
+  everyIncarnation,
   everyOrder,
   everySingle,
   everySingleLogged,
   Found,
   pairs,
   pairsLogged,
-  pairsOfLives,
+  pairsOfIncarnations,
   storms,
   triples,
   triplesLogged,
@@ -57,10 +57,10 @@ function check(): void {
   for (const oneIn of [8, 1]) {
     everySingle(going, oneIn);
     everyOrder(going, oneIn);
-    everyLife(going, oneIn);
+    everyIncarnation(going, oneIn);
     everySingleLogged(going, oneIn * 20);
     pairs(going, oneIn * 8);
-    pairsOfLives(going, oneIn * 8);
+    pairsOfIncarnations(going, oneIn * 8);
   }
   everySingleLogged(going, 4);
   crashesInOtherOrders(going, 10);

@@ -111,12 +111,12 @@ const protocol: readonly Mutant[] = [
     why: "messages, acknowledgements, answers and effects leave before their turn is durable",
   },
   {
-    name: "old-life-accepted",
+    name: "old-incarnation-accepted",
     file: "protocol/handshake.js",
     invariant: "K3",
     find: "if (ended.includes(incarnation))",
     replace: "if (false)",
-    why: "a peer comes back with data from before its new life, and messages are numbered twice",
+    why: "a peer comes back with data from before its new incarnation, and messages are numbered twice",
   },
   {
     name: "old-numbers-accepted",
@@ -543,7 +543,7 @@ const log: readonly Mutant[] = [
     invariant: "K8",
     find: "const use = Math.max(0, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0) + 1;",
     replace: "const use = Math.max(1, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0);",
-    why: "a segment number is given twice, and a torn life's groups are read as this one's",
+    why: "a segment number is given twice, and a torn run's groups are read as this one's",
   },
 ];
 

@@ -174,7 +174,7 @@ for (const release of releases()) {
 
   test(`data of ${release.version}: started by the program that wrote it, twice, over a snapshot of its own`, async () => {
     const data = copyOf(release);
-    for (const life of [1, 2]) {
+    for (const run of [1, 2]) {
       const node = await startNode({ app: everythingApp, name: "everything", data, peers: { peer: null } });
       const { submit, snapshot, kernel } = nodeInternals(node);
       const service = kernel.state.services.get("everything") as any;
@@ -190,10 +190,10 @@ for (const release of releases()) {
         submit({ service: "everything", method, args, via: "client", ...(key === undefined ? {} : { key }) });
       assert.deepEqual(await ask("add", ["keyed"], "key before the snapshot"), { ok: true, value: 1 });
       assert.deepEqual(await ask("add", ["keyed"], "key after the snapshot"), { ok: true, value: 2 });
-      if (life === 1) {
+      if (run === 1) {
         void ask("slow", [], "key that waits");
         await ask("open", []);
-        // The directory's last life was not stopped cleanly, so its deferred messages come one by one.
+        // The directory's last run was not stopped cleanly, so its deferred messages come one by one.
         for (let i = 0; i < 500 && service.log.length < 2; i++) await new Promise((next) => setTimeout(next, 5));
         assert.deepEqual(service.log, ["later before", "later after"]);
         await snapshot();

@@ -48,7 +48,7 @@ const channel = (node: MaceNode<any>, peer: string) => nodeInternals(node).kerne
 const noted = (code: string): boolean => notes.some((note) => note.code === code);
 
 describe("peers", () => {
-  it("F31: are pinned at first contact, by a key that is the node's for life, and talk across restarts", async () => {
+  it("F31: are pinned at first contact, by a key that is the node's for good, and talk across restarts", async () => {
     notes.length = 0;
     let bank = await start("bank", { accept: "any" });
     let shop = await start("shop", { peers: { bank: address(bank) } });

@@ -109,7 +109,7 @@ test("the JSON form is JSON, and plain values stand for themselves", () => {
 });
 
 function stateWith(services: Record<string, object>): NodeState {
-  const state = new NodeState(1, "life");
+  const state = new NodeState(1, "incarnation");
   for (const [name, service] of Object.entries(services)) state.services.set(name, service);
   return state;
 }

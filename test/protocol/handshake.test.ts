@@ -65,7 +65,7 @@ describe("who knows whom", () => {
   const rows: [what: string, a: Side, b: Side, expected: string | RegExp][] = [
     ["both new", { self: "a", knows: "" }, { self: "b", knows: "" }, "meet"],
     ["b has met a", { self: "a", knows: "" }, { self: "b", knows: "a" }, "meet"],
-    ["b knows an earlier life of a", { self: "a2", knows: "" }, { self: "b", knows: "a", received: 3 }, "meet"],
+    ["b knows an earlier incarnation of a", { self: "a2", knows: "" }, { self: "b", knows: "a", received: 3 }, "meet"],
     [
       "b has taken messages of a, which has lost that",
       { self: "a", knows: "" },
@@ -79,7 +79,12 @@ describe("who knows whom", () => {
       /this node's data are older/,
     ],
     ["a has met b", { self: "a", knows: "b" }, { self: "b", knows: "" }, "tell"],
-    ["a began a new life and has met b", { self: "a2", knows: "b" }, { self: "b", knows: "a", received: 5 }, "tell"],
+    [
+      "a began a new incarnation and has met b",
+      { self: "a2", knows: "b" },
+      { self: "b", knows: "a", received: 5 },
+      "tell",
+    ],
     [
       "a has taken messages of b, which has lost that",
       { self: "a", knows: "b", received: 1 },
@@ -93,7 +98,7 @@ describe("who knows whom", () => {
       /its data are older/,
     ],
     [
-      "they talked, and b knows another life of a",
+      "they talked, and b knows another incarnation of a",
       { self: "a2", knows: "b", acknowledged: 1 },
       { self: "b", knows: "a", received: 5 },
       /data of one of the two are older/,
@@ -113,19 +118,19 @@ describe("who knows whom", () => {
     ],
     ["b is new, a too, and they have not talked", { self: "a2", knows: "b" }, { self: "b2", knows: "a" }, "begin anew"],
     [
-      "b is of before a's new life, in which a has talked with a newer b",
+      "b is of before a's new incarnation, in which a has talked with a newer b",
       { self: "a2", knows: "b2", acknowledged: 1 },
       { self: "b", knows: "a" },
       /its data are older/,
     ],
     [
-      "b comes back in a life that has ended",
+      "b comes back in an incarnation that has ended",
       { self: "a", knows: "b2", ended: ["b"], received: 2 },
       { self: "b", knows: "a", received: 3 },
       /a life that has ended/,
     ],
     [
-      "a is of before b's new life, in which they have talked",
+      "a is of before b's new incarnation, in which they have talked",
       { self: "a", knows: "b", received: 2 },
       { self: "b2", knows: "a", received: 1 },
       /this node's data are older/,
@@ -157,12 +162,12 @@ describe("who knows whom", () => {
   });
 
   it("F12: whatever the two know, neither opens alone, and not both only tell", () => {
-    const lives = (name: string): string[] => [name, `${name}2`];
+    const incarnations = (name: string): string[] => [name, `${name}2`];
     const seen = new Map<string, number>();
-    for (const selfA of lives("a"))
-      for (const selfB of lives("b"))
-        for (const aKnows of ["", ...lives("b")])
-          for (const bKnows of ["", ...lives("a")]) {
+    for (const selfA of incarnations("a"))
+      for (const selfB of incarnations("b"))
+        for (const aKnows of ["", ...incarnations("b")])
+          for (const bKnows of ["", ...incarnations("a")]) {
             for (const talkedA of [0, 1])
               for (const talkedB of [0, 1]) {
                 // Nobody talks with whom he does not know.

@@ -15,7 +15,7 @@ function payload(number: number, length: number): Uint8Array {
   return new Uint8Array(length + 4).fill(number & 255);
 }
 
-function life(seed: number): void {
+function randomOperations(seed: number): void {
   const below = generator(seed);
   const watch = new OutboxWatch(limits);
   const outbox = new Outbox("peer", watch);
@@ -23,9 +23,9 @@ function life(seed: number): void {
   let all: Uint8Array[] = [];
   const files = new Map<number, Uint8Array>();
   /** Several only when the outbox began anew meanwhile. */
-  const writing: { readonly block: number; readonly bytes: Uint8Array; readonly life: number }[] = [];
+  const writing: { readonly block: number; readonly bytes: Uint8Array; readonly resetsBefore: number }[] = [];
   const reading: [block: number, bytes: Uint8Array][] = [];
-  let lives = 0;
+  let resets = 0;
   let cursor = 1;
   let lastBlock = 0;
   const forget = (): void => {
@@ -53,10 +53,10 @@ function life(seed: number): void {
       const bytes = outbox.nextBlock(lastBlock + 1);
       if (bytes === undefined) return;
       assert.ok(
-        writing.every(({ life }) => life < lives),
+        writing.every(({ resetsBefore }) => resetsBefore < resets),
         "one block at a time",
       );
-      writing.push({ block: ++lastBlock, bytes, life: lives });
+      writing.push({ block: ++lastBlock, bytes, resetsBefore: resets });
     },
     wrote() {
       const written = writing.shift();
@@ -98,7 +98,7 @@ function life(seed: number): void {
       if (below(60) > 0) return;
       outbox.reset();
       all = [];
-      lives++;
+      resets++;
       cursor = 1;
     },
   };
@@ -143,7 +143,7 @@ function life(seed: number): void {
 test("an outbox holds what it was given, wherever it is", () => {
   const first = Math.floor(Math.random() * 1e9);
   console.log(`# seeds ${first} to ${first + 299}`);
-  for (let seed = first; seed < first + 300; seed++) life(seed);
+  for (let seed = first; seed < first + 300; seed++) randomOperations(seed);
 });
 
 test("a block is read from its front, and again", () => {

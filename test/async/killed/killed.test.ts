@@ -13,20 +13,20 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const script = join(root, "test/async/killed/node.ts");
 
-interface Life {
+interface Ended {
   readonly signal: string | null;
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** A life takes a second of the processor: the limit is for one that hangs, on a machine that does much else. */
-function live(data: string, steps: number): Life {
+/** A run takes a second of the processor: the limit is for one that hangs, on a machine that does much else. */
+function runNode(data: string, steps: number): Ended {
   const args = ["--import", "maceken/register", script, JSON.stringify({ data, steps })];
   return spawnSync(process.execPath, args, { cwd: root, encoding: "utf8", timeout: 400_000 });
 }
 
-function answerOf({ signal, status, stdout, stderr }: Life): {
+function answerOf({ signal, status, stdout, stderr }: Ended): {
   readonly outcome: { readonly value: string[] };
   readonly asked: number;
 } {
@@ -37,13 +37,13 @@ function answerOf({ signal, status, stdout, stderr }: Life): {
 test("a handler of thirty awaits survives a SIGKILL after each", (t) => {
   const directory = temporaryDirectory("killed");
   try {
-    const expected = answerOf(live(join(directory, "undisturbed"), 0));
+    const expected = answerOf(runNode(join(directory, "undisturbed"), 0));
     assert.deepEqual([expected.outcome.value.length, expected.asked], [31, 18]);
-    const next = () => live(join(directory, "killed"), Math.max(1, Math.round(5 / effort)));
+    const next = () => runNode(join(directory, "killed"), Math.max(1, Math.round(5 / effort)));
     let kills = 0;
-    let life = next();
-    for (; life.signal === "SIGKILL"; life = next()) kills++;
-    assert.deepEqual(answerOf(life), expected);
+    let ended = next();
+    for (; ended.signal === "SIGKILL"; ended = next()) kills++;
+    assert.deepEqual(answerOf(ended), expected);
     assert.ok(kills >= 5, `${kills} kills`);
     t.diagnostic(`${kills} kills`);
   } finally {

@@ -7,7 +7,7 @@ export interface FaultsResult {
   readonly trials: number;
   /** The operation did not come to pass this time. */
   readonly missed: number;
-  /** Lives that ended by themselves, with the disk's exit code. */
+  /** Runs that ended by themselves, with the disk's exit code. */
   readonly stopped: number;
 }
 

@@ -37,7 +37,7 @@ const result = await runPlans(plans, workers, (done, text) =>
 line.end();
 const violations = [...rehearsal.violations, ...result.violations];
 console.log(
-  `trials     ${result.trials}, of which ${result.missed} never came to the operation; the disk stopped ${result.stopped} lives`,
+  `trials     ${result.trials}, of which ${result.missed} never came to the operation; the disk stopped ${result.stopped} runs`,
 );
 for (const text of grouped(violations)) console.log(text);
 console.log(

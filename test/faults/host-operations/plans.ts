@@ -1,4 +1,4 @@
-/** Which operations of which lives are made to fail how: taken from a run without faults, so that what a node does is what is tried. */
+/** Which operations of which runs are made to fail how: taken from a run without faults, so that what a node does is what is tried. */
 import type { Draw } from "../../lib/random.ts";
 import type { Plan, TrialResult } from "./trial.ts";
 
@@ -12,7 +12,7 @@ export function allPlans({ counts }: TrialResult): Plan[] {
       occurrences(count).flatMap((at) =>
         errors.flatMap((error) => {
           if (error === "short" && !operation.startsWith("write ")) return [];
-          return [false, true].map((forever): Plan => ({ life: (i + 1) as 1 | 2, operation, at, forever, error }));
+          return [false, true].map((forever): Plan => ({ run: (i + 1) as 1 | 2, operation, at, forever, error }));
         }),
       ),
     ),
@@ -30,7 +30,7 @@ function occurrences(count: number): number[] {
   ];
 }
 
-/** Each kind of operation once, with the file, the life, the occurrence and the error drawn by lot. */
+/** Each kind of operation once, with the file, the run, the occurrence and the error drawn by lot. */
 export function samplePlans(plans: readonly Plan[], random: Draw): Plan[] {
   return [...byKind(plans).values()].map((list) => list[random(list.length)]!);
 }
@@ -54,6 +54,6 @@ function byKind(plans: readonly Plan[]): Map<string, Plan[]> {
   return groups;
 }
 
-export function inWords({ life, operation, at, forever, error }: Plan): string {
-  return `life ${life}: ${operation} ${at} ${forever ? "and all after it" : "alone"}, ${error}`;
+export function inWords({ run, operation, at, forever, error }: Plan): string {
+  return `run ${run}: ${operation} ${at} ${forever ? "and all after it" : "alone"}, ${error}`;
 }

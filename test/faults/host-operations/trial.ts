@@ -1,6 +1,6 @@
 /**
- * One trial: a real node on a real directory, told to enter lines, through two lives of which one has a disk that fails at one operation;
- * then a third life without faults, in which everything that was ever answered must be there, once and in its place.
+ * One trial: a real node on a real directory, told to enter lines, through two runs of which one has a disk that fails at one operation;
+ * then a third run without faults, in which everything that was ever answered must be there, once and in its place.
  */
 import { spawn } from "node:child_process";
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -15,7 +15,7 @@ import { faultyFileSystemVariable, type FaultReport, type FaultyFileSystem } fro
 
 export interface Plan {
   /** 1: the node is born, works, writes a snapshot. 2: it starts again and does the same. */
-  readonly life: 1 | 2;
+  readonly run: 1 | 2;
   /** As `sync log`. */
   readonly operation: string;
   readonly at: number;
@@ -29,9 +29,9 @@ export interface TrialResult {
   readonly violations: readonly string[];
   /** The operation came to pass: counts differ a little from run to run. */
   readonly struck: boolean;
-  /** Exit codes of the two lives. */
+  /** Exit codes of the two runs. */
   readonly exits: readonly (number | null)[];
-  /** Operations of the two lives. */
+  /** Operations of the two runs. */
   readonly counts: readonly Readonly<Record<string, number>>[];
 }
 
@@ -39,7 +39,7 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 const main = join(root, "dist/bundle/main.js");
 const preload = fileURLToPath(new URL("../../lib/faulty-file-system.ts", import.meta.url));
 const appFile = fileURLToPath(new URL("app.ts", import.meta.url));
-const linesPerLife = 9;
+const linesPerRun = 9;
 const clients = 3;
 /** A request to a node that is held back is given up after this. */
 const patienceMs = 1_500;
@@ -52,7 +52,7 @@ const documented = /^MK_(LOG_SYNC_FAILED|LOG_WRITE_FAILED|LOG_READ_FAILED|DIRECT
 
 export async function runTrial(
   plan: Plan | undefined,
-  prefix: (life: number) => readonly string[] = () => [],
+  prefix: (run: number) => readonly string[] = () => [],
 ): Promise<TrialResult> {
   const directory = mkdtempSync(join(tmpdir(), "maceken-host-"));
   const data = join(directory, "data");
@@ -62,35 +62,30 @@ export async function runTrial(
   const exits: (number | null)[] = [];
   const counts: Record<string, number>[] = [];
   let struck = false;
-  for (const life of [1, 2] as const) {
-    const report = join(directory, `report-${life}`);
+  for (const run of [1, 2] as const) {
+    const report = join(directory, `report-${run}`);
     const faults: FaultyFileSystem = {
       directory: data,
       report,
       snapshotAtBytes: 20_000,
-      ...(plan?.life === life ? plan : {}),
+      ...(plan?.run === run ? plan : {}),
     };
-    const node = start(data, faults, prefix(life));
+    const node = start(data, faults, prefix(run));
     const url = await urlOf(node);
-    if (url !== undefined) await load(node, url, life, told, asked);
+    if (url !== undefined) await load(node, url, run, told, asked);
     const ended = await end(node);
-    if (ended === "hangs") violations.push(`life ${life} does not end within ${endsWithinMs} ms of SIGTERM`);
+    if (ended === "hangs") violations.push(`run ${run} does not end within ${endsWithinMs} ms of SIGTERM`);
     else {
       exits.push(ended);
       if (ended !== exitCode.ok && !(ended === exitCode.diskFailed && documented.test(node.stderr)))
-        violations.push(`life ${life} ended with ${ended}: ${node.stderr.slice(-1500)}`);
-      else if (
-        ended !== exitCode.ok &&
-        url !== undefined &&
-        plan?.life === life &&
-        !mayStop(plan.operation, plan.error)
-      )
-        violations.push(`life ${life} ended, which it must not for this: ${node.stderr.slice(-1500)}`);
+        violations.push(`run ${run} ended with ${ended}: ${node.stderr.slice(-1500)}`);
+      else if (ended !== exitCode.ok && url !== undefined && plan?.run === run && !mayStop(plan.operation, plan.error))
+        violations.push(`run ${run} ended, which it must not for this: ${node.stderr.slice(-1500)}`);
     }
     for (const line of reportOf(report)) {
       if (line.kind === "struck") struck = true;
       else if (line.kind === "counts") counts.push(line.counts);
-      else violations.push(`life ${life} answered 200 after a failed sync of the log`);
+      else violations.push(`run ${run} answered 200 after a failed sync of the log`);
     }
   }
   violations.push(...(await check(data, join(directory, "report-3"), told, asked)));
@@ -141,14 +136,14 @@ async function urlOf(node: Started, withinMs = 30_000): Promise<string | undefin
 async function load(
   node: Started,
   url: string,
-  life: number,
+  run: number,
   told: Map<string, number>,
   asked: string[],
 ): Promise<void> {
   await Promise.all(
     Array.from({ length: clients }, async (_, client) => {
-      for (let i = 0; i < linesPerLife / clients; i++) {
-        const line = `${life}-${client}-${i}`;
+      for (let i = 0; i < linesPerRun / clients; i++) {
+        const line = `${run}-${client}-${i}`;
         asked.push(line);
         for (const until = performance.now() + patienceMs; performance.now() < until && isAlive(node); ) {
           const number = await enter(url, line);

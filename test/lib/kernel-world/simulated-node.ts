@@ -1,6 +1,6 @@
 /**
  * One node of the kernel world: its process, if it is running, its disk, which only distinguishes "appended" and
- * "durable", and its outputs. kernel-world.ts runs it.
+ * "durable", and its outputs. world.ts runs it.
  */
 import { Queue } from "#maceken/base/queue.js";
 import type { Outcome } from "#maceken/base/rejection.js";
@@ -88,7 +88,7 @@ export class SimulatedNode {
   dying: DiskOutcome | undefined;
   hasFailed = false;
   /** How many incarnations have been given out. */
-  lives = 0;
+  incarnations = 0;
   syncs = 0;
   /** Connections that the node does not read at the moment. */
   readonly paused = new Set<number>();

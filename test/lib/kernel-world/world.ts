@@ -111,7 +111,7 @@ export class KernelWorld {
         acceptsAny,
       },
       random: () => this.#choose(1 << 20, "random") / (1 << 20),
-      newIncarnation: () => `${node.name}-${++node.lives}`,
+      newIncarnation: () => `${node.name}-${++node.incarnations}`,
       durable: true,
       crashNote: node.openCrashNote(() => this.isDying()),
       drains,
@@ -258,7 +258,7 @@ export class KernelWorld {
 
   /** Does the same as `maceken restore`. */
   restore(node: SimulatedNode, copy: DiskCopy): void {
-    this.putBack(node, { ...copy, restoredAs: `${node.name}-${++node.lives}` });
+    this.putBack(node, { ...copy, restoredAs: `${node.name}-${++node.incarnations}` });
   }
 
   request(node: SimulatedNode, request: Omit<ExternalRequest, "kind" | "request" | "via">): number {

@@ -1,6 +1,6 @@
 /**
  * Goal: nobody is taken for gone before its time, everybody is soon after it, and one's own absence is held against nobody. Method: random
- * lives of nodes against the times at which they were heard.
+ * histories of nodes against the times at which they were heard.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

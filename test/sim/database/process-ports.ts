@@ -114,7 +114,7 @@ export class ProcessPorts {
         ),
       on: (_: string, listener: typeof heard) => void (heard = listener),
     };
-    const lives = (): boolean => !isOver;
+    const isAlive = (): boolean => !isOver;
     const pg = {
       Client: function (config: Record<string, string & number>) {
         return new Client(
@@ -122,7 +122,7 @@ export class ProcessPorts {
           config["connectionString"]!,
           config["application_name"]!,
           config["query_timeout"]!,
-          lives,
+          isAlive,
         );
       },
     };
@@ -155,25 +155,25 @@ class Client implements DatabaseClient {
   readonly #ports: ProcessPorts;
   readonly #url: string;
   readonly #timeoutMs: number;
-  readonly #lives: () => boolean;
+  readonly #isAlive: () => boolean;
   readonly #backend: Backend;
   readonly #listeners = new Map<string, (what: never) => void>();
   /** Those who wait for an answer. */
   readonly #waiting = new Set<(error: Error) => void>();
   #isOver = false;
 
-  constructor(ports: ProcessPorts, url: string, application: string, timeoutMs: number, lives: () => boolean) {
+  constructor(ports: ProcessPorts, url: string, application: string, timeoutMs: number, isAlive: () => boolean) {
     this.#ports = ports;
     this.#url = url;
     this.#timeoutMs = timeoutMs;
-    this.#lives = lives;
+    this.#isAlive = isAlive;
     this.#backend = {
       application,
       lost: () => ports.send("process", () => this.#lost()),
       // Only a thread for beats listens.
       notified: (payload) =>
         ports.send("process", () => {
-          if (!this.#isOver && this.#lives()) this.#listeners.get("notification")?.({ payload } as never);
+          if (!this.#isOver && this.#isAlive()) this.#listeners.get("notification")?.({ payload } as never);
         }),
     };
   }
@@ -195,7 +195,7 @@ class Client implements DatabaseClient {
       const end = (action: () => void): void => {
         cancel();
         this.#waiting.delete(fail);
-        if (this.#lives()) action();
+        if (this.#isAlive()) action();
       };
       const fail = (error: unknown): void => end(() => reject(error as Error));
       this.#waiting.add(fail);
