@@ -33,7 +33,7 @@ class Shop extends Service<typeof effects> {
 export default app({ version: 1 }).service("shop", () => new Shop()).outside(effects);
 `;
 
-test("effects that fail are listed, tried again with the same key, and dropped", async () => {
+test("effects that fail", async (t) => {
   const folder = new Folder();
   folder.write("shop.ts", shop);
   const node = folder.start(["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"]);
@@ -52,65 +52,68 @@ test("effects that fail are listed, tried again with the same key, and dropped",
       headers: { "idempotency-key": "17", "content-type": "application/json" },
     });
   const held = await order();
-  assert.deepEqual([held.status, Number(held.headers.get("retry-after")) > 0], [503, true]);
-
   const before = await list();
-  assert.deepEqual(
-    before.map(({ what, service, state, tries, error }) => [what, service, state, tries, error]),
-    [
-      [
-        'mail("ann")',
-        "shop",
-        "failed",
-        2,
-        "MK_OUTSIDE_FAILED: the effect mail failed 2 times: no answer: mail is down",
-      ],
-      ['patient("ann")', "shop", "waits", 1, "no answer: mail is down"],
-      ["hang()", "shop", "runs", 1, undefined],
-      [
-        'mail("bob")',
-        "shop",
-        "failed",
-        2,
-        "MK_OUTSIDE_FAILED: the effect mail failed 2 times: no answer: mail is down",
-      ],
-    ],
-  );
   const [ann, patient, hang, bob] = before as [EffectReport, EffectReport, EffectReport, EffectReport];
-  assert.ok(Date.parse(patient.nextTry!) - Date.parse(patient.since!) >= 3_600_000);
-  assert.equal(bob.key, "order 17");
-  assert.match(
-    await effects("ls", "data", String(hang.id)),
-    /^ID +EFFECT +SERVICE +STATE +SINCE +TRIES +NEXT TRY +KEY +ERROR\n *\d+ +hang\(\) +shop +runs +\S+Z +1 +- +\S+ +-\n$/,
-  );
 
-  const unknown = await folder.run("effects", "retry", "data", String(ann.id), "424242");
-  assert.equal(unknown.code, exitCode.usage);
-  assert.match(unknown.stderr, /^MK_USAGE: there is no effect 424242\n {2}remedy: `maceken effects ls DIR` shows/);
-  folder.write("up", "");
-  assert.equal(await effects("retry", "data", "--all"), "3 effects are tried again\n");
-  assert.deepEqual(await (await order()).json(), "sent to bob");
-  assert.deepEqual(
-    readFileSync(join(folder.path, "mails"), "utf8").trim().split("\n").sort(),
-    [`ann ${ann.key}`, `ann ${patient.key}`, "bob order 17"].sort(),
-  );
+  await t.test("have their held call answered with 503 and a time to try again", async () => {
+    assert.deepEqual([held.status, Number(held.headers.get("retry-after")) > 0], [503, true]);
+  });
 
-  assert.equal(
-    await effects("retry", "data", String(hang.id)),
-    "no effect is tried again; 1 effect is already under way\n",
-  );
-  assert.equal(await effects("drop", "data", "--effect", "hang"), "1 effect is dropped\n");
-  assert.equal((await waiting).body.code, "MK_CANCELLED");
-  assert.deepEqual(await list(), []);
+  await t.test("are listed with their state, tries, key and error", async () => {
+    const failed = "MK_OUTSIDE_FAILED: the effect mail failed 2 times: no answer: mail is down";
+    assert.deepEqual(
+      before.map(({ what, service, state, tries, error }) => [what, service, state, tries, error]),
+      [
+        ['mail("ann")', "shop", "failed", 2, failed],
+        ['patient("ann")', "shop", "waits", 1, "no answer: mail is down"],
+        ["hang()", "shop", "runs", 1, undefined],
+        ['mail("bob")', "shop", "failed", 2, failed],
+      ],
+    );
+    assert.ok(Date.parse(patient.nextTry!) - Date.parse(patient.since!) >= 3_600_000);
+    assert.equal(bob.key, "order 17");
+    assert.match(
+      await effects("ls", "data", String(hang.id)),
+      /^ID +EFFECT +SERVICE +STATE +SINCE +TRIES +NEXT TRY +KEY +ERROR\n *\d+ +hang\(\) +shop +runs +\S+Z +1 +- +\S+ +-\n$/,
+    );
+  });
 
-  void call(url, "/shop/wait").catch(() => {});
-  await until("the effect is there", async () => (await list()).length === 1);
-  await node.kill("SIGKILL");
-  const [stopped] = await list();
-  assert.deepEqual([stopped!.what, stopped!.state, stopped!.tries], ["hang()", "waits", null]);
+  await t.test("are not tried again if one of the numbers is unknown", async () => {
+    const unknown = await folder.run("effects", "retry", "data", String(ann.id), "424242");
+    assert.equal(unknown.code, exitCode.usage);
+    assert.match(unknown.stderr, /^MK_USAGE: there is no effect 424242\n {2}remedy: `maceken effects ls DIR` shows/);
+  });
+
+  await t.test("are tried again with the same keys", async () => {
+    folder.write("up", "");
+    assert.equal(await effects("retry", "data", "--all"), "3 effects are tried again\n");
+    assert.deepEqual(await (await order()).json(), "sent to bob");
+    assert.deepEqual(
+      readFileSync(join(folder.path, "mails"), "utf8").trim().split("\n").sort(),
+      [`ann ${ann.key}`, `ann ${patient.key}`, "bob order 17"].sort(),
+    );
+  });
+
+  await t.test("are not tried again while they run, but can be dropped", async () => {
+    assert.equal(
+      await effects("retry", "data", String(hang.id)),
+      "no effect is tried again; 1 effect is already under way\n",
+    );
+    assert.equal(await effects("drop", "data", "--effect", "hang"), "1 effect is dropped\n");
+    assert.equal((await waiting).body.code, "MK_CANCELLED");
+    assert.deepEqual(await list(), []);
+  });
+
+  await t.test("are listed when the node is stopped", async () => {
+    void call(url, "/shop/wait").catch(() => {});
+    await until("the effect is there", async () => (await list()).length === 1);
+    await node.kill("SIGKILL");
+    const [stopped] = await list();
+    assert.deepEqual([stopped!.what, stopped!.state, stopped!.tries], ["hang()", "waits", null]);
+  });
 });
 
-test("a paused effect waits, over a restart too, until it is resumed; others go on", async () => {
+test("a paused effect", async (t) => {
   const folder = new Folder();
   folder.write("shop.ts", shop);
   folder.write("up", "");
@@ -124,38 +127,47 @@ test("a paused effect waits, over a restart too, until it is resumed; others go 
       .filter(Boolean)
       .map((line) => line.split(" ")[0]!);
 
-  assert.match((await effects("pause", "data", "mail")).stdout, /^mail is paused$/m);
-  assert.match((await effects("pause", "data", "--effect", "mail")).stdout, /^mail was paused before$/m);
-  const unknown = await effects("pause", "data", "mial");
-  assert.match(unknown.stderr, /no effect "mial"[^]*Did you mean mail\?/);
-  assert.equal((await effects("pause", "data")).code, exitCode.usage);
-  await call(url, "/shop/tell", "ann");
-  await call(url, "/shop/remind", "bob");
-  await until("the other effect has run", () => existsSync(join(folder.path, "mails")));
-  assert.deepEqual(mails(), ["bob"]);
-  const listed = (await effects("ls", "data")).stdout;
-  assert.match(listed, /mail\("ann"\) +shop +paused/);
-  assert.match(listed, /^paused until `effects resume`: mail$/m);
-  const [report] = JSON.parse((await effects("ls", "data", "--json")).stdout) as [EffectReport];
-  assert.deepEqual([report.state, report.paused], ["waits", true]);
-  assert.match(await (await fetch(`${url}/metrics`)).text(), /^maceken_effects_paused\{effect="mail"\} 1$/m);
-
-  await node.kill("SIGKILL");
-  node = start();
-  url = await node.url();
-  await call(url, "/shop/remind", "cy");
-  await until("the other effect has run again", () => mails().length === 2);
-  assert.deepEqual(mails(), ["bob", "cy"]);
-  assert.match((await effects("resume", "data", "mail")).stdout, /^mail goes on$/m);
-  await until("the mail is sent", () => mails().length === 3);
-  assert.deepEqual(mails(), ["bob", "cy", "ann"]);
-
-  await effects("pause", "data", "mail", "patient");
-  await node.kill("SIGKILL");
-  assert.deepEqual(JSON.parse((await effects("resume", "data", "--all", "--json")).stdout), {
-    action: "resume",
-    changed: ["mail", "patient"],
-    running: false,
+  await t.test("is paused once, and only by a name that the app has", async () => {
+    assert.match((await effects("pause", "data", "mail")).stdout, /^mail is paused$/m);
+    assert.match((await effects("pause", "data", "--effect", "mail")).stdout, /^mail was paused before$/m);
+    const unknown = await effects("pause", "data", "mial");
+    assert.match(unknown.stderr, /no effect "mial"[^]*Did you mean mail\?/);
+    assert.equal((await effects("pause", "data")).code, exitCode.usage);
   });
-  assert.equal((await effects("ls", "data")).stdout, "no effects\n");
+
+  await t.test("waits while others go on, and is shown as paused", async () => {
+    await call(url, "/shop/tell", "ann");
+    await call(url, "/shop/remind", "bob");
+    await until("the other effect has run", () => existsSync(join(folder.path, "mails")));
+    assert.deepEqual(mails(), ["bob"]);
+    const listed = (await effects("ls", "data")).stdout;
+    assert.match(listed, /mail\("ann"\) +shop +paused/);
+    assert.match(listed, /^paused until `effects resume`: mail$/m);
+    const [report] = JSON.parse((await effects("ls", "data", "--json")).stdout) as [EffectReport];
+    assert.deepEqual([report.state, report.paused], ["waits", true]);
+    assert.match(await (await fetch(`${url}/metrics`)).text(), /^maceken_effects_paused\{effect="mail"\} 1$/m);
+  });
+
+  await t.test("waits over a restart, until it is resumed", async () => {
+    await node.kill("SIGKILL");
+    node = start();
+    url = await node.url();
+    await call(url, "/shop/remind", "cy");
+    await until("the other effect has run again", () => mails().length === 2);
+    assert.deepEqual(mails(), ["bob", "cy"]);
+    assert.match((await effects("resume", "data", "mail")).stdout, /^mail goes on$/m);
+    await until("the mail is sent", () => mails().length === 3);
+    assert.deepEqual(mails(), ["bob", "cy", "ann"]);
+  });
+
+  await t.test("can be resumed when the node is stopped", async () => {
+    await effects("pause", "data", "mail", "patient");
+    await node.kill("SIGKILL");
+    assert.deepEqual(JSON.parse((await effects("resume", "data", "--all", "--json")).stdout), {
+      action: "resume",
+      changed: ["mail", "patient"],
+      running: false,
+    });
+    assert.equal((await effects("ls", "data")).stdout, "no effects\n");
+  });
 });

@@ -43,7 +43,7 @@ const v2 = `async take(who: string, amount: number) {
   }`;
 const run = ["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"];
 
-test("retired functions end on today's objects", async () => {
+test("a call that waits in a function that changes", async (t) => {
   const folder = new Folder();
   folder.write("package.json", JSON.stringify({ name: "shop", type: "module" }));
   folder.write("shop.ts", shop(v1, "{ version: 1 }"));
@@ -51,49 +51,64 @@ test("retired functions end on today's objects", async () => {
   void call(await node.url(), "/shop/take", "ann", 5).catch(() => {});
   await until("the call waits", async () => (await folder.run("frames", "ls", "data")).stdout.includes("shop.take"));
   await node.kill("SIGKILL");
-  folder.write("shop.ts", shop(v2, "{ version: 2 }"));
-  const refused = await folder.run(...run);
-  assert.match(
-    refused.stderr,
-    /MK_FRAMES_OUTDATED: 1 suspended call waits in code that has changed: Shop\.take, waiting at its await 1/,
-  );
   const fates = async (file: string): Promise<unknown> => {
     const tried = await folder.run("upgrade", "--dry-run", "data", file, "--json");
     return (JSON.parse(tried.stdout) as { suspended: unknown }).suspended;
   };
   const waits = { function: "Shop.take", await: 1, count: 1 };
   const why = "`await this.turn.send(this.ready)` is gone";
-  assert.deepEqual(await fates("shop.ts"), [{ ...waits, becomes: "refused", where: null, why }]);
-  folder.write(
-    "log.ts",
-    shop(v1.replace("this.#count++", "this.#count++; this.turn.log.info(first.who)"), "{ version: 2 }"),
-  );
-  const [moved] = (await fates("log.ts")) as [{ where: string }];
-  assert.deepEqual(moved, { ...waits, becomes: "moved", where: moved.where, why: null });
-  assert.match(moved.where, /log\.ts:18$/);
-  folder.write("shop.v1.ts", shop(v1, "{ version: 1 }"));
-  folder.write("shop.ts", shop(v2, '{ version: 2, retired: ["./shop.v1.ts"] }'));
-  const told = await folder.run("upgrade", "--dry-run", "data", "shop.ts");
-  assert.match(
-    told.stdout,
-    /suspended +Shop\.take, waiting at its await 1: goes on in retired code, .*shop\.v1\.ts:18\n/,
-  );
-  node = folder.start(run);
-  const url = await node.url();
-  await call(url, "/shop/take", "bob", 1);
-  await call(url, "/shop/open");
-  const tell = async (): Promise<unknown[]> => (await call(url, "/shop/tell")).body as unknown[];
+
+  await t.test("keeps the node from starting if its await is gone, and a dry run says why", async () => {
+    folder.write("shop.ts", shop(v2, "{ version: 2 }"));
+    const refused = await folder.run(...run);
+    assert.match(
+      refused.stderr,
+      /MK_FRAMES_OUTDATED: 1 suspended call waits in code that has changed: Shop\.take, waiting at its await 1/,
+    );
+    assert.deepEqual(await fates("shop.ts"), [{ ...waits, becomes: "refused", where: null, why }]);
+  });
+
+  await t.test("moves to the new text if its await is still there", async () => {
+    folder.write(
+      "log.ts",
+      shop(v1.replace("this.#count++", "this.#count++; this.turn.log.info(first.who)"), "{ version: 2 }"),
+    );
+    const [moved] = (await fates("log.ts")) as [{ where: string }];
+    assert.deepEqual(moved, { ...waits, becomes: "moved", where: moved.where, why: null });
+    assert.match(moved.where, /log\.ts:18$/);
+  });
+
+  await t.test("goes on in a module that is listed as retired, as a dry run says", async () => {
+    folder.write("shop.v1.ts", shop(v1, "{ version: 1 }"));
+    folder.write("shop.ts", shop(v2, '{ version: 2, retired: ["./shop.v1.ts"] }'));
+    const told = await folder.run("upgrade", "--dry-run", "data", "shop.ts");
+    assert.match(
+      told.stdout,
+      /suspended +Shop\.take, waiting at its await 1: goes on in retired code, .*shop\.v1\.ts:18\n/,
+    );
+  });
+
   let sold: unknown[] = [];
-  await until("the old function goes on", async () => (sold = await tell())[0] !== 0);
-  const [count, sales] = sold as [number, string[]];
-  assert.equal(count, 11);
-  assert.deepEqual(
-    sales.toSorted(),
-    ["ann5truetrue", `newbob1truetrue`, `oldtrue${sales.indexOf("ann5truetrue") + 1}11truetrue`].toSorted(),
-  );
-  // What the old code made is as good as new when the old module is gone.
-  await node.kill("SIGKILL");
-  folder.write("shop.ts", shop(v2, "{ version: 2 }"));
-  node = folder.start(run);
-  assert.deepEqual((await call(await node.url(), "/shop/tell")).body, sold);
+
+  await t.test("ends there, on today's objects and beside the new code", async () => {
+    node = folder.start(run);
+    const url = await node.url();
+    await call(url, "/shop/take", "bob", 1);
+    await call(url, "/shop/open");
+    const tell = async (): Promise<unknown[]> => (await call(url, "/shop/tell")).body as unknown[];
+    await until("the old function goes on", async () => (sold = await tell())[0] !== 0);
+    const [count, sales] = sold as [number, string[]];
+    assert.equal(count, 11);
+    assert.deepEqual(
+      sales.toSorted(),
+      ["ann5truetrue", `newbob1truetrue`, `oldtrue${sales.indexOf("ann5truetrue") + 1}11truetrue`].toSorted(),
+    );
+  });
+
+  await t.test("leaves objects that do not need the retired module", async () => {
+    await node.kill("SIGKILL");
+    folder.write("shop.ts", shop(v2, "{ version: 2 }"));
+    node = folder.start(run);
+    assert.deepEqual((await call(await node.url(), "/shop/tell")).body, sold);
+  });
 });

@@ -102,26 +102,40 @@ for (const { release, installed } of older)
     await shop.kill();
 
     [shop, bank] = await both(newest);
-    assert.ok(bank.ready.turn > readyBefore.turn);
-    assert.deepEqual(
-      Object.keys(readyBefore).filter((field) => !(field in bank.ready)),
-      [],
-    );
-    assert.deepEqual(await shop.post("shop/buy", ["late", 4], key), { status: 200, body: "5 left to late" });
-    await eventually("a continuation", async () =>
-      /^has [59]$/.test((await shop.post("shop/look", ["late"])).body.answer),
-    );
-    const visitor = shop.post("shop/queue", ["late"], { "idempotency-key": "a late visitor" });
-    await shop.post("shop/open", [true]);
-    assert.deepEqual(await visitor, { status: 200, body: "late was let in" });
-    await shop.post("shop/open", [false]);
-    assert.deepEqual(await bank.post("bank/balance", ["ann"]), { status: 200, body: 30 });
-    assert.deepEqual(await shop.post("shop/buy", ["ann", 20], { "idempotency-key": "key of ann" }), {
-      status: 200,
-      body: "30 left to ann",
+
+    await t.test("the ready line has a later turn, and all the fields that it had", async () => {
+      assert.ok(bank.ready.turn > readyBefore.turn);
+      assert.deepEqual(
+        Object.keys(readyBefore).filter((field) => !(field in bank.ready)),
+        [],
+      );
     });
 
-    assert.deepEqual(await customer(shop, bank, "bob"), before);
+    await t.test("a call and a continuation that waited for the bank go on", async () => {
+      assert.deepEqual(await shop.post("shop/buy", ["late", 4], key), { status: 200, body: "5 left to late" });
+      await eventually("a continuation", async () =>
+        /^has [59]$/.test((await shop.post("shop/look", ["late"])).body.answer),
+      );
+    });
+
+    await t.test("a deferred request runs when its guard lets it", async () => {
+      const visitor = shop.post("shop/queue", ["late"], { "idempotency-key": "a late visitor" });
+      await shop.post("shop/open", [true]);
+      assert.deepEqual(await visitor, { status: 200, body: "late was let in" });
+      await shop.post("shop/open", [false]);
+    });
+
+    await t.test("state and kept answers are as they were", async () => {
+      assert.deepEqual(await bank.post("bank/balance", ["ann"]), { status: 200, body: 30 });
+      assert.deepEqual(await shop.post("shop/buy", ["ann", 20], { "idempotency-key": "key of ann" }), {
+        status: 200,
+        body: "30 left to ann",
+      });
+    });
+
+    await t.test("a new customer gets the same answers", async () => {
+      assert.deepEqual(await customer(shop, bank, "bob"), before);
+    });
   });
 
 test("a program that runs a node of its own says the same", async () => {

@@ -55,13 +55,13 @@ async function customer(node: RunningNode, who: string): Promise<unknown[]> {
   return answers;
 }
 
-test(`two nodes of ${version} and later go on as nodes of the newest build, and answer as before`, async (t) => {
-  const data = temporaryDirectory("program");
-  t.after(() => removeDirectory(data));
-  for (const { release, installed } of older) {
+for (const { release, installed } of older)
+  test(`two nodes of ${release.version} go on as nodes of the newest build, and answer as before`, async (t) => {
+    const data = temporaryDirectory("program");
+    t.after(() => removeDirectory(data));
     const [rentalPort, cartsPort] = (await freePorts(2)) as [number, number];
     const start = (build: Installation, name: string, own: number, peer: string): Promise<RunningNode> =>
-      build.node(`${name}.ts`, name, join(data, release.version, name), "--listen", `127.0.0.1:${own}`, "--peer", peer);
+      build.node(`${name}.ts`, name, join(data, name), "--listen", `127.0.0.1:${own}`, "--peer", peer);
     const startCarts = (build: Installation) => start(build, "carts", cartsPort, `rental=127.0.0.1:${rentalPort}`);
     const startRental = (build: Installation) => start(build, "rental", rentalPort, `carts=127.0.0.1:${cartsPort}`);
 
@@ -80,34 +80,47 @@ test(`two nodes of ${version} and later go on as nodes of the newest build, and 
     for (const each of pending) each.catch(() => {});
     const long = await keyed("long", 300_000);
     const letters = async (build: Installation, ...args: string[]): Promise<string> => {
-      const { stdout, stderr } = await build.start("dead", ...args, join(data, release.version, "rental"), "--json")
-        .ended;
+      const { stdout, stderr } = await build.start("dead", ...args, join(data, "rental"), "--json").ended;
       return stdout + stderr;
     };
     await eventually("a held call", async () => (await letters(installed, "ls")).includes("rental.mend"));
     await node.kill();
 
     [node, carts] = await Promise.all([startRental(newest), startCarts(newest)]);
-    const { shown, nightly } = (await rental(node, "look", ["late"])).body;
-    assert.deepEqual(shown, [
-      ["canoe", "free", true, true, "/canoe", 1],
-      ["ferry", "out", true, true, "/ferry", 1],
-    ]);
-    assert.equal(nightly, 0);
-    assert.deepEqual(await keyed("long", 300_000), long);
-    await rental(node, "giveBack", ["late", "wet"]);
-    assert.deepEqual(await keyed("lend", "late", "ferry"), { status: 200, body: "late: ferry is back, wet" });
-    assert.deepEqual(await keyed("fill", "late@example.org"), { status: 200, body: 2 });
-    await rental(node, "allow", []);
-    assert.match(await letters(newest, "ls"), /rental\.mend/);
-    await letters(newest, "retry", "--all");
-    await eventually("the held call", async () => (await keyed("mend", "oar")).status === 200);
-    assert.deepEqual(await keyed("mend", "oar"), { status: 200, body: "oar is mended" });
 
-    assert.deepEqual(await customer(node, "bob"), before);
+    await t.test("the state is as it was", async () => {
+      const { shown, nightly } = (await rental(node, "look", ["late"])).body;
+      assert.deepEqual(shown, [
+        ["canoe", "free", true, true, "/canoe", 1],
+        ["ferry", "out", true, true, "/ferry", 1],
+      ]);
+      assert.equal(nightly, 0);
+    });
+
+    await t.test("a long answer is still kept", async () => {
+      assert.deepEqual(await keyed("long", 300_000), long);
+    });
+
+    await t.test("calls that waited for an event and for the other node go on", async () => {
+      await rental(node, "giveBack", ["late", "wet"]);
+      assert.deepEqual(await keyed("lend", "late", "ferry"), { status: 200, body: "late: ferry is back, wet" });
+      assert.deepEqual(await keyed("fill", "late@example.org"), { status: 200, body: 2 });
+    });
+
+    await t.test("the held call is listed, and can be tried again", async () => {
+      await rental(node, "allow", []);
+      assert.match(await letters(newest, "ls"), /rental\.mend/);
+      await letters(newest, "retry", "--all");
+      await eventually("the held call", async () => (await keyed("mend", "oar")).status === 200);
+      assert.deepEqual(await keyed("mend", "oar"), { status: 200, body: "oar is mended" });
+    });
+
+    await t.test("a new customer gets the same answers", async () => {
+      assert.deepEqual(await customer(node, "bob"), before);
+    });
+
     await Promise.all([node.kill(), carts.kill()]);
-  }
-});
+  });
 
 for (const [program, expected] of [
   ["own.ts", /"bob"\]\},401,200,true,.*,6,"mine","MK_UNAUTHENTICATED",2,null\]$/],
