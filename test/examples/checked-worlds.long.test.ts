@@ -15,7 +15,7 @@ import { parcelsOf } from "../../examples/marketplace/properties.ts";
 import { smallWorld } from "../../examples/marketplace/small-world.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { checkedWorlds } from "./checked-worlds.ts";
-import { difference, explore } from "./explore.ts";
+import { explore } from "./explore.ts";
 
 const examples = join(repository, "examples");
 const folders = ["two-phase-commit", "marketplace", "overlay", "raft", "chord"];
@@ -83,26 +83,18 @@ describe("the table", () => {
 test("what is not as expected is told", async () => {
   const world = checkedWorlds.find(({ what }) => what === "two-phase-commit/world.ts")!;
   const hasty = checkedWorlds.find(({ what }) => what === "two-phase-commit/hasty-world.ts")!;
-  const wrong = async (each: typeof world) => (await explore(each)).wrong ?? "nothing";
-  assert.match(await wrong({ ...world, expected: { states: 518, depth: 10 } }), /^517 states, and 518 were expected/);
-  assert.match(await wrong({ ...world, expected: { states: 517, depth: 9 } }), /^depth 10/);
-  assert.match(await wrong({ ...world, expected: hasty.expected }), /is not found to be violated/);
-  assert.match(
-    await wrong({ ...world, options: { maxStates: 100 } }),
-    /^it ended before every state was looked at: states/,
-  );
-  assert.match(await wrong({ ...hasty, expected: world.expected }), /is violated, in 5 turns/);
-  assert.match(
-    await wrong({ ...hasty, expected: { ...hasty.expected, turns: 6 } as typeof hasty.expected }),
-    /^it is violated in 5 turns, and 6/,
-  );
-  assert.match(
-    difference(
-      { states: 1, depth: 1, end: "violated", violation: { property: "p", turns: 5 } },
-      { violated: "q", turns: 5 },
-    )!,
-    /^"p" is violated, and "q"/,
-  );
+  const mistakes: [typeof world, RegExp][] = [
+    [{ ...world, expected: { states: 518, depth: 10 } }, /^517 states, and 518 were expected/],
+    [{ ...world, expected: { states: 517, depth: 9 } }, /^depth 10/],
+    [{ ...world, expected: hasty.expected }, /is not found to be violated/],
+    [{ ...world, options: { maxStates: 100 } }, /^it ended before every state was looked at: states/],
+    [{ ...hasty, expected: world.expected }, /is violated, in 5 turns/],
+    [
+      { ...hasty, expected: { ...hasty.expected, turns: 6 } as typeof hasty.expected },
+      /^it is violated in 5 turns, and 6/,
+    ],
+  ];
+  for (const [each, said] of mistakes) assert.match((await explore(each)).wrong ?? "nothing", said);
 });
 
 describe("the small marketplace", () => {

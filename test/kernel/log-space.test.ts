@@ -104,18 +104,26 @@ function bytesOf(disk: MemoryDisk, name: string): Uint8Array {
   return bytes;
 }
 
-test("when a snapshot is due", () => {
-  const due = (liveBytes: number, liveSegments: number, snapshotBytes: number, droppedBytes = 0): boolean =>
-    isSnapshotDue({ liveBytes, liveSegments, snapshotBytes, segmentBytes, blocks: { droppedBytes } }, policy);
-  assert.equal(due(policy.atLeastBytes - 1, 4, 0), false);
-  assert.equal(due(policy.atLeastBytes, 4, 0), true);
-  assert.equal(due(10 * policy.atLeastBytes, 40, 5 * policy.atLeastBytes), true);
-  assert.equal(
-    due(10 * policy.atLeastBytes - 1, 40, 5 * policy.atLeastBytes),
-    false,
-    "a large heap's log has many segments",
-  );
-  assert.equal(due(1_000, 16, 0), true, "short runs leave many");
-  assert.equal(due(1_000, 1, 0, policy.droppedBytes), true, "blocks that only the last one keeps");
-  assert.equal(due(1_000, 1, policy.droppedBytes + 1, policy.droppedBytes), false);
-});
+const { atLeastBytes, droppedBytes } = policy;
+const logs: [
+  what: string,
+  due: boolean,
+  liveBytes: number,
+  segments: number,
+  snapshotBytes: number,
+  dropped?: number,
+][] = [
+  ["a log just below the least size", false, atLeastBytes - 1, 4, 0],
+  ["a log of the least size", true, atLeastBytes, 4, 0],
+  ["a log twice as large as its snapshot", true, 10 * atLeastBytes, 40, 5 * atLeastBytes],
+  ["a smaller one, although a large heap's log has many segments", false, 10 * atLeastBytes - 1, 40, 5 * atLeastBytes],
+  ["the many segments that short runs leave", true, 1_000, 16, 0],
+  ["many blocks that only the last snapshot keeps", true, 1_000, 1, 0, droppedBytes],
+  ["such blocks beside a snapshot that is larger", false, 1_000, 1, droppedBytes + 1, droppedBytes],
+];
+
+for (const [what, due, liveBytes, liveSegments, snapshotBytes, dropped = 0] of logs)
+  test(`${due ? "a" : "no"} snapshot is due for ${what}`, () => {
+    const log = { liveBytes, liveSegments, snapshotBytes, segmentBytes, blocks: { droppedBytes: dropped } };
+    assert.equal(isSnapshotDue(log, policy), due);
+  });

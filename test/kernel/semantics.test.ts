@@ -246,10 +246,13 @@ describe("requests", () => {
   it("F20: refuses native promises, also around a reply, and continuations that cannot be stored", () => {
     const { a } = two();
     for (const method of ["promise", "awaited"]) assert.equal(codeOf(a.call(`worker.${method}`)), "MK_TURN_ASYNC");
-    assert.equal(codeOf(a.call("worker.wrongWhen", ["arrow"])), "MK_CONTINUATION_ANONYMOUS");
-    assert.equal(codeOf(a.call("worker.wrongWhen", ["bound"])), "MK_CONTINUATION_ANONYMOUS");
-    assert.equal(codeOf(a.call("worker.wrongWhen", ["foreign"])), "MK_CONTINUATION_FOREIGN");
-    assert.equal(codeOf(a.call("worker.wrongWhen", ["twice"])), "MK_REPLY_USED");
+    for (const [which, code] of [
+      ["arrow", "MK_CONTINUATION_ANONYMOUS"],
+      ["bound", "MK_CONTINUATION_ANONYMOUS"],
+      ["foreign", "MK_CONTINUATION_FOREIGN"],
+      ["twice", "MK_REPLY_USED"],
+    ])
+      assert.equal(codeOf(a.call("worker.wrongWhen", [which])), code, which);
   });
 
   it("F20: refuses this.turn and refs outside a turn", () => {
@@ -698,20 +701,9 @@ describe("birth and restarts", () => {
       assert.throws(() => a.restart({ app: other }), { code });
       a.node.kernel = undefined;
     };
-    refused(
-      app({ version: 1 }).service("s", () => new First()),
-      "MK_VERSION_LOWER",
-    );
-    refused(
-      app({ version: 2 }).service("t", () => new First()),
-      "MK_SERVICE_REMOVED",
-    );
-    refused(
-      app({ version: 2 })
-        .service("s", () => new First())
-        .service("t", () => new First()),
-      "MK_APP_INVALID",
-    );
+    refused(appOf({ s: First }, 1), "MK_VERSION_LOWER");
+    refused(appOf({ t: First }, 2), "MK_SERVICE_REMOVED");
+    refused(appOf({ s: First, t: First }, 2), "MK_APP_INVALID");
     (a.node.options as { app: unknown }).app = v2;
     test.world.start(a.node);
     test.pass(10);

@@ -36,9 +36,7 @@ before(async () => {
 async function outcome(
   free: "stopped" | "silent",
   number: number,
-  asks = false,
-  takesBack = false,
-  waitMs = Infinity,
+  { asks = false, takesBack = false, waitMs = Infinity } = {},
 ): Promise<string | number> {
   const alive: OwnerSeen = {
     epoch: 1,
@@ -113,27 +111,29 @@ async function outcome(
   return kernel.state.version;
 }
 
-test("the same version takes over in any case", async () => {
-  assert.equal(await outcome("silent", 2), 2);
-  assert.equal(await outcome("stopped", 2), 2);
-});
+// The data are of version 2.
+const cases: [what: string, given: Parameters<typeof outcome>, expected: string | number][] = [
+  ["the same version takes over from a lost owner", ["silent", 2], 2],
+  ["the same version takes over from an owner that has stopped", ["stopped", 2], 2],
+  ["a newer version takes over from an owner that has stopped", ["stopped", 3], 3],
+  ["a newer version does not take over from a lost owner", ["silent", 3], "waits"],
+  ["a newer version takes over from a lost owner if it was told to", ["silent", 3, { asks: true }], 3],
+  ["an older version has no use as a standby, and says so at once", ["stopped", 1], "MK_VERSION_LOWER"],
+  ["an older version takes the node back if it was told to", ["stopped", 1, { takesBack: true }], 1],
+  ["an older version does not take it back from a lost owner", ["silent", 1, { takesBack: true }], "waits"],
+  [
+    "an older version that was told both takes it back from a lost owner",
+    ["silent", 1, { asks: true, takesBack: true }],
+    1,
+  ],
+  [
+    "a process that may not wait does not ask the owner to stop",
+    ["stopped", 3, { asks: true, waitMs: 0 }],
+    "MK_DIRECTORY_LOCKED",
+  ],
+];
 
-test("a newer version takes over from an owner that has stopped, and from a lost one only if it was told to", async () => {
-  assert.equal(await outcome("stopped", 3), 3);
-  assert.equal(await outcome("silent", 3), "waits");
-  assert.equal(await outcome("silent", 3, true), 3);
-});
-
-test("an older version has no use as a standby, and says so at once, unless it was told to take the node back", async () => {
-  assert.equal(await outcome("stopped", 1), "MK_VERSION_LOWER");
-  assert.equal(await outcome("stopped", 1, false, true), 1);
-  assert.equal(await outcome("silent", 1, false, true), "waits");
-  assert.equal(await outcome("silent", 1, true, true), 1);
-});
-
-test("a process that may not wait longer does not ask the owner to stop for it", async () => {
-  assert.equal(await outcome("stopped", 3, true, false, 0), "MK_DIRECTORY_LOCKED");
-});
+for (const [what, given, expected] of cases) test(what, async () => assert.equal(await outcome(...given), expected));
 
 test("a start during which the database fails over begins again", async () => {
   const followed = {

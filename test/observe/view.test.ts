@@ -125,13 +125,16 @@ test("paths lead through fields, private ones, Maps by key, arrays and Sets by p
     "a.b": { inner: 1 },
   });
   const at = (path: string): string => printView(inspectState(state, path).view);
-  assert.equal(at('auction.lots["x"].bids[0].by'), '"ann"');
-  assert.equal(at("auction.lots['x'].bids"), '[ { by: "ann" } ]');
-  assert.equal(at("auction.lots[7]"), '"seven"');
-  assert.equal(at('auction.lots["a.b"]'), "1");
-  assert.equal(at('auction["tags"][1]'), '"q"');
-  assert.equal(at("auction.account.#balance"), "5");
-  assert.equal(at("a.b.inner"), "1");
+  for (const [path, shown] of [
+    ['auction.lots["x"].bids[0].by', '"ann"'],
+    ["auction.lots['x'].bids", '[ { by: "ann" } ]'],
+    ["auction.lots[7]", '"seven"'],
+    ['auction.lots["a.b"]', "1"],
+    ['auction["tags"][1]', '"q"'],
+    ["auction.account.#balance", "5"],
+    ["a.b.inner", "1"],
+  ] as const)
+    assert.equal(at(path), shown, path);
   assert.match(at(""), /^\{\n? *auction: \{/);
 });
 
