@@ -38,7 +38,7 @@ def record(reader, peers, names):
     reader.take(number(reader.take(4)))  # what changed in the heap
     flags = reader.uint()
     if flags & 32:
-        reader.uint()
+        reader.uint()  # the format, which `read` has checked
     turn, _ = reader.uint(), reader.uint()
     if flags & 8:
         reader.uint()

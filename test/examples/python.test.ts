@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -127,3 +128,27 @@ for (const release of releases())
     );
     assert.deepEqual(found, expected, stderr);
   });
+
+test("data of a newer format are refused, not misread", { skip }, () => {
+  for (const [file, known, newer] of [
+    [/manifest$/, "format 1", "format 2"],
+    [/^log-/, "MKG1", "MKG2"],
+    [/^snapshot-/, "MKS1", "MKS2"],
+  ] as const) {
+    const directory = unpackData(releases()[0]!.path("data"), join(new Folder().path, "data"));
+    for (const name of readdirSync(directory).filter((each) => file.test(each))) {
+      const path = join(directory, name);
+      writeFileSync(path, readFileSync(path, "latin1").replace(known, newer), "latin1");
+    }
+    const { stderr } = spawnSync(python3, [join(example, "turn_log.py"), directory], { encoding: "utf8" });
+    assert.match(stderr, /has format 2, and this program reads only format 1/, newer);
+  }
+  // Records without a patch: one that names format 3, and one with the flag 512.
+  for (const [bytes, said] of [
+    ["00000000 20 03 01 00", /a record has format 3/],
+    ["00000000 8004 01 00", /flags 512, of a newer format/],
+  ] as const) {
+    const program = `import data_directory; data_directory.checked_record(bytes.fromhex("${bytes}"))`;
+    assert.match(spawnSync(python3, ["-c", program], { cwd: example, encoding: "utf8" }).stderr, said);
+  }
+});
