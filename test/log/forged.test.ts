@@ -104,7 +104,7 @@ const entry = Uint8Array.of(8, 1, 0, 0, 0, 1, 0, 0, 0, 0);
 test("F05: groups that are whole and do not fit each other are refused", () => {
   const told = (): Truth => Object.assign(new Truth(), { writers: [0] });
   assert.equal(new TestNode(forgedSegment([{}, entry]), told()).recovered, 1);
-  assert.match(refusal(forgedSegment([{}, entry], [{ epoch: 0 }, entry])), /MK_LOG_DAMAGED .*an earlier life/);
+  assert.match(refusal(forgedSegment([{}, entry], [{ epoch: 0 }, entry])), /MK_LOG_DAMAGED .*an earlier run/);
   const other = Uint8Array.of(8, 1, 0, 0, 0, 1, 0, 0, 0, 9);
   assert.match(
     refusal(forgedSegment([{}, entry], [{}, other])),

@@ -49,7 +49,7 @@ export class Chain {
    */
   accept(file: string, frame: Frame, skippedFrom: number): boolean {
     if (frame.epoch < this.epoch)
-      throw damaged(file, frame.offset, "it is of an earlier life than the segment before it");
+      throw damaged(file, frame.offset, "it was written by an earlier run of the process than the segment before it");
     this.epoch = frame.epoch;
     if (frame.durableGroup > this.durableGroup) {
       this.durableGroup = frame.durableGroup;
