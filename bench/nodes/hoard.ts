@@ -5,7 +5,7 @@
  */
 import { PerformanceObserver } from "node:perf_hooks";
 import { app, Service, startNode, type Messages } from "#maceken/index.js";
-import { KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
+import { KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Account } from "../lib/account.ts";
 import { Load } from "../lib/load.ts";

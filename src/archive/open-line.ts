@@ -7,7 +7,7 @@ import { MaceKenError } from "../base/error.ts";
 import { wallMs } from "../base/timers-node.ts";
 import { Reader } from "../codec/reader.ts";
 import { turnsIn } from "../kernel/records/record.ts";
-import { readSnapshotBeginning } from "../kernel/start/kernel-loader.ts";
+import { readSnapshotBeginning } from "../kernel/kernel-loader.ts";
 import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
 import { closeFile, pathIn, type Disk } from "../log/disk/disk.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";

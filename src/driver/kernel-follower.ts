@@ -6,7 +6,7 @@ import { assert } from "../base/assert.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
-import { KernelLoader } from "../kernel/start/kernel-loader.ts";
+import { KernelLoader } from "../kernel/kernel-loader.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
 import type { FoundLog } from "./node-log.ts";

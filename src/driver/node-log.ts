@@ -6,7 +6,7 @@
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
-import { KernelLoader } from "../kernel/start/kernel-loader.ts";
+import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { openDataDirectory, type DataDirectory, type DataDirectoryOptions } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { demandAnswerFiles } from "../log/writing/answer-files.ts";

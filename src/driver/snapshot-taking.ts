@@ -5,7 +5,7 @@
  */
 import type { MaceKenError } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { KernelSnapshot } from "../kernel/start/kernel-loader.ts";
+import { KernelSnapshot } from "../kernel/kernel-loader.ts";
 import { isBehind, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { SnapshotWriter } from "../log/writing/snapshot-writer.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";

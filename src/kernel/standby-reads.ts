@@ -9,7 +9,7 @@ import { failureOutcome, type TurnResult } from "../turn/executor.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
-import type { KernelLoader } from "./start/kernel-loader.ts";
+import type { KernelLoader } from "./kernel-loader.ts";
 
 export class StandbyReads {
   readonly #kernel: Kernel;

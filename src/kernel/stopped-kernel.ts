@@ -11,7 +11,7 @@ import type { Operation } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
 import type { RunEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
-import type { KernelLoader } from "./start/kernel-loader.ts";
+import type { KernelLoader } from "./kernel-loader.ts";
 import type { SystemInput } from "./waiting/turn-queue.ts";
 
 export class StoppedKernel {

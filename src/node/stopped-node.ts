@@ -6,7 +6,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import { findLog, type FoundLog } from "../driver/node-log.ts";
-import { KernelLoader } from "../kernel/start/kernel-loader.ts";
+import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { StoppedKernel } from "../kernel/stopped-kernel.ts";
 import { isBackup, readManifest } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";

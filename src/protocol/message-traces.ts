@@ -1,7 +1,7 @@
 /**
  * To which trace the messages of a channel belong, by number, for programs that are traced. A message carries its trace
  * in a frame of its own, which is only sent to peers that skip unknown frames. Nothing depends on it, so it is not
- * durable here: after a restart, the kernel finds the traces of calls in the heap (kernel/start/kernel-loader.ts).
+ * durable here: after a restart, the kernel finds the traces of calls in the heap (kernel/kernel-loader.ts).
  */
 
 /** Beyond that, messages begin traces of their own at the receiver. */

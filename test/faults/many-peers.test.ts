@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
+import { KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
 import { hubApp, HubNode, nameOf, usedBytes, type Hub } from "../lib/hub.ts";
 import { TestWorld } from "../lib/test-world.ts";
 

@@ -8,7 +8,7 @@ import { app, ref, Rejection, Service, type Messages, type Outcome, type Ref } f
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { KernelLoader, KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
+import { KernelLoader, KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
 import { Reader } from "#maceken/codec/reader.js";
 import type { Channel } from "#maceken/protocol/channel.js";
 import { readHello } from "#maceken/protocol/frame.js";

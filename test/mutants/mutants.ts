@@ -139,7 +139,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "number-given-again",
-    file: "kernel/start/kernel-loader.js",
+    file: "kernel/kernel-loader.js",
     invariant: "K3",
     find: "if (head.lastId !== undefined)\n                kernel.lastId = head.lastId;",
     replace: "",
@@ -252,7 +252,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "snapshot-channel-twice",
-    file: "kernel/start/kernel-loader.js",
+    file: "kernel/kernel-loader.js",
     invariant: "K3",
     find: "(this.#channelTurns.get(channel) ?? 0) < turn",
     replace: "(this.#channelTurns.get(channel) ?? 0) <= turn",

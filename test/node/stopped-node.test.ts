@@ -10,7 +10,7 @@ import { after, test } from "node:test";
 import { installRuntime } from "#maceken/async/install.js";
 import { findLog } from "#maceken/driver/node-log.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
-import { KernelLoader } from "#maceken/kernel/start/kernel-loader.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { StoppedNode } from "#maceken/node/stopped-node.js";
 import { kernelWithoutApp } from "#maceken/observe/log/read-directory.js";

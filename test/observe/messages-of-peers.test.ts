@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
-import { KernelLoader } from "#maceken/kernel/start/kernel-loader.js";
 import { MessagesOfPeers } from "#maceken/cli/data/messages-of-peers.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld } from "../lib/test-world.ts";
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
-import { KernelLoader } from "#maceken/kernel/start/kernel-loader.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { span } from "#maceken/base/span.js";
 import { TurnWords, type TurnInWords } from "#maceken/observe/log/turn-words.js";
 import type { AppDefinition } from "#maceken/service/app.js";

@@ -13,7 +13,7 @@ import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
 import { RecordNames } from "../../kernel/records/record-names.ts";
 import { readRecord } from "../../kernel/records/record.ts";
-import { KernelLoader } from "../../kernel/start/kernel-loader.ts";
+import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import type { UpgradeFacts } from "../../kernel/start/upgrade-facts.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { AppDefinition } from "../../service/app.ts";

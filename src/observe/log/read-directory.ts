@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
-import { KernelLoader } from "../../kernel/start/kernel-loader.ts";
+import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { isUnfinished } from "../../log/reading/copy-directory.ts";
 import { readManifest, unfinished } from "../../log/disk/data-directory.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";

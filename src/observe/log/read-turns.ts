@@ -5,7 +5,7 @@
 import type { Disk } from "../../log/disk/disk.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
-import { KernelLoader } from "../../kernel/start/kernel-loader.ts";
+import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { LogFollower } from "../../log/reading/log-follower.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { TurnWords, type TurnInWords } from "./turn-words.ts";

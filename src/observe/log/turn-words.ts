@@ -5,7 +5,7 @@
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { operation } from "../../heap/changes/keyed-changes.ts";
-import type { LogWatch } from "../../kernel/start/kernel-loader.ts";
+import type { LogWatch } from "../../kernel/kernel-loader.ts";
 import { span } from "../../base/span.ts";
 import type { Attempt } from "../../kernel/contract/crash-note.ts";
 import type { RunEvent } from "../../kernel/records/run-ledger.ts";

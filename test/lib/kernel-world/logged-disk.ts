@@ -5,7 +5,7 @@
  */
 import { assert } from "#maceken/base/assert.js";
 import { MaceKenError } from "#maceken/base/error.js";
-import type { KernelLoader, KernelSnapshot } from "#maceken/kernel/start/kernel-loader.js";
+import type { KernelLoader, KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
 import type { DiskOperation } from "#maceken/log/disk/disk.js";
 import { examineTurnLog, type ExaminedLog, anchorOf } from "#maceken/log/reading/recover.js";
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";

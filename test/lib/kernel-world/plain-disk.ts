@@ -2,7 +2,7 @@
  * Operations of a node's simple disk, which only distinguishes "appended" and "durable". Snapshots are complete at
  * once, and blocks stay until they are dropped. The state of the disk is in the node itself (simulated-node.ts).
  */
-import type { KernelLoader } from "#maceken/kernel/start/kernel-loader.js";
+import type { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { keptAppends, type DiskCopy, type DiskOutcome, type SimulatedNode } from "./simulated-node.ts";
 
 export function isEmpty({ durable, snapshot }: SimulatedNode): boolean {

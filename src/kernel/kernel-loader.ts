@@ -3,23 +3,23 @@
  * not be deterministic. This file also takes the snapshot, in slices between turns: first the channels, each in the
  * state that it has when it is written, then the heap (heap/images/heap-snapshot.ts). The caller reads and writes the bytes.
  */
-import { assert } from "../../base/assert.ts";
-import { Reader } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
-import type { Channel } from "../../protocol/channel.ts";
-import { touch } from "../../heap/changes/barrier.ts";
-import { HeapLoader } from "../../heap/heap-loader.ts";
-import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
-import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
-import { type NodeState, ReplyState } from "../../turn/state/node-state.ts";
-import { applyFates, frameInWords } from "../../turn/failures/outdated-frames.ts";
-import { callOf } from "../../turn/state/payload.ts";
-import { checkApp, countEqual } from "./check-app.ts";
-import type { Kernel } from "../kernel.ts";
-import type { KernelEffect } from "../contract/kernel-effect.ts";
-import type { TimeOfStep } from "../time/kernel-clock.ts";
-import { changedConstantNotes, upgradeNotes, type UpgradeFacts } from "./upgrade-facts.ts";
-import { RecordNames } from "../records/record-names.ts";
+import { assert } from "../base/assert.ts";
+import { Reader } from "../codec/reader.ts";
+import { Writer } from "../codec/writer.ts";
+import type { Channel } from "../protocol/channel.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { HeapLoader } from "../heap/heap-loader.ts";
+import { HeapSnapshot } from "../heap/images/heap-snapshot.ts";
+import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
+import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
+import { applyFates, frameInWords } from "../turn/failures/outdated-frames.ts";
+import { callOf } from "../turn/state/payload.ts";
+import { checkApp, countEqual } from "./start/check-app.ts";
+import type { Kernel } from "./kernel.ts";
+import type { KernelEffect } from "./contract/kernel-effect.ts";
+import type { TimeOfStep } from "./time/kernel-clock.ts";
+import { changedConstantNotes, upgradeNotes, type UpgradeFacts } from "./start/upgrade-facts.ts";
+import { RecordNames } from "./records/record-names.ts";
 import {
   demandRecordFormat,
   readChannel,
@@ -27,7 +27,7 @@ import {
   recordFormat,
   writeChannel,
   type RecordHead,
-} from "../records/record.ts";
+} from "./records/record.ts";
 
 /** Observes the turns of the log while they are loaded, for tools that describe them to people. */
 export interface LogWatch extends LoaderWatch {
