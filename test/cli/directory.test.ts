@@ -3,7 +3,7 @@
  * they change on a running node is durable. Method: one bank with a dead letter, looked at alive, dead and damaged.
  */
 import assert from "node:assert/strict";
-import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
@@ -274,4 +274,15 @@ test("F05: verify: sound, and damaged with file and offset; looking at damage ch
     (JSON.parse((await folder.run("verify", "data", "--json")).stdout) as { problem: { code: string } }).problem.code,
     "MK_LOG_DAMAGED",
   );
+});
+
+test("F05: a log that has lost all its turns is damaged, not new, for each command that reads it", async () => {
+  const folder = new Folder();
+  await (await bankWithLetter(folder)).kill("SIGTERM");
+  truncateSync(join(folder.path, "data/log-0000000001"), 100);
+  for (const args of [["verify", "data"], ["log", "data"], ["inspect", "data"], ["restore", "data", "new"], run]) {
+    const { code, stderr } = await folder.run(...args);
+    assert.equal(code, exitCode.logDamaged, args.join(" "));
+    assert.match(stderr, /^MK_LOG_DAMAGED: .*its log is empty/);
+  }
 });

@@ -20,7 +20,7 @@ export const command: CommandSpec = {
 async function run(input: CommandInput): Promise<number> {
   const disk = new NodeDisk();
   const { directory, manifest } = demandDirectory(disk, input.arguments["DIR"]!);
-  const report = verifyLog(disk, directory, manifest.salt);
+  const report = verifyLog(disk, directory, manifest.salt, manifest.born);
   const { files, lastTurn, lastGroup, lastGroupProved, problem } = report;
   const json = input.flags["json"] === true;
   if (json) {

@@ -58,7 +58,7 @@ async function run(input: CommandInput): Promise<number> {
   if (input.values["app"] !== undefined) await loadApp(input.values["app"]);
   const { turnsInWords } = await import("../../observe/log/read-turns.ts");
   const { changeLine } = await import("../../observe/state/patch-words.ts");
-  const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt);
+  const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
   if (problem !== null) throw problem;
   const first = last === undefined ? (from ?? 1) : Math.max(from ?? 1, lastTurn - last + 1);
   const read = turnsInWords(disk, directory, manifest, first);

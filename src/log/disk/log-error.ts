@@ -92,3 +92,7 @@ function codeOf(error: DiskError): "MK_LOG_SYNC_FAILED" | "MK_LOG_READ_FAILED" |
       return "MK_LOG_WRITE_FAILED";
   }
 }
+
+export function emptyAfterBirth(): MaceKenError {
+  return damaged("log", 0, "the node was born, but its log is empty");
+}

@@ -14,7 +14,7 @@ import { pathIn, type Disk } from "../disk/disk.ts";
 import { Chain, type ChainAnchor } from "../format/chain.ts";
 import { beginSegment, type BegunSegment } from "./fresh-segment.ts";
 import { listLogFiles, type LogFiles } from "../disk/file-names.ts";
-import { damaged, withLogErrors } from "../disk/log-error.ts";
+import { damaged, withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
 import { blockSizes } from "../writing/outbox-blocks.ts";
 import { type KnownSegments, readSegment, scanSegments, type ScannedSegment } from "../format/scan.ts";
 import { SegmentWalk, type LogEntry } from "../format/segment-walk.ts";
@@ -72,7 +72,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
   const damage = chain.damage();
   if (damage !== null) throw damage;
   const empty = snapshot === null && chain.lastGroup === 0;
-  if (empty && options.born === true) throw damaged("log", 0, "the node was born, but its log is empty");
+  if (empty && options.born === true) throw emptyAfterBirth();
   const lastTurn = Math.max(chain.lastTurn, snapshot?.atTurn ?? 0);
 
   const blocks = blockSizes(disk, directory, new Set([...(snapshot?.blocks ?? []), ...(options.blocks ?? [])]));

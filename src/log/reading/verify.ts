@@ -8,7 +8,7 @@ import { closeFile, pathIn, type Disk } from "../disk/disk.ts";
 import { Chain } from "../format/chain.ts";
 import { blockName, listLogFiles, type LogFiles } from "../disk/file-names.ts";
 import { frameMagic, getU32 } from "../format/group-format.ts";
-import { withLogErrors } from "../disk/log-error.ts";
+import { withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
 import { readBlock, readPiece } from "../writing/outbox-blocks.ts";
 import { anchorOf } from "./recover.ts";
 import { demandSegmentLayout, readSegment } from "../format/scan.ts";
@@ -60,12 +60,14 @@ export interface GroupReport extends Frame {
  */
 const mostTries = 10;
 
-export function verifyLog(disk: Disk, directory: string, salt = 0): LogReport {
+/** `born`: as in the manifest. */
+export function verifyLog(disk: Disk, directory: string, salt = 0, born = false): LogReport {
   for (let tries = 1; ; tries++) {
     const before = namesIn(disk, directory);
     const isSettled = (): boolean => tries === mostTries || namesIn(disk, directory) === before;
     try {
-      const report = verifyOnce(disk, directory, salt);
+      const found = verifyOnce(disk, directory, salt);
+      const report = born && found.lastTurn === 0 ? { ...found, problem: found.problem ?? emptyAfterBirth() } : found;
       if (report.problem === null || isSettled()) return report;
     } catch (error) {
       if (!(error instanceof MaceKenError) || isSettled()) throw error;

@@ -106,8 +106,8 @@ export function kernelWithoutApp({ name, meta }: Manifest, newIncarnation: () =>
 }
 
 /** Errors: MK_LOG_DAMAGED, MK_LOG_READ_FAILED, and MK_DIRECTORY_FOREIGN if the node has not had a turn yet. */
-export function demandSound(disk: Disk, directory: string, { salt }: Manifest, path: string): void {
-  const { problem, lastTurn } = verifyLog(disk, directory, salt);
+export function demandSound(disk: Disk, directory: string, { salt, born }: Manifest, path: string): void {
+  const { problem, lastTurn } = verifyLog(disk, directory, salt, born);
   if (problem !== null) throw problem;
   if (lastTurn === 0) throw neverStarted(path);
 }
