@@ -17,7 +17,7 @@ npm run test:long -- [WORD…] [OPTIONS]
 Other options are passed to Node. MACEKEN_EFFORT=20 makes random and exhaustive tests look longer.`;
 
 // A test that hangs fails, rather than the whole run. Far above what the files of one process take on a busy machine.
-const timeoutMs = 15 * 60_000;
+const timeoutMs = { short: 15 * 60_000, long: 90 * 60_000 };
 // What still runs when all tests of a process have ended would keep it until then.
 const lingerMs = 30_000;
 // Two for each core: many tests wait for processes and timers.
@@ -59,7 +59,12 @@ if (files.length === 0) fail(`no test file matches ${words.join(" ")}`);
 const args = ["--import", "./scripts/register.mjs", "--enable-source-maps", "--single-threaded-gc", ...options];
 if (options.some((option) => option.startsWith("--inspect"))) {
   if (files.length > 1) fail(`a debugger takes one file, and these match:\n${files.join("\n")}`);
-} else args.push("--test", `--test-concurrency=${concurrency}`, `--test-timeout=${timeoutMs}`);
+} else
+  args.push(
+    "--test",
+    `--test-concurrency=${concurrency}`,
+    `--test-timeout=${timeoutMs[files.some(isLong) ? "long" : "short"]}`,
+  );
 if (name === undefined) args.push("--test-reporter=spec");
 else {
   const pattern = name.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");

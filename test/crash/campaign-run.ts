@@ -15,6 +15,7 @@ import { Clients } from "./clients.ts";
 import { killAtRandom, startWithinMs, type KillReport } from "./killer.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { CampaignNode, type Phase } from "./node-process.ts";
+import { until } from "../lib/until.ts";
 import { Random } from "../lib/random.ts";
 import type { NodeReport } from "./report.ts";
 
@@ -61,6 +62,8 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
     clients.start(options.clients ?? 6);
     const progress = ({ kills }: KillReport): void =>
       options.progress?.(`${kills} kills, ${clients.told.size} requests answered`);
+    // However busy the machine is, there is work to lose.
+    if (violations.length === 0) await until("answers", () => clients.told.size > 12);
     const kills = await killAtRandom(nodes, options.kills, random, progress);
     options.progress?.("settling");
     const settleMs = nodes.some((node) => node.violations.length > 0) ? 0 : (options.settleMs ?? 120_000);
@@ -123,7 +126,7 @@ async function makeNodes(directory: string, durable: boolean): Promise<CampaignN
 
 /** The nodes' reports once nothing is pending anywhere, or as they are at the bound. */
 async function settled(nodes: readonly CampaignNode[], withinMs: number): Promise<Reports | undefined> {
-  const until = performance.now() + withinMs;
+  const endMs = performance.now() + withinMs;
   for (;;) {
     const reports = await Promise.all(
       nodes.map(async (node) =>
@@ -134,7 +137,7 @@ async function settled(nodes: readonly CampaignNode[], withinMs: number): Promis
     const quiet = reports.every(
       (report) => Object.values(report!.pending).every((count) => count === 0) && report!.turn === report!.executed,
     );
-    if (quiet || performance.now() > until) return { a: reports[0]!, b: reports[1]!, c: reports[2]! };
+    if (quiet || performance.now() > endMs) return { a: reports[0]!, b: reports[1]!, c: reports[2]! };
     await delay(50);
   }
 }

@@ -29,6 +29,10 @@ export function verdictOn(frame: Uint8Array, channel: Channel | undefined): Verd
       reader.uint();
       reader.string();
       return reader.isAtEnd ? "keep" : "close";
+    case 65:
+      reader.uint();
+      reader.byte();
+      return reader.isAtEnd ? "keep" : "close";
     default:
       // Additions of later versions are skipped.
       return type < 64 ? "close" : "keep";

@@ -374,7 +374,7 @@ describe("a handler that looks behind the world's back", () => {
     test(`is told that ${what} is not the world's, with its line`, async () => {
       const { violation } = await simulate(worldOf("peep", what), { seeds: 1, faults: [] });
       assert.equal(violation?.property, "MK_NONDETERMINISTIC");
-      assert.match(violation.what, /only: peeper\.peep: a handler used .*simulate\.test\.ts:\d+/);
+      assert.match(violation.what, /only: peeper\.peep: a handler used .*simulate\.long\.test\.ts:\d+/);
     });
   }
 
