@@ -14,7 +14,7 @@ import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectProgress } from "../../observe/state/effects.ts";
 import { programStack } from "../../observe/words/program-frames.ts";
 import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts";
-import type { Outside } from "../../service/turn-context.ts";
+import type { Outside, EffectContext } from "../../service/turn-context.ts";
 import { copyValue } from "../../turn/state/payload.ts";
 import { whileAsking } from "./asking-effects.ts";
 import { EffectPlaces } from "./effect-places.ts";
@@ -75,12 +75,54 @@ interface Run {
   /** Why the last try failed, and where in the program. */
   error: string | undefined;
   stack: string | undefined;
-  /** Ends the try that is under way; undefined between two tries. */
-  end: AbortController | undefined;
+  /** Undefined between two tries. */
+  current: Try | undefined;
   /** The pause before the next try, and when it is over. */
   pause: { readonly timer: object; readonly until: number } | undefined;
   isAbandoned: boolean;
   isQueued: boolean;
+}
+
+/** One call of an effect's function, which can be ended from outside. */
+class Try {
+  /** Made when the function looks at its signal: that takes a tenth of the time of a whole effect. */
+  #controller: AbortController | undefined;
+  #ended: { readonly why: unknown } | undefined;
+  #reject: ((why: unknown) => void) | undefined;
+
+  contextOf(idempotencyKey: string, effect: string): EffectContext {
+    const self = this;
+    let signal: AbortSignal | undefined;
+    return {
+      idempotencyKey,
+      get signal() {
+        return (signal ??= self.#makeSignal());
+      },
+      set signal(other) {
+        signal = other;
+      },
+      effect,
+    };
+  }
+
+  #makeSignal(): AbortSignal {
+    this.#controller = new AbortController();
+    if (this.#ended !== undefined) this.#controller.abort(this.#ended.why);
+    return this.#controller.signal;
+  }
+
+  untilEnded(call: () => unknown): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      this.#reject = reject;
+      Promise.resolve(call()).then(resolve, reject);
+    });
+  }
+
+  end(why?: MaceKenError): void {
+    this.#ended ??= { why };
+    this.#reject?.(why ?? new MaceKenError("MK_CANCELLED", "the node has stopped"));
+    this.#controller?.abort(why);
+  }
 }
 
 /** One effect of the app. */
@@ -107,6 +149,7 @@ export class OutsideEffects {
   readonly #ports: EffectPorts;
   /** The signal of plain effects: programs may use it after the effect has ended. */
   readonly #stopped = new AbortController();
+  #isStopped = false;
 
   constructor(
     effects: Outside,
@@ -133,7 +176,7 @@ export class OutsideEffects {
       tries: 0,
       error: undefined,
       stack: undefined,
-      end: undefined,
+      current: undefined,
       pause: undefined,
       isAbandoned: false,
       isQueued: false,
@@ -152,16 +195,16 @@ export class OutsideEffects {
     run.isAbandoned = true;
     this.#timers.cancel(run.pause?.timer);
     const why = new MaceKenError("MK_CANCELLED", `nobody waits for the effect ${run.name} any more`);
-    enterContext(run.context, () => run.end?.abort(why));
+    enterContext(run.context, () => run.current?.end(why));
   }
 
   /** Undefined for an effect that is not under way. */
   progressOf(key: string): EffectProgress | undefined {
     const run = this.#known.get(key);
     if (run === undefined) return undefined;
-    const { end, tries, error, stack, pause } = run;
+    const { current, tries, error, stack, pause } = run;
     return {
-      isRunning: end !== undefined,
+      isRunning: current !== undefined,
       tries,
       ...(error === undefined ? {} : { error }),
       ...(stack === undefined ? {} : { stack }),
@@ -189,10 +232,11 @@ export class OutsideEffects {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#stopped.abort();
-    for (const { end, pause, context } of this.#known.values()) {
+    for (const { current, pause, context } of this.#known.values()) {
       this.#timers.cancel(pause?.timer);
-      enterContext(context, () => end?.abort());
+      enterContext(context, () => current?.end());
     }
     for (const { places } of this.#kinds.values()) {
       places.clear();
@@ -211,7 +255,7 @@ export class OutsideEffects {
     if (kind === undefined) {
       const places: EffectPlaces<Run> = new EffectPlaces(policyOf(this.#effects[name]), {
         start: (run) => enterContext(run.context, () => this.#runInPlace(run, places.policy)),
-        isStopped: () => this.#stopped.signal.aborted || this.#isPaused(name),
+        isStopped: () => this.#isStopped || this.#isPaused(name),
         after: (ms, action) => this.#timers.after(ms, action),
         stuck: (run) => this.#ports.circle?.(this.#circleOf(run), places.policy.concurrency),
       });
@@ -241,7 +285,7 @@ export class OutsideEffects {
   }
 
   async #try(run: Run, policy: EffectPolicy): Promise<"outage" | void> {
-    if (run.isAbandoned || this.#stopped.signal.aborted) return;
+    if (run.isAbandoned || this.#isStopped) return;
     run.tries++;
     const startedMs = performance.now();
     const took = (how: "ok" | "failed"): void => this.times[how].of(run.name).add(performance.now() - startedMs);
@@ -251,12 +295,12 @@ export class OutsideEffects {
       hasEnded = true;
       const outcome = { ok: true, value: copyValue(value, `the result of ${run.name}`) } as const;
       took("ok");
-      if (this.#stopped.signal.aborted || run.isAbandoned) return;
+      if (this.#isStopped || run.isAbandoned) return;
       if (policy.forget !== undefined && run.idempotencyKey === run.key)
         this.#forget.set(run.key, () => policy.forget!(run.name, run.key));
       this.#settle(run, outcome);
     } catch (error) {
-      if (this.#stopped.signal.aborted || run.isAbandoned) return;
+      if (this.#isStopped || run.isAbandoned) return;
       took("failed");
       if (error instanceof Rejection) return this.#settle(run, { ok: false, error: ownRejection(error) });
       const verdict = policy.judge?.(error);
@@ -292,20 +336,17 @@ export class OutsideEffects {
     const { tracer, watch, watchdog } = this.#ports;
     const effect = this.#effects[name];
     if (effect === undefined) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
-    const end = new AbortController();
-    of.end = end;
-    const isEnded = new Promise<never>((_, reject) =>
-      end.signal.addEventListener("abort", () => reject(end.signal.reason as Error)),
-    );
+    const current = (of.current = new Try());
     const isLate = (): void =>
-      end.abort(new MaceKenError("MK_TIMED_OUT", `the effect ${name} took longer than ${timeoutMs} ms`));
+      current.end(new MaceKenError("MK_TIMED_OUT", `the effect ${name} took longer than ${timeoutMs} ms`));
     const timer = timeoutMs === Infinity ? undefined : this.#timers.after(timeoutMs, isLate, true);
-    const { signal } = hasPolicy(effect) ? end : this.#stopped;
+    const context = hasPolicy(effect)
+      ? current.contextOf(idempotencyKey, name)
+      : { idempotencyKey, signal: this.#stopped.signal, effect: name };
     watchdog?.effectBegins();
     try {
-      const run = (): unknown => effect(ownCopy(args), { idempotencyKey, signal, effect: name });
-      const call = async (): Promise<unknown> =>
-        Promise.race([watch === undefined ? run() : watch.call(of, run), isEnded]);
+      const run = (): unknown => effect(ownCopy(args), context);
+      const call = (): Promise<unknown> => current.untilEnded(watch === undefined ? run : () => watch.call(of, run));
       const traced = (): Promise<unknown> => (tracer === undefined ? call() : tracer.effect(name, trace, call));
       const kind = this.#kindOf(name);
       if (kind.observed === 0) return await traced();
@@ -314,13 +355,13 @@ export class OutsideEffects {
     } finally {
       watchdog?.effectEnds();
       this.#timers.cancel(timer);
-      of.end = undefined;
+      of.current = undefined;
     }
   }
 
   /** The names of those that are being tried. */
   get underWay(): Iterable<string> {
-    return [...this.#known.values()].filter(({ end }) => end !== undefined).map(({ name }) => name);
+    return [...this.#known.values()].filter(({ current }) => current !== undefined).map(({ name }) => name);
   }
 
   #settle(run: Run, outcome: Outcome<unknown>): void {
