@@ -5,12 +5,12 @@
  */
 import { PerformanceObserver } from "node:perf_hooks";
 import { app, Service, startNode, type Messages } from "#maceken/index.js";
-import { KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Account } from "../lib/account.ts";
 import { Load } from "../lib/load.ts";
 import { obey } from "../lib/obey.ts";
 import { quantile } from "../lib/statistics.ts";
+import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 class Text {
   text: string;

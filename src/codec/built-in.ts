@@ -98,7 +98,7 @@ export function viewLength(view: ArrayBufferView): number {
   return view instanceof DataView ? view.byteLength : (lengthOf.call(view) as number);
 }
 
-/** The bytes of one element of the typed array with this number. */
+/** 1 for a DataView. `number`: the kind of view, as messages and the log name it. */
 export function elementBytes(number: number): number {
   return (typedArrays[number] as { BYTES_PER_ELEMENT?: number }).BYTES_PER_ELEMENT ?? 1;
 }

@@ -35,7 +35,7 @@ export class KeptBytes {
   }
 
   /** All copies have been released. A long piece is not kept, because there may be no more bytes to come. */
-  rest(): void {
+  allReleased(): void {
     if (this.#piece !== undefined && this.#piece.length > firstPieceBytes) this.#piece = undefined;
   }
 

@@ -1,6 +1,7 @@
 /**
  * Drives a kernel: feeds it inputs together with the time, and performs its effects in order. The driver also decides
- * when groups are flushed and when snapshots begin, but nothing else; the gate is in the kernel. It is created first,
+ * when groups are flushed and snapshots begin, and delays answers and dials until the log is certainly still ours. What
+ * waits for durability waits in the kernel. It is created first,
  * because log, transport and effects report to it, and it keeps their inputs until the node begins. Pure: in production
  * its ports are those of Node, in a simulation those of the simulated world. node/node.ts opens and closes a node.
  */
@@ -18,6 +19,7 @@ import { Callers } from "./callers.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
 import { SnapshotTaking } from "./snapshot-taking.ts";
+import { unreachable } from "../base/assert.ts";
 
 type Answered = (outcome: Outcome<unknown>) => void;
 
@@ -34,14 +36,14 @@ export interface Failure {
 
 export class Driver {
   readonly #ports: DriverPorts;
-  /** Set by `begin`. Until then inputs only wait, and nothing else is asked of the driver. */
+  /** Set by `begin`. Before that, inputs wait and requests are refused. */
   #node!: DrivenNode;
   #begun = false;
   readonly #inputs: KernelInput[] = [];
   /** Requests that came in this round of the event loop, before all inputs that wait. */
   #gathered: ExternalRequest[] = [];
   /** Inputs wait, because another process may take over the node. */
-  #resting = false;
+  #isSuspended = false;
   /** Set it while another process reads the log: a snapshot would free segments. One that is being written is given up. */
   keepsSegments = false;
   #stepping = false;
@@ -158,7 +160,7 @@ export class Driver {
   /** Feeds one input. `more`: similar inputs may come in the same round of the event loop, so the group stays open. */
   step(input: KernelInput, more = false): void {
     this.#inputs.push(input);
-    if (this.#stepping || !this.#begun || this.#resting) return;
+    if (this.#stepping || !this.#begun || this.#isSuspended) return;
     this.#drain();
     if (more) this.#queueFlush();
     else this.#orFail(() => this.#flush(true));
@@ -296,6 +298,8 @@ export class Driver {
         case "note":
           this.#node.onNote(effect.note);
           break;
+        default:
+          unreachable(effect, "unknown effect");
       }
     }
   }
@@ -357,7 +361,7 @@ export class Driver {
     this.#roundQueued = true;
     this.#ports.scheduler.nextRound(() => {
       this.#roundQueued = false;
-      if (this.#gathered.length > 0 && !this.#resting) this.#drain();
+      if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
       this.#orFail(() => this.#flush(true));
     });
   }
@@ -423,7 +427,7 @@ export class Driver {
       policy: this.#snapshotPolicy,
       spillMessages: () => this.step({ kind: "spillMessages" }),
       isStopped: () => this.#failed || this.keepsSegments,
-      guard: (action) => this.#orFail(action),
+      orFail: (action) => this.#orFail(action),
       done: (error) => this.#snapshotDone(log, error),
     });
   }
@@ -449,7 +453,7 @@ export class Driver {
 
   /** Writes the last record. No turn runs after it, but outputs that it releases still leave. */
   end(): void {
-    if (!this.#begun || this.#resting) return;
+    if (!this.#begun || this.#isSuspended) return;
     this.#drain();
     this.#orFail(() => this.#perform(this.#node.kernel.end(this.#ports.clock.now())));
     this.#orFail(() => this.#flush(false));
@@ -457,13 +461,13 @@ export class Driver {
 
   /** Call it after `end`, when everything is durable: from now on the node does nothing, and its log may be closed. */
   suspend(): void {
-    this.#resting = true;
+    this.#isSuspended = true;
   }
 
-  /** Continues after `rest`, with the log opened again. */
+  /** Continues after `suspend`, with the log opened again. */
   resume(log: TurnLog): void {
     this.#node = { ...this.#node, log };
-    this.#resting = false;
+    this.#isSuspended = false;
     this.#orFail(() => this.#perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
     this.#drain();
     this.#orFail(() => this.#flush(true));

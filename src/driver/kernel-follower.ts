@@ -66,7 +66,7 @@ export class KernelFollower {
     const kernel = this.#kernel;
     assert(kernel.executed === found.lastTurn, "the log ends with the last turn that was read");
     const effects = this.loader.finish(time);
-    found.getOrCreateAnswers(kernel.state.answers?.files.keys() ?? []);
+    found.demandAnswers(kernel.state.answers?.files.keys() ?? []);
     return effects;
   }
 }

@@ -21,7 +21,7 @@ export interface FoundLog {
   readonly lastTurn: number;
   load(loader: KernelLoader): void;
   /** Checks that the files of answers exist to which the state refers. Errors: MK_LOG_DAMAGED when one is missing. */
-  getOrCreateAnswers(numbers: Iterable<number>): void;
+  demandAnswers(numbers: Iterable<number>): void;
   /** The writing half of recovery. Call it once. */
   begin(): TurnLog;
 }
@@ -46,7 +46,7 @@ export function findLog(
     lastTurn,
     directory,
     begin,
-    getOrCreateAnswers: (numbers) => demandAnswerFiles(disk, where.path, numbers),
+    demandAnswers: (numbers) => demandAnswerFiles(disk, where.path, numbers),
     load(loader) {
       for (const chunk of snapshot?.chunks() ?? []) loader.snapshotChunk(chunk);
       for (const { bytes } of records) loader.records(bytes);
@@ -63,6 +63,6 @@ export function recover(kernel: Kernel, found: FoundLog | undefined, time: TimeO
   const loader = new KernelLoader(kernel);
   found.load(loader);
   const effects = loader.finish(time);
-  found.getOrCreateAnswers(kernel.state.answers?.files.keys() ?? []);
+  found.demandAnswers(kernel.state.answers?.files.keys() ?? []);
   return effects;
 }

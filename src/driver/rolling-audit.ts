@@ -19,7 +19,7 @@ const share = 50;
 export class RollingAudit {
   readonly #kernel: Kernel;
   readonly #scheduler: Scheduler;
-  readonly #guard: (action: () => void) => void;
+  readonly #orFail: (action: () => void) => void;
   readonly #found: () => void;
   #next: Scheduled | undefined;
   #isWalking = false;
@@ -27,10 +27,10 @@ export class RollingAudit {
   #beganAt = -1;
 
   /** `found` is called after a slice that found something. */
-  constructor(kernel: Kernel, scheduler: Scheduler, guard: (action: () => void) => void, found: () => void) {
+  constructor(kernel: Kernel, scheduler: Scheduler, orFail: (action: () => void) => void, found: () => void) {
     this.#kernel = kernel;
     this.#scheduler = scheduler;
-    this.#guard = guard;
+    this.#orFail = orFail;
     this.#found = found;
     this.#later(firstPauseMs);
   }
@@ -40,7 +40,7 @@ export class RollingAudit {
   }
 
   #later(pauseMs: number): void {
-    this.#next = this.#scheduler.after(pauseMs, () => this.#guard(() => this.#some()));
+    this.#next = this.#scheduler.after(pauseMs, () => this.#orFail(() => this.#some()));
   }
 
   #some(): void {

@@ -5,11 +5,11 @@
  */
 import type { MaceKenError } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import { KernelSnapshot } from "../kernel/kernel-loader.ts";
 import { isBehind, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { SnapshotWriter } from "../log/writing/snapshot-writer.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { Scheduler } from "./ports.ts";
+import { KernelSnapshot } from "../kernel/kernel-snapshot.ts";
 
 /** How long slices are written before a pause, and the length of the pause. */
 const workMs = 1;
@@ -28,7 +28,7 @@ export interface SnapshotTakingPorts {
   spillMessages(): void;
   isStopped(): boolean;
   /** Runs an action whose error ends the node. */
-  guard(action: () => void): void;
+  orFail(action: () => void): void;
   /** The snapshot is over. `error` is null if it is durable, or was given up because of `isStopped`. */
   done(error: MaceKenError | null): void;
 }
@@ -49,8 +49,8 @@ export class SnapshotTaking {
 
   /** Runs the next action, unless the node has stopped. Gives up if the node has stopped, or stops in this action. */
   #next(action: () => void): void {
-    const { isStopped, guard } = this.#ports;
-    if (!isStopped()) guard(action);
+    const { isStopped, orFail } = this.#ports;
+    if (!isStopped()) orFail(action);
     if (isStopped()) this.#giveUp();
   }
 

@@ -1,10 +1,8 @@
 /**
  * One whole node without I/O: inputs go in, effects come out. The kernel decides the order of everything: which input
- * becomes the next turn, what goes into its record, and what may leave when. The gate is here, so no driver can get it
- * wrong. The invariants K1 to K10 (ARCHITECTURE.md) meet in this file. Other files do the parts: turn/executor.ts runs
- * a turn, turn-queue.ts holds what waits to become one, turn-commit.ts writes records, protocol/ has the channels,
- * peers.ts the connections, and client-requests.ts the requests from outside. Reads no clock, draws no randomness, performs no
- * I/O.
+ * becomes the next turn, what goes into its record, and what may leave when. So no driver can let anything leave before
+ * it is durable. The invariants K1 to K10 (ARCHITECTURE.md) meet in this file; turn/, protocol/ and the folders here do
+ * the parts. Reads no clock, draws no randomness, performs no I/O.
  */
 import { assert, unreachable } from "../base/assert.ts";
 import { contextOf } from "../base/async-context.ts";
@@ -18,13 +16,12 @@ import type { RestartWork } from "../turn/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
 import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
-import { auditSlice, auditWhole } from "./audit-turns.ts";
 import { ChannelRestarts } from "./peers/channel-restarts.ts";
 import { ChannelTable } from "./records/channel-table.ts";
 import { ClockKeeper } from "./waiting/clock-keeper.ts";
 import { expireKeys, ClientRequests, heldBackOutcome, oldestKeyAt } from "./requests/client-requests.ts";
-import type { Attempt } from "./contract/crash-note.ts";
-import { DeadlyInputs, nothingRuns, type StartGuard } from "./start/deadly-inputs.ts";
+import { type Attempt, runOf } from "./contract/crash-note.ts";
+import { DeadlyInputs, nothingRuns, type InputFilter } from "./start/deadly-inputs.ts";
 import { KernelClock, type TimeOfStep } from "./time/kernel-clock.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { ExternalRequest, KernelInput } from "./contract/kernel-input.ts";
@@ -36,8 +33,6 @@ import {
   type KernelOptions,
 } from "./contract/kernel-options.ts";
 import { RunLedger, type RunEvent } from "./records/run-ledger.ts";
-import { runOf } from "./waiting/input-names.ts";
-import { Intake } from "./requests/intake.ts";
 import { operationTurn } from "./operations.ts";
 import { OutboxStorage } from "./peers/outbox-storage.ts";
 import {
@@ -56,6 +51,7 @@ import { Peers } from "./peers/peers.ts";
 import { TurnQueue, type NextTurn } from "./waiting/turn-queue.ts";
 import { TurnCommit } from "./records/turn-commit.ts";
 import { UnsyncedTurns } from "./records/unsynced-turns.ts";
+import { noteSharedObjects } from "../heap/module-writes.ts";
 
 const housekeepingMs = 60_000;
 const expiredPerTurn = 10_000;
@@ -89,7 +85,7 @@ export class Kernel {
   readonly queue: TurnQueue;
   readonly ledger = new RunLedger();
   /** Decides which inputs may run after a start, and lets nothing run once the node is stopped; undefined otherwise. */
-  guard: StartGuard | undefined;
+  filter: InputFilter | undefined;
   /** The number of the last executed turn, and of the last durable one (K7). */
   executed = 0;
   durable = 0;
@@ -97,8 +93,7 @@ export class Kernel {
   lastId = 0;
   #effects: KernelEffect[] = [];
   readonly recorder: TurnCommit;
-  readonly #external: ClientRequests;
-  readonly #intake: Intake;
+  readonly #requests: ClientRequests;
   readonly #unsynced: UnsyncedTurns<Output>;
   readonly #clockKeeper = new ClockKeeper(this);
   readonly peers: Peers;
@@ -145,25 +140,24 @@ export class Kernel {
       state: () => this.state,
       now: () => this.clock.now,
       emit: (effect) => void this.#effects.push(effect),
-      answer: (request, outcome) => this.#hold({ kind: "answer", request, outcome }),
+      answer: (request, outcome) => this.#whenDurable({ kind: "answer", request, outcome }),
       addSystem: (input) => this.queue.addSystem(input),
     });
-    this.#external = new ClientRequests(this.limits, this.#answers, options.app);
+    this.#requests = new ClientRequests(this.limits, this.#answers, options.app);
     this.#unsynced = new UnsyncedTurns(this.limits.unsyncedBytes);
-    this.#intake = new Intake(this.outboxes, this.limits.maxWaitingRequests, (note) => this.note(note));
     this.peers = new Peers(this, (effect) => void this.#effects.push(effect));
     this.restarts = new ChannelRestarts(this);
     this.recorder = new TurnCommit(this.channels, this.clock, (channel) => this.#unsynced.addChannel(channel));
     this.queue = new TurnQueue({
-      external: this.#external,
+      requests: this.#requests,
       watch: options.watch,
-      takesRequests: () => this.#intake.memoryShortage === undefined,
+      takesRequests: () => this.#requests.memoryShortage === undefined,
       isPutOff: (method) => this.executor.isPutOff(method),
       maxAsideBytes: this.limits.inboxMemoryBytes,
       state: () => this.state,
       now: () => this.clock.now,
       note: (note) => this.note(note),
-      answer: (request, outcome) => this.#hold({ kind: "answer", request, outcome }),
+      answer: (request, outcome) => this.#whenDurable({ kind: "answer", request, outcome }),
     });
   }
 
@@ -185,7 +179,7 @@ export class Kernel {
     return this.recorder.recorded;
   }
 
-  // ------------------------------------------------------------------------------------------------------------- start/stop
+  // ---- start/stop
 
   /** The birth turn. Errors: MK_START_FAILED when a constructor or `born` throws; then nothing has happened. */
   birth(time: TimeOfStep): KernelEffect[] {
@@ -229,7 +223,7 @@ export class Kernel {
     this.#record(result, undefined, began);
     // Like turns, they wait for the record that says that this run has begun: otherwise one that ends it at once would
     // never be counted.
-    for (const key of effects) this.#hold({ kind: "outside", key });
+    for (const key of effects) this.#whenDurable({ kind: "outside", key });
     this.executor.watchFromHere();
     this.restarts.resume();
     return this.#begin(wasStopped);
@@ -248,8 +242,8 @@ export class Kernel {
   /** `wasStopped`: nothing can have ended the process before. */
   #begin(wasStopped: boolean): KernelEffect[] {
     this.#running = true;
-    if (this.options.durable) this.guard = new DeadlyInputs(this, wasStopped ? undefined : this.options.crashNote);
-    auditWhole(this);
+    if (this.options.durable) this.filter = new DeadlyInputs(this, wasStopped ? undefined : this.options.crashNote);
+    this.#auditWhole();
     this.#answers.begin();
     if (this.durable > 0) this.peers.dialAll();
     return this.#endStep();
@@ -257,7 +251,7 @@ export class Kernel {
 
   /** Refuses new requests from outside from now on. Turns that are under way finish. */
   stop(): void {
-    this.#intake.stop();
+    this.#requests.isStopping = true;
   }
 
   /**
@@ -267,7 +261,7 @@ export class Kernel {
   end(time: TimeOfStep): KernelEffect[] {
     if (!this.#running || !this.options.durable) return [];
     this.clock.advance(time);
-    this.guard = nothingRuns;
+    this.filter = nothingRuns;
     this.noteRun({ kind: "ended" });
     return this.#endStep();
   }
@@ -276,16 +270,16 @@ export class Kernel {
   continueAfterEnd(time: TimeOfStep): KernelEffect[] {
     this.clock.advance(time);
     this.noteRun({ kind: "began", counts: false });
-    this.guard = new DeadlyInputs(this, undefined);
+    this.filter = new DeadlyInputs(this, undefined);
     return this.#endStep();
   }
 
-  // ------------------------------------------------------------------------------------------------------------- step
+  // ---- step
 
   step(input: KernelInput, time: TimeOfStep): KernelEffect[] {
     assert(this.#running, "a kernel is born or resumed before it steps");
     this.clock.advance(time);
-    this.#clockKeeper.step();
+    if (this.clock.isToBeSet) this.#clockKeeper.follow();
     switch (input.kind) {
       case "durable":
         this.#becomeDurable(input.turn);
@@ -321,14 +315,14 @@ export class Kernel {
         this.#answers.haveRead(input.file, input.bytes);
         break;
       case "memory":
-        this.#intake.memoryShortage = input.lack;
+        this.#requests.memoryShortage = input.lack;
         if (input.lack === undefined) this.queue.wakeChannels();
         break;
       case "spillMessages":
         this.hasMessagesToSpill = this.storage.spillMessages(this.channels.outboxes());
         break;
       case "request":
-        this.#request(input);
+        this.addRequest(input);
         break;
       case "effectDone":
         if (this.state.effects.has(input.key)) this.queue.addEffectOutcome(input.key, input.outcome);
@@ -358,7 +352,7 @@ export class Kernel {
   get heldBack(): string | undefined {
     return this.isMakingRoom
       ? "the answers that are kept for idempotency keys are being moved out of memory"
-      : this.#intake.refusal(this.#external.queue.length);
+      : this.#requests.refusal;
   }
 
   /**
@@ -371,23 +365,14 @@ export class Kernel {
 
   /** Requests from outside whose turns have not run. */
   get waitingRequests(): number {
-    return this.#external.queue.length;
+    return this.#requests.queue.length;
   }
 
   /** Adds a request to the next step, which has to follow at once. That takes less time than a step for each. */
-  addRequest(request: ExternalRequest): void {
-    this.#request(request);
-  }
-
-  #request(input: ExternalRequest): void {
+  addRequest(input: ExternalRequest): void {
     const why = this.heldBack;
     if (why === undefined) this.queue.addRequest(input);
-    else
-      this.#effects.push({
-        kind: "answer",
-        request: input.request,
-        outcome: heldBackOutcome(input, why),
-      });
+    else this.#effects.push({ kind: "answer", request: input.request, outcome: heldBackOutcome(input, why) });
   }
 
   #endStep(): KernelEffect[] {
@@ -401,46 +386,39 @@ export class Kernel {
       writer.reset();
       if (!this.options.durable) this.#becomeDurable(this.executed);
     }
-    this.peers.flush();
-    this.storage.flush();
-    this.#answers.flush();
-    this.#intake.noteChange();
+    // A part that has work says so. In most steps none has.
+    let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
+    if (this.outboxes.hasWork) this.storage.flush();
+    if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
     if (this.queue.hasReady && !this.#waitsForDisk) this.#effects.push({ kind: "again" });
-    this.#setAlarm();
+    this.#setAlarm(tickAt);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
   }
 
-  // ------------------------------------------------------------------------------------------------------------- turns
+  // ---- turns
 
   /** No turn may run now. The kernel continues when more turns are durable. */
   get #waitsForDisk(): boolean {
-    return this.#unsynced.isFull || this.guard?.isWaiting === true;
+    return this.#unsynced.isFull || this.filter?.isWaiting === true;
   }
 
   #runTurns(): void {
     if (this.#unsynced.isFull) return;
     this.#runSome();
-    this.guard?.rests();
+    this.filter?.pauses();
   }
 
   #runSome(): void {
     for (let count = 0; count < this.limits.turnsPerStep; count++) {
-      const next = this.guard === undefined ? this.queue.next() : this.guard.next();
+      const next = this.filter === undefined ? this.queue.next() : this.filter.next();
       if (next === undefined) return;
       this.#runTurn(next);
-      this.guard?.ran();
+      this.filter?.ran();
       this.queue.done(next);
       if (this.options.watch?.isStepLong === true) return;
     }
-  }
-
-  /**
-   * With the audit "rolling", the driver calls this between steps. Returns false when a walk through the heap is done.
-   */
-  audit(maxObjects: number): boolean {
-    return auditSlice(this, maxObjects);
   }
 
   #turnClock() {
@@ -471,7 +449,7 @@ export class Kernel {
         this.recorder.abandon();
         this.executed--;
         this.queue.retry(next, this.clock.now + retry.delayMs, retry.counts);
-        auditWhole(this);
+        this.#auditWhole();
         return;
       }
       const holds = !isFullOutbox(result.error) && this.executor.holdsFailure(input);
@@ -485,9 +463,9 @@ export class Kernel {
     }
     this.queue.consumed(next, result.kind === "committed");
     this.#record(result, channel, parked);
-    auditWhole(this);
+    this.#auditWhole();
     if (next.operation !== undefined)
-      this.#hold({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
+      this.#whenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
   }
 
   /** Consumes an input whose tries are used up, so that an input that always fails never blocks a channel. */
@@ -548,20 +526,20 @@ export class Kernel {
     }
     for (const answer of outputs.answers) {
       if (answer.isLong) this.#answers.kept(answer.key!);
-      for (const request of this.#external.recipients(answer))
-        this.#hold({ kind: "answer", request, outcome: answer.outcome });
+      for (const request of this.#requests.recipients(answer))
+        this.#whenDurable({ kind: "answer", request, outcome: answer.outcome });
     }
-    for (const key of outputs.effectKeys) this.#hold({ kind: "outside", key });
-    for (const key of outputs.abandonedKeys) this.#hold({ kind: "abandon", key });
+    for (const key of outputs.effectKeys) this.#whenDurable({ kind: "outside", key });
+    for (const key of outputs.abandonedKeys) this.#whenDurable({ kind: "abandon", key });
     this.#noteOutputs(outputs);
   }
 
-  // ------------------------------------------------------------------------------------------------------------- durability
+  // ---- durability
 
-  /** Holds the output until the turn that was executed last is durable. */
-  #hold(output: Output): void {
+  /** The output leaves when the turn that was executed last is durable. */
+  #whenDurable(output: Output): void {
     if (this.executed === this.durable) this.#release(output);
-    else this.#unsynced.hold(this.executed, output);
+    else this.#unsynced.addOutput(this.executed, output);
   }
 
   #release(output: Output): void {
@@ -604,10 +582,36 @@ export class Kernel {
       (channel) => this.peers.touch(channel),
       (output) => this.#release(output),
     );
-    this.peers.becameDurable();
+    if (this.peers.hasWork) this.peers.becameDurable();
   }
 
-  // ------------------------------------------------------------------------------------------------------------- the rest
+  // ---- housekeeping
+
+  /**
+   * With the audit "rolling", the driver calls this between steps: looks for writes that the barrier could not see, and
+   * reports them. Returns false when a walk through the heap is done.
+   */
+  audit(maxObjects: number): boolean {
+    const { heap } = this;
+    if (this.options.audit !== "rolling") return false;
+    const audit = heap.audit!;
+    audit.slice(maxObjects);
+    for (const write of audit.takeFound()) {
+      const { code, message, remedy, details } = heap.untrackedWriteError(write);
+      this.counters.untrackedWrites++;
+      this.note({ level: "error", code, message, fields: { remedy, ...(details as object) } });
+    }
+    if (audit.isDone) noteSharedObjects(heap);
+    return !audit.isDone;
+  }
+
+  /** With the audit "full", such a write ends the node. */
+  #auditWhole(): void {
+    if (this.options.audit !== "full") return;
+    const audit = this.heap.audit!;
+    audit.everything();
+    for (const write of audit.takeFound()) throw this.heap.untrackedWriteError(write);
+  }
 
   #housekeeping(): void {
     if (this.clock.now < this.#nextHousekeeping) return;
@@ -626,12 +630,8 @@ export class Kernel {
     });
   }
 
-  #setAlarm(): void {
-    let at = Math.min(
-      this.#waitsForDisk ? Infinity : this.queue.nextDueAt,
-      this.peers.nextTickAt(),
-      this.#answers.nextTryAt,
-    );
+  #setAlarm(tickAt: number): void {
+    let at = this.#waitsForDisk ? tickAt : Math.min(tickAt, this.queue.nextDueAt);
     // An idle node with nothing to expire is left to sleep.
     if (this.state.keys.size + this.state.sessions.size > 0) at = Math.min(at, this.#nextHousekeeping);
     if (at === Infinity) return;

@@ -12,7 +12,7 @@ import type { Kernel } from "./kernel.ts";
 import type { RunEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
-import type { SystemInput } from "./waiting/turn-queue.ts";
+import type { SystemInput } from "../turn/running/turn-input.ts";
 
 export class StoppedKernel {
   readonly #kernel: Kernel;

@@ -16,7 +16,6 @@ import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
 import type { HostPort } from "../transport/transport.ts";
 import type { Wire } from "../transport/wire.ts";
-import { effectsAbove } from "../turn/effects-above.ts";
 import { watchAbsentPeers } from "./watching/absent-peers.ts";
 import { callsArriveAt } from "./effects/asking-effects.ts";
 import type { CheckedOptions } from "./running/checked-options.ts";
@@ -42,6 +41,7 @@ import { withSettingsNoted } from "./watching/stored-settings.ts";
 import { Tracer } from "./watching/tracer.ts";
 import { TurnStopwatch } from "./watching/turn-stopwatch.ts";
 import { Watchdog } from "./watching/watchdog.ts";
+import { effectsAbove } from "../turn/running/who-waits.ts";
 
 const watchdogAfterReadyMs = 50;
 

@@ -71,7 +71,7 @@ export class StoppedNode {
     const loader = new KernelLoader(kernel);
     log.load(loader);
     loader.finishForInspection();
-    log.getOrCreateAnswers(kernel.state.answers?.files.keys() ?? []);
+    log.demandAnswers(kernel.state.answers?.files.keys() ?? []);
     const stopped = (this.#kernel = new StoppedKernel(kernel, loader));
     this.#executed = () => kernel.executed;
     this.answer = controlHandler({

@@ -1,8 +1,9 @@
 /**
  * The two directions between this node and one peer. Outgoing: numbered messages kept until the peer's acknowledgement
  * (K6), released only when the turn that sent them is durable (K2). Incoming: exactly the next number is accepted (K3, K4),
- * and acknowledged only when the turn that consumed it is durable (K5). All marks only rise (K7).
- * Payloads are opaque. Sessions come and go (session.ts); a channel lasts as long as the incarnations at both ends.
+ * and acknowledged only when the turn that consumed it is durable (K5). Marks only rise (K7), until `reset`
+ * begins the channel again at 1. Payloads are opaque. Sessions come and go (session.ts); a channel lasts as long as the
+ * incarnations at both ends.
  */
 import { assert } from "../base/assert.ts";
 import { Queue } from "../base/queue.ts";
@@ -20,7 +21,7 @@ export const endingIncarnation = "ending";
 
 /** What the inboxes of a node take in memory, each message counted with its overhead. */
 export interface InboxShare {
-  heldBytes: number;
+  usedBytes: number;
 }
 
 /** What a message takes in memory beside its payload. */
@@ -103,21 +104,21 @@ export class Channel {
     if (number !== this.received + 1) return "gap";
     this.received = number;
     this.inbox.push(this.#kept.copy(payload));
-    this.#holdInbox(payload.length + inboxOverheadBytes);
+    this.#count(payload.length + inboxOverheadBytes);
     return "accepted";
   }
 
-  #holdInbox(bytes: number): void {
+  #count(bytes: number): void {
     this.inboxWeightBytes += bytes;
-    this.#inboxes.heldBytes += bytes;
+    this.#inboxes.usedBytes += bytes;
   }
 
   /** The oldest message of the inbox was consumed. */
   consume(): void {
     const payload = this.inbox.shift();
     assert(payload !== undefined, "only a received message is consumed (K3)");
-    this.#holdInbox(-payload.length - inboxOverheadBytes);
-    if (this.inbox.length === 0) this.#kept.rest();
+    this.#count(-payload.length - inboxOverheadBytes);
+    if (this.inbox.length === 0) this.#kept.allReleased();
     this.traces.received.forget(++this.executed);
     assert(this.executed <= this.received, "a channel is consumed in sequence (K4)");
   }
@@ -172,7 +173,7 @@ export class Channel {
     this.traces.sent.clear();
     this.traces.received.clear();
     this.#beginnings++;
-    this.#holdInbox(-this.inboxWeightBytes);
+    this.#count(-this.inboxWeightBytes);
     this.received = this.executed = this.consumed = this.transmitted = 0;
     this.incarnation = incarnation;
   }

@@ -81,22 +81,18 @@ export function judgeGreeting(hello: Hello, channel: Channel, { self, ended }: A
     throw rolledBack(
       knownIncarnation === ""
         ? `${node} does not know this node, with which it has exchanged messages: its data are older than that`
-        : `${node} knows this node by another life than the one in which they have exchanged messages: the data of one of the two are older than that`,
+        : `${node} has exchanged messages with this node, but knows it with other data: one of the two has started from an older copy of its data`,
     );
   }
   if (ended.includes(incarnation))
-    throw rolledBack(
-      `${node} comes back in a life that has ended, for it had begun a new one since: these are older data, or a copy of them`,
-    );
+    throw rolledBack(`${node} is back with data that it has replaced since: these are older data, or a copy of them`);
   if (knowsUs && (hello.received > 0 || hello.acknowledged > 0))
     throw rolledBack(
       `${node} has exchanged messages with this node, which knows nothing of it: this node's data are older than that`,
     );
   if (channel.incarnation === "") return "meet";
   if (!knowsUs && knownIncarnation !== "" && spoken)
-    throw rolledBack(
-      `${node} knows this node by another life than the one in which they have exchanged messages: its data are older than that`,
-    );
+    throw rolledBack(`${node} knows this node only from before they exchanged messages: its data are older than that`);
   return "begin anew";
 }
 

@@ -20,7 +20,6 @@ export class MessageTraces {
     return this.#byNumber.size === 0 ? undefined : this.#byNumber.get(number);
   }
 
-  /** Forgets all up to this number. */
   forget(upTo: number): void {
     if (this.#byNumber.size === 0) return;
     for (const number of this.#byNumber.keys()) {

@@ -17,7 +17,7 @@ export interface OutboxLimits {
 export class OutboxWatch {
   readonly limits: OutboxLimits;
   /** The memory that all outboxes take. */
-  heldBytes = 0;
+  usedBytes = 0;
   /** Outboxes above `softBytes`: requests from outside cannot add to them. */
   readonly crowded = new Set<Outbox>();
   /** Outboxes that have more in memory than they should. */
@@ -26,6 +26,8 @@ export class OutboxWatch {
   readonly wanting = new Set<Outbox>();
   /** Blocks that no outbox needs any more. */
   dropped: number[] = [];
+  /** Set with each new entry above. The kernel clears it when it has nothing left to do about them. */
+  hasWork = false;
 
   constructor(limits: OutboxLimits) {
     this.limits = limits;
@@ -35,10 +37,20 @@ export class OutboxWatch {
     return this.limits.softBytes;
   }
 
-  /** What one outbox may hold in memory at the moment. */
+  /** What one outbox may keep in memory at the moment. */
   get memoryLimitBytes(): number {
     const { memoryBytes, nodeMemoryBytes, spareBytes } = this.limits;
-    return this.heldBytes > nodeMemoryBytes ? spareBytes : memoryBytes;
+    return this.usedBytes > nodeMemoryBytes ? spareBytes : memoryBytes;
+  }
+
+  enter(outbox: Outbox, among: "crowded" | "overfull" | "wanting"): void {
+    this[among].add(outbox);
+    this.hasWork = true;
+  }
+
+  drop(block: number): void {
+    this.dropped.push(block);
+    this.hasWork = true;
   }
 
   takeDropped(): readonly number[] {

@@ -70,10 +70,10 @@ export class Outbox {
     this.sent++;
     this.#memory.push(this.#kept.keep(payload));
     this.#payloadBytes += payload.length;
-    this.#hold(payload.length + memoryOverheadBytes);
+    this.#count(payload.length + memoryOverheadBytes);
     const watch = this.#watch;
-    if (this.weightBytes > watch.softBytes) watch.crowded.add(this);
-    if (this.memoryBytes > watch.memoryLimitBytes) watch.overfull.add(this);
+    if (this.weightBytes > watch.softBytes) watch.enter(this, "crowded");
+    if (this.memoryBytes > watch.memoryLimitBytes) watch.enter(this, "overfull");
     return this.sent;
   }
 
@@ -118,7 +118,7 @@ export class Outbox {
     if (this.#loaded.has(stored.block) || this.#awaited.has(stored.block)) return;
     this.#awaited.add(stored.block);
     this.#wanted.push(stored);
-    this.#watch.wanting.add(this);
+    this.#watch.enter(this, "wanting");
   }
 
   /** The blocks to be read now. */
@@ -167,8 +167,8 @@ export class Outbox {
   #shiftMemory(): void {
     const payload = this.#memory.shift()!;
     this.#payloadBytes -= payload.length;
-    this.#hold(-payload.length - memoryOverheadBytes);
-    if (this.#memory.length === 0) this.#kept.rest();
+    this.#count(-payload.length - memoryOverheadBytes);
+    if (this.#memory.length === 0) this.#kept.allReleased();
   }
 
   #dropOldest({ block, payloadBytes }: StoredBlock): void {
@@ -176,12 +176,12 @@ export class Outbox {
     this.#payloadBytes -= payloadBytes;
     if (this.#reading?.stored.block === block) this.#reading = undefined;
     this.#loaded.delete(block);
-    this.#watch.dropped.push(block);
+    this.#watch.drop(block);
   }
 
-  #hold(bytes: number): void {
+  #count(bytes: number): void {
     this.memoryBytes += bytes;
-    this.#watch.heldBytes += bytes;
+    this.#watch.usedBytes += bytes;
   }
 
   // ---- from memory into blocks
@@ -219,7 +219,7 @@ export class Outbox {
     let payloadBytes = 0;
     for (let number = this.#before + 1; number <= last; number++) {
       const payload = this.#memory.shift()!;
-      this.#hold(-payload.length - memoryOverheadBytes);
+      this.#count(-payload.length - memoryOverheadBytes);
       payloadBytes += payload.length;
     }
     this.#storedUpTo = last;
@@ -237,7 +237,7 @@ export class Outbox {
       this.sent = this.released = this.#storedUpTo = stored.last;
     }
     for (const payload of payloads) this.restoreSent(payload);
-    if (this.weightBytes > this.#watch.softBytes) this.#watch.crowded.add(this);
+    if (this.weightBytes > this.#watch.softBytes) this.#watch.enter(this, "crowded");
   }
 
   restoreSent(payload: Uint8Array): void {
@@ -282,8 +282,8 @@ export class Outbox {
   reset(): void {
     this.unload();
     this.#memory.clear();
-    this.#hold(-this.memoryBytes);
-    for (const { block } of this.#blocks) this.#watch.dropped.push(block);
+    this.#count(-this.memoryBytes);
+    for (const { block } of this.#blocks) this.#watch.drop(block);
     this.#blocks.length = 0;
     this.#writing = undefined;
     this.#payloadBytes = this.#storedUpTo = 0;

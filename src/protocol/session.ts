@@ -31,9 +31,7 @@ export class Session {
   channel: Channel | undefined;
   /** The peer's name, as far as this side can tell: this side dialled it, or the other side gave it and may use it. */
   peer: string | undefined;
-  /** The peer's last greeting. */
   peerGreeting: Hello | undefined;
-  /** This side's last greeting. */
   ownGreeting: Hello | undefined;
   readonly output = new Writer(512);
   /** The next message to transmit on this connection. */

@@ -8,10 +8,12 @@ export function classOfService(service: object): ServiceClass {
   return (Object.getPrototypeOf(service) as { readonly constructor: unknown }).constructor as ServiceClass;
 }
 
+export type Handler = (...args: unknown[]) => unknown;
+
 /** Undefined if the service has no such method. */
-export function methodOf(service: object, name: string): ((...args: unknown[]) => unknown) | undefined {
+export function methodOf(service: object, name: string): Handler | undefined {
   let found = (service as Record<string, unknown>)[name];
   if (typeof found !== "function" && Object.hasOwn(service, name))
     found = Reflect.get(Object.getPrototypeOf(service) as object, name, service);
-  return typeof found === "function" ? (found as (...args: unknown[]) => unknown) : undefined;
+  return typeof found === "function" ? (found as Handler) : undefined;
 }

@@ -38,13 +38,14 @@ import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import type { TimerState, NodeState, RequestMessage } from "./state/node-state.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { publicError } from "./state/payload.ts";
-import { postponeFunctions } from "./postponed-functions.ts";
 import { endObsoleteEffects } from "./failures/obsolete-effects.ts";
 import { refusedLetter } from "./failures/refused-letters.ts";
-import { ActiveTurn, activeTurn, type TurnClock, type TurnHost, type TurnPorts } from "./running/active-turn.ts";
+import { ActiveTurn, activeTurn, type TurnHost } from "./running/active-turn.ts";
 import { findService } from "./state/service-table.ts";
 import type { TurnOutputs } from "./running/turn-outputs.ts";
 import { WaitingReplies } from "./running/waiting-replies.ts";
+import type { TurnClock, TurnPorts } from "./running/turn-ports.ts";
+import { postponeFunctions } from "./returned-work.ts";
 
 export type TurnResult =
   /**
@@ -299,7 +300,7 @@ export class TurnExecutor {
    * nothing has changed.
    */
   birth(root: NodeState, writer: Writer, clock: TurnClock): TurnResult {
-    return this.#life(root, writer, clock, (turn) => {
+    return this.#startTurn(root, writer, clock, (turn) => {
       this.#heap.plant(root);
       runBirth(turn, this.#app);
     });
@@ -310,7 +311,7 @@ export class TurnExecutor {
    * rose, then calls `restarted()`.
    */
   restart(writer: Writer, clock: TurnClock, work: RestartWork): TurnResult {
-    return this.#life(this.state, writer, clock, (turn) => runRestart(turn, this.#app, work));
+    return this.#startTurn(this.state, writer, clock, (turn) => runRestart(turn, this.#app, work));
   }
 
   /** Runs functions that are ready, and aspects for what these changed, until there is nothing left to do. */
@@ -325,7 +326,7 @@ export class TurnExecutor {
     turn.work.demandCaught();
   }
 
-  #life(state: NodeState, writer: Writer, clock: TurnClock, run: (turn: ActiveTurn) => void): TurnResult {
+  #startTurn(state: NodeState, writer: Writer, clock: TurnClock, run: (turn: ActiveTurn) => void): TurnResult {
     const turn = this.#begin(state, { kind: "birth" }, clock);
     try {
       run(turn);

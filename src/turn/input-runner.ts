@@ -12,14 +12,14 @@ import { touch, whileReading } from "../heap/changes/barrier.ts";
 import type { Heap } from "../heap/heap.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
 import { ownCopy } from "../heap/own-copy.ts";
-import { classOfService } from "../service/service-class.ts";
-import type { ActiveTurn, TurnPorts } from "./running/active-turn.ts";
+import { classOfService, type Handler } from "../service/service-class.ts";
+import type { ActiveTurn } from "./running/active-turn.ts";
 import { PutOff } from "./running/async-turn.ts";
 import { callHandler, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
 import { findMethod } from "./running/continuation.ts";
-import { dispatch, isUnknown, type Dispatch, type Handler } from "./running/dispatch.ts";
-import { holdGroup } from "./running/exclusive.ts";
+import { dispatch, isUnknown, type Dispatch } from "./running/dispatch.ts";
+import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keyed-services.ts";
 import {
@@ -29,12 +29,14 @@ import {
   ReplyState,
   TimerState,
   type RequestMessage,
+  type Origin,
 } from "./state/node-state.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
-import { outcomeOf, serviceName, type Origin, type TurnInput } from "./running/turn-input.ts";
+import { outcomeOf, serviceName, type TurnInput, requestOf } from "./running/turn-input.ts";
 import type { WaitingReplies } from "./running/waiting-replies.ts";
+import type { TurnPorts } from "./running/turn-ports.ts";
 
 /** What becomes of a failure (held-calls.ts). */
 interface FailureRules {
@@ -70,28 +72,33 @@ export class InputRunner {
    * handler.
    */
   run(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
-    if (input.kind === "system") {
-      input.run();
-      return undefined;
-    }
-    if (input.kind === "unusable") return undefined;
-    if (input.kind === "timer") {
-      const timer = turn.state.timers.get(input.id);
-      assert(timer instanceof TimerState, "a timer that fires is in its table");
-      consume(turn, input, settledCall);
-      return this.#fire(turn, timer);
-    }
-    if (
-      input.kind === "request" ||
-      input.kind === "deferred" ||
-      (input.kind === "local" && "request" in this.#local(turn, input.id))
-    ) {
-      if (input.kind === "request") {
+    switch (input.kind) {
+      case "request":
         turn.accepts = input.accepts;
         turn.mustRead = input.mustRead === true;
+        return this.#request(turn, consume(turn, input, settledCall)!, false);
+      case "deferred":
+        return this.#request(turn, consume(turn, input, settledCall)!, true);
+      case "local":
+        if (requestOf(input, turn.state) === undefined) return this.#settle(turn, input, settledCall);
+        return this.#request(turn, consume(turn, input, settledCall)!, false);
+      case "outcome":
+      case "effect":
+        return this.#settle(turn, input, settledCall);
+      case "timer": {
+        const timer = turn.state.timers.get(input.id);
+        assert(timer instanceof TimerState, "a timer that fires is in its table");
+        consume(turn, input, settledCall);
+        return this.#fire(turn, timer);
       }
-      return this.#request(turn, consume(turn, input, settledCall)!, input.kind === "deferred");
+      case "system":
+        return void input.run();
+      case "unusable":
+        return undefined;
     }
+  }
+
+  #settle(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
     // The input keeps the outcome of an effect for the case that this turn fails, after it has changed what it got.
     const outcome = input.kind === "effect" ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
     const reply = this.#replies.to(settledCall);
@@ -102,12 +109,6 @@ export class InputRunner {
     const isKept = !holds && failed !== undefined && input.kind === "effect" && input.isDeadly === true;
     if (isKept) keepFailedEffect(turn, failed, outcome.error!);
     return this.#outcome(turn, reply, outcome, isKept ? undefined : failed, holds);
-  }
-
-  #local({ state }: ActiveTurn, id: number): object {
-    const message = state.local.get(id);
-    assert(message !== undefined, "a queued message to itself is in its table");
-    return message;
   }
 
   #request(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean): Rejection | MaceKenError | undefined {
@@ -144,7 +145,7 @@ export class InputRunner {
       if (this.#ports.drains === true && request.origin.kind !== "local") return this.#putOff(request);
       const call = this.#suspend(turn, result.value, request.origin, what, request.args);
       if (!(call instanceof SuspendedCall)) return call;
-      holdGroup(turn, classOfService(service), request.service, request.method, call);
+      lockGroup(turn, classOfService(service), request.service, request.method, call);
     } else {
       const isPart = result.value instanceof ReplyState && !this.#onlyPassesOn(turn, result.value, dirtyCount);
       this.#answer(turn, request.origin, result.value, what, isPart);

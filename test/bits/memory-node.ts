@@ -6,7 +6,7 @@ import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { KernelLoader, KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { openDataDirectory } from "#maceken/log/disk/data-directory.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
 import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
@@ -18,6 +18,7 @@ import { encodeArguments, requestPayload } from "#maceken/turn/state/payload.js"
 import { everything } from "../fixtures/everything-app.ts";
 import { exactText } from "../lib/exact.ts";
 import { written } from "../lib/written.ts";
+import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 export const directory = "/node";
 

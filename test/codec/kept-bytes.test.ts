@@ -17,7 +17,7 @@ test("copies stay as they were made, whatever becomes of the source and of each 
       source.fill(0).set(expected, 3);
       copies.push({ copy: kept.copy(source, 3, 3 + length), expected });
     }
-    if (round % 7 === 0) kept.rest();
+    if (round % 7 === 0) kept.allReleased();
   }
   source.fill(0xff);
   for (const { copy, expected } of copies) assert.deepEqual(copy, expected);
@@ -37,6 +37,6 @@ test("an empty queue holds a kilobyte at most", () => {
   const kept = new KeptBytes();
   const sizes = Array.from({ length: 1000 }, () => kept.copy(filled(100, 0)).buffer.byteLength);
   assert.ok(Math.max(...sizes) > 16_000, "many share long pieces");
-  kept.rest();
+  kept.allReleased();
   assert.ok(kept.copy(filled(100, 0)).buffer.byteLength <= 1024);
 });

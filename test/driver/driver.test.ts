@@ -38,7 +38,7 @@ function wanting(
         inputs.push(input);
         return [];
       },
-      join(request: ExternalRequest) {
+      addRequest(request: ExternalRequest) {
         inputs.push(request);
         joined.count++;
       },

@@ -180,7 +180,10 @@ describe("put back by hand", () => {
       goBack(both, b, lost);
       assert.ok(quarantined(a, b), "the machine that was given up came back");
       if (dialler === "b")
-        assert.match(a.node.notes.map(({ message }) => message).join("\n"), /b comes back in a life that has ended/);
+        assert.match(
+          a.node.notes.map(({ message }) => message).join("\n"),
+          /b is back with data that it has replaced since/,
+        );
       goBack(both, b, second);
       assert.deepEqual(codesOf(a), [], "who did not change is known again");
       flows(both, "third");

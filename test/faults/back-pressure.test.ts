@@ -35,7 +35,7 @@ describe("back-pressure", () => {
     let paused = 0;
     test.world.afterStep = (node) => {
       if (node.name !== "b") return;
-      highest = Math.max(highest, node.kernel!.channels.inboxes.heldBytes);
+      highest = Math.max(highest, node.kernel!.channels.inboxes.usedBytes);
       paused = Math.max(paused, node.paused.size);
     };
     a.call("talker.tell", ["b", 500, 10_000]);
@@ -46,7 +46,7 @@ describe("back-pressure", () => {
       highest > limits.inboxMemoryBytes && highest < limits.inboxMemoryBytes + readBytes,
       `${highest} bytes in the inbox`,
     );
-    assert.equal(b.kernel.channels.inboxes.heldBytes, 0);
+    assert.equal(b.kernel.channels.inboxes.usedBytes, 0);
     assert.equal(b.node.paused.size, 0);
   });
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { effect } from "#maceken/index.js";
-import { runOf } from "#maceken/kernel/waiting/input-names.js";
+import { runOf } from "#maceken/kernel/contract/crash-note.js";
 import { effectReports } from "#maceken/observe/state/effects.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { simulate } from "#maceken/sim/sim.js";

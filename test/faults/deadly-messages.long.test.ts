@@ -241,7 +241,7 @@ for (const key of ["a key", undefined]) {
 }
 
 test("F17: a request that comes late each time is found, because more inputs are written down after each unclean stop", () => {
-  const { test, b, died } = pair({ limits: { guardedInputs: 10 } });
+  const { test, b, died } = pair({ limits: { watchedInputs: 10 } });
   let answer: Outcome<unknown> | undefined;
   for (let asked = 0; asked < 40 && answer === undefined; asked++) {
     for (let i = 0; i < 110; i++) b.ask("tool.fine", ["x"]);
@@ -256,7 +256,7 @@ test("F17: a request that comes late each time is found, because more inputs are
 });
 
 test("F17: a process that has run for a minute is no part of a crash loop: the next one writes as little down as after a first stop", () => {
-  const { test, b, died } = pair({ limits: { guardedInputs: 10 } });
+  const { test, b, died } = pair({ limits: { watchedInputs: 10 } });
   isDeadly = false;
   const kill = (): void => {
     test.world.crash(b.node, "all");
@@ -296,7 +296,7 @@ test("F17: after a stop in order nothing is written down; after any other only f
     assert.equal(write.mock.callCount() > 20, !inOrder);
     test.pass(longRunMs);
     b.value("tool.fine", "later");
-    assert.equal(b.kernel.guard, undefined);
+    assert.equal(b.kernel.filter, undefined);
   }
 });
 

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
 import { hubApp, HubNode, nameOf, usedBytes, type Hub } from "../lib/hub.ts";
 import { TestWorld } from "../lib/test-world.ts";
+import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 describe("ten thousand peers", () => {
   it("F33: with one message each: at most 4 KB are kept of a peer, and idle connections close", () => {

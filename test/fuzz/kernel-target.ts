@@ -8,7 +8,7 @@ import { app, ref, Rejection, Service, type Messages, type Outcome, type Ref } f
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { KernelLoader, KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { Reader } from "#maceken/codec/reader.js";
 import type { Channel } from "#maceken/protocol/channel.js";
 import { readHello } from "#maceken/protocol/frame.js";
@@ -18,6 +18,7 @@ import { Conversation } from "./conversation.ts";
 import { verdictOn } from "./frame-oracle.ts";
 import { disordered, mutated, randomBytes } from "./mutations.ts";
 import type { FuzzTarget, Tally } from "./target.ts";
+import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 const slots = 16;
 const recoverEvery = 10_000;

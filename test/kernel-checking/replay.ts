@@ -9,12 +9,12 @@ import { Heap } from "#maceken/heap/heap.js";
 import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/state/node-state.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import type { Outcome } from "#maceken/base/rejection.js";
-import type { TurnClock } from "#maceken/turn/running/active-turn.js";
 import { TurnExecutor, type ParkOptions, type TurnResult } from "#maceken/turn/executor.js";
 import { stepAside, type StepAside } from "#maceken/kernel/waiting/retry-lanes.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import type { TurnInput } from "#maceken/turn/running/turn-input.js";
 import { stateText } from "./state-text.ts";
+import type { TurnClock } from "#maceken/turn/running/turn-ports.js";
 
 /** The input as it was before its turn ran, for another state. */
 export type Planned = (state: NodeState) => TurnInput;

@@ -47,7 +47,7 @@ export function stormScenario(seed: number): Scenario {
     turnsPerStep: below(3) === 0 ? 3 : 1,
     ...(few ? { outboxMemoryBytes: 900, nodeOutboxMemoryBytes: 4_000, outboxSpareBytes: 100 } : {}),
     ...(below(4) === 0 ? { inboxMemoryBytes: 600, inboxSpareBytes: 300, nodeInboxMemoryBytes: 1_500 } : {}),
-    guardedInputs: below(3) * 3,
+    watchedInputs: below(3) * 3,
   };
   const nodes: NodeScript[] = mesh(names, { limits }).map((node) => ({
     ...node,

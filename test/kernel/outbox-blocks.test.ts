@@ -85,7 +85,7 @@ function randomWorld(seed: number): { written: number; read: number } {
   const { outbox } = a.kernel!.channels.get("b")!;
   assert.ok(world.run(2_000));
   assert.deepEqual(
-    [outbox.length, outbox.payloadBytes, outbox.memoryBytes, a.kernel!.outboxes.heldBytes],
+    [outbox.length, outbox.payloadBytes, outbox.memoryBytes, a.kernel!.outboxes.usedBytes],
     [0, 0, 0, 0],
     `seed ${seed}: nothing is left`,
   );

@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { RecordNames } from "#maceken/kernel/records/record-names.js";
-import { readRecord } from "#maceken/kernel/records/record.js";
+import { readRecord, RecordNames } from "#maceken/kernel/records/record.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Counter } from "../lib/services.ts";
 

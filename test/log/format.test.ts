@@ -7,8 +7,7 @@ import { test } from "node:test";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { RecordNames } from "#maceken/kernel/records/record-names.js";
-import { beginRecord, endRecord, readRecord, recordFormat } from "#maceken/kernel/records/record.js";
+import { beginRecord, endRecord, readRecord, recordFormat, RecordNames } from "#maceken/kernel/records/record.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, TestNode } from "./harness.ts";
 

@@ -24,7 +24,7 @@ function channelOf({ knows, received = 0, acknowledged = 0, sent = acknowledged 
   const channel = new Channel(
     "b",
     new OutboxWatch({ softBytes: 1e9, memoryBytes: 1e9, nodeMemoryBytes: 1e9, spareBytes: 1e9 }),
-    { heldBytes: 0 },
+    { usedBytes: 0 },
   );
   channel.restore({
     incarnation: knows,
@@ -101,7 +101,7 @@ describe("who knows whom", () => {
       "they talked, and b knows another incarnation of a",
       { self: "a2", knows: "b", acknowledged: 1 },
       { self: "b", knows: "a", received: 5 },
-      /data of one of the two are older/,
+      /one of the two has started from an older copy/,
     ],
     [
       "both know each other",
@@ -127,7 +127,7 @@ describe("who knows whom", () => {
       "b comes back in an incarnation that has ended",
       { self: "a", knows: "b2", ended: ["b"], received: 2 },
       { self: "b", knows: "a", received: 3 },
-      /a life that has ended/,
+      /data that it has replaced since/,
     ],
     [
       "a is of before b's new incarnation, in which they have talked",

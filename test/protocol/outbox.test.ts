@@ -127,7 +127,7 @@ function randomOperations(seed: number): void {
       inMemory.reduce((sum, { length }) => sum + length + 128, 0),
       `${what}: memory's account`,
     );
-    assert.equal(watch.heldBytes, outbox.memoryBytes, what);
+    assert.equal(watch.usedBytes, outbox.memoryBytes, what);
     const total = (from: number): number => all.slice(from).reduce((sum, { length }) => sum + length, 0);
     const least = total(outbox.acknowledged);
     assert.ok(

@@ -3,7 +3,7 @@
  * what a process has written outlives it. Only a process that follows an unclean stop writes anything.
  */
 
-/** `input` names one input or effect (input-names.ts); `handler` is what runs, for people. */
+/** `input` names one input or effect, in one line; `handler` is what runs, for people. */
 export interface Attempt {
   readonly input: string;
   readonly handler: string;
@@ -29,4 +29,9 @@ export interface CrashNote {
 /** Whether a process writes down what it runs. `uncleanStops`: how many there were in a row before it. */
 export function isWorthwhile({ isSlow = false }: CrashNote, uncleanStops: number): boolean {
   return uncleanStops > (isSlow ? 1 : 0);
+}
+
+/** The effect itself, which runs outside of turns. */
+export function runOf({ key, name }: { readonly key: string; readonly name: string }): Attempt {
+  return { input: `run of effect ${key}`, handler: `the effect ${name}` };
 }

@@ -1,7 +1,7 @@
 /**
- * The effects that a kernel asks its driver to perform. Each may be performed at once, in list order: anything that has
- * to wait for durability has already waited in the kernel (K2). The bytes of `append` are a view that is valid until
- * the next step.
+ * The effects that a kernel asks its driver to perform, in list order. None waits for durability any more (K2). If another
+ * process can take the log, `answer` and `dial` still wait for the lease. The bytes of `append` are a view that is valid
+ * until the next step.
  */
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";

@@ -1,5 +1,6 @@
 /**
- * All inputs of a kernel. Each one comes with the time (kernel-clock.ts), and the driver adds nothing else.
+ * All inputs of `Kernel.step`. Each one comes with the time (kernel-clock.ts). Beside them, a driver calls `addRequest`,
+ * `end` and `continueAfterEnd`. What a turn consumes is another thing, a TurnInput.
  */
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { MaceKenError } from "../../base/error.ts";

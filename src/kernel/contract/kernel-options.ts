@@ -5,7 +5,7 @@
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
-import type { TurnTracer, TurnWatch } from "../../turn/running/active-turn.ts";
+import type { TurnTracer, TurnWatch } from "../../turn/running/turn-ports.ts";
 
 export interface KernelOptions {
   readonly name: string;
@@ -103,7 +103,7 @@ export interface KernelLimits {
   /** How many times an input may end the process before it is parked. */
   readonly deathsBeforeParked: number;
   /** How many inputs are written down after an unclean stop, before they run (deadly-inputs.ts). */
-  readonly guardedInputs: number;
+  readonly watchedInputs: number;
   /**
    * Limit for the messages that wait for one peer. Above half of it, requests from outside cannot send to the peer;
    * above all of it, nothing can.
@@ -117,8 +117,8 @@ export interface KernelLimits {
   readonly nodeOutboxMemoryBytes: number;
   readonly outboxSpareBytes: number;
   /**
-   * The constant interval between dials to a peer that cannot be reached: one that is back must not wait for a back-off
-   * that grew.
+   * The interval between dials to a peer that cannot be reached, unless many are away (dialling.ts). It does not grow with
+   * time: a peer that is back must not wait for a back-off.
    */
   readonly redialDelayMs: number;
   /** A connection without traffic for this long is closed, if each side can dial the other. */
@@ -151,7 +151,7 @@ export const defaultLimits: KernelLimits = {
   maxDeadLetterBytes: 256 * 1024 * 1024,
   maxMessageBytes: 16 * 1024 * 1024,
   deathsBeforeParked: 5,
-  guardedInputs: 10_000,
+  watchedInputs: 10_000,
   outboxQuotaBytes: 1024 * 1024 * 1024,
   outboxMemoryBytes: 8 * 1024 * 1024,
   nodeOutboxMemoryBytes: 64 * 1024 * 1024,

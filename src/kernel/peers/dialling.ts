@@ -1,7 +1,7 @@
 /**
- * Decides when to dial which peer: again at a constant interval while it cannot be reached, more slowly after a
- * refusal, and not at all while both sides rest because neither has anything to say. The rate of all dials together is
- * limited, however many peers are away. Opens no connections: the driver does.
+ * Decides when to dial which peer. One that cannot be reached is dialled every 25 ms, or every 2 ms for each peer that is
+ * away if that is longer; more slowly after a refusal; and not at all while both sides rest because neither has anything
+ * to say. Opens no connections: the driver does.
  */
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits, Names, Peering } from "../contract/kernel-options.ts";

@@ -37,7 +37,7 @@ export class InboxPressure {
 
   #limitBytes(): number {
     const { inboxMemoryBytes, nodeInboxMemoryBytes, inboxSpareBytes } = this.#limits;
-    return this.#share.heldBytes > nodeInboxMemoryBytes ? inboxSpareBytes : inboxMemoryBytes;
+    return this.#share.usedBytes > nodeInboxMemoryBytes ? inboxSpareBytes : inboxMemoryBytes;
   }
 
   isPaused(session: Session): boolean {

@@ -31,10 +31,10 @@ export interface IntroductionPorts {
 }
 
 /**
- * "wait": this node has told the peer something that it did not know, and the peer will greet again. "hold": this node
+ * "wait": this node has told the peer something that it did not know, and the peer will greet again. "postpone": this node
  * is learning something about the peer; once that is durable, the same greeting is judged again.
  */
-export type GreetingAnswer = "open" | "close" | "wait" | "hold";
+export type GreetingAnswer = "open" | "close" | "wait" | "postpone";
 
 export class Introductions {
   readonly #kernel: IntroductionPorts;
@@ -80,9 +80,9 @@ export class Introductions {
       throw new MaceKenError("MK_PEER_NAME_TAKEN", `the address of ${peer} is this node's own address`, {
         remedy: "Give --peer the address of the other node.",
       });
-    const holder = channels.byKey(key);
-    if (holder !== undefined && holder.peer !== peer)
-      throw new MaceKenError("MK_PEER_NAME_TAKEN", `the node at the address of ${peer} is ${holder.peer}`, {
+    const owner = channels.byKey(key);
+    if (owner !== undefined && owner.peer !== peer)
+      throw new MaceKenError("MK_PEER_NAME_TAKEN", `the node at the address of ${peer} is ${owner.peer}`, {
         remedy: "Give each peer one name.",
       });
     return checkKey({
@@ -168,10 +168,10 @@ export class Introductions {
   }
 
   /**
-   * Decides what to do with a connection on which the other side has sent the greeting `hello`. `wasHeld`: it did so
+   * Decides what to do with a connection on which the other side has sent the greeting `hello`. `wasPostponed`: it did so
    * some time ago, and the decision had to wait. Throws the reason for which the peer is to be refused.
    */
-  answer(session: Session, hello: Hello, wasHeld: boolean): GreetingAnswer {
+  answer(session: Session, hello: Hello, wasPostponed: boolean): GreetingAnswer {
     const { options, channels, state, restarts } = this.#kernel;
     // The birth turn is not durable yet. The other side will try again in a moment.
     if (this.#kernel.durable === 0) return "close";
@@ -186,19 +186,19 @@ export class Introductions {
     const channel = channels.getOrCreate(peer);
     const verdict = this.#checkKey(session, channel);
     if (verdict === "wait" || restarts.isUnderWay(channel)) return "close";
-    if (!this.isSettled(peer)) return "hold";
-    const judgement = this.#judge(peer, channel, hello, wasHeld);
+    if (!this.isSettled(peer)) return "postpone";
+    const judgement = this.#judge(peer, channel, hello, wasPostponed);
     if (judgement === "doubt") return "close";
     if (judgement === "meet") {
       this.#learn(peer, `meet ${peer}`, () => {
         if (verdict === "pin") this.#pin(peer, session.key);
         this.#kernel.restarts.learnIncarnation(peer, "", hello.incarnation);
       });
-      return "hold";
+      return "postpone";
     }
     if (verdict === "pin") {
       this.#learnKey(peer, session.key);
-      return "hold";
+      return "postpone";
     }
     if (judgement === "open") {
       this.#doubted.delete(peer);
@@ -219,7 +219,7 @@ export class Introductions {
    * A greeting may look older than it is, because something said on another connection was faster. The next greeting
    * was written after that, so the peer is refused only if that one looks old as well.
    */
-  #judge(peer: string, channel: Channel, hello: Hello, wasHeld: boolean): Judgement | "doubt" {
+  #judge(peer: string, channel: Channel, hello: Hello, wasPostponed: boolean): Judgement | "doubt" {
     const { state } = this.#kernel;
     try {
       return judgeGreeting(hello, channel, {
@@ -227,7 +227,7 @@ export class Introductions {
         ended: endedIncarnations(state, peer),
       });
     } catch (error) {
-      if (wasHeld) return "doubt";
+      if (wasPostponed) return "doubt";
       if (this.#doubted.has(peer)) throw error;
       this.#doubted.add(peer);
       return "doubt";

@@ -2,11 +2,11 @@
  * Moves messages that wait for peers between memory and blocks outside of it. While an outbox holds more than its share
  * of memory, this asks the driver to write blocks; when a session wants to send messages from a block, it asks for the
  * block to be read. Only the timing is decided here: the outboxes keep track of the messages (K6), and the driver
- * stores the blocks.
+ * stores the blocks. Also tells the operator of outboxes that are nearly full.
  */
 import type { Outbox } from "../../protocol/outbox.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
-import type { KernelEffect } from "../contract/kernel-effect.ts";
+import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 
 /** How long to wait after a block could not be written: there may be room again. */
 const retryMs = 1000;
@@ -24,6 +24,8 @@ export class OutboxStorage {
   readonly #now: () => number;
   readonly #writing = new Map<number, Outbox>();
   readonly #reading = new Map<number, Outbox>();
+  /** Outboxes that were reported as too full. */
+  readonly #full = new Set<Outbox>();
   #notBefore = -Infinity;
 
   constructor(watch: OutboxWatch, emit: (effect: KernelEffect) => void, now: () => number) {
@@ -32,15 +34,47 @@ export class OutboxStorage {
     this.#now = now;
   }
 
-  /** Called at the end of a step. */
+  /** Called at the end of a step, while the outboxes have work. */
   flush(): void {
     const { overfull, wanting } = this.#watch;
     if (overfull.size > 0 && this.#now() >= this.#notBefore) for (const outbox of overfull) this.#relieve(outbox);
-    if (wanting.size > 0) {
-      for (const outbox of wanting) this.#read(outbox);
-      wanting.clear();
-    }
+    for (const outbox of wanting) this.#read(outbox);
+    wanting.clear();
     for (const block of this.#watch.takeDropped()) this.#emit({ kind: "dropBlock", block });
+    this.#noteCrowded();
+    this.#watch.hasWork = overfull.size + this.#full.size > 0;
+  }
+
+  /**
+   * Reports when an outbox becomes too full, and when it has drained to half of that again. Requests that would send to
+   * its peer are refused when they run.
+   */
+  #noteCrowded(): void {
+    const { crowded, softBytes } = this.#watch;
+    for (const outbox of crowded) {
+      if (this.#full.has(outbox)) continue;
+      this.#full.add(outbox);
+      const { peer, length, payloadBytes } = outbox;
+      this.#note({
+        level: "warn",
+        code: "MK_OUTBOX_FULL",
+        message: `requests from clients that send to ${peer} are refused: it has not acknowledged ${length} messages of ${payloadBytes} bytes, more than half of its quota`,
+        fields: { peer },
+      });
+    }
+    for (const outbox of this.#full) {
+      if (outbox.weightBytes > softBytes / 2) continue;
+      this.#full.delete(outbox);
+      this.#note({
+        level: "info",
+        message: `requests from clients that send to ${outbox.peer} are accepted again: it has caught up`,
+        fields: { peer: outbox.peer },
+      });
+    }
+  }
+
+  #note(note: Note): void {
+    this.#emit({ kind: "note", note });
   }
 
   /**
@@ -75,7 +109,7 @@ export class OutboxStorage {
     const outbox = this.#writing.get(block);
     this.#writing.delete(block);
     if (!isKept) this.#notBefore = this.#now() + retryMs;
-    if (outbox?.wrote(block, isKept) !== true && isKept) this.#watch.dropped.push(block);
+    if (outbox?.wrote(block, isKept) !== true && isKept) this.#watch.drop(block);
   }
 
   #read(outbox: Outbox): void {

@@ -49,6 +49,8 @@ export type Reach =
   | { readonly state: "unreachable"; readonly sinceMs: number; readonly reason: string };
 
 export class Peers {
+  /** Whether there is a connection. Without one, `flush` and `becameDurable` have nothing to do. */
+  hasWork = false;
   readonly #kernel: PeerPorts;
   readonly #emit: (effect: KernelEffect) => void;
   readonly #sessions = new Map<number, Session>();
@@ -59,7 +61,7 @@ export class Peers {
    * Sessions whose greeting has to wait while something is being learned about the peer. Once that is durable, the
    * greeting is judged again.
    */
-  readonly #held = new Set<Session>();
+  readonly #postponed = new Set<Session>();
   readonly #refused = new Map<string, string>();
   readonly #warned = new Set<string>();
   readonly #dialling: Dialling;
@@ -90,12 +92,13 @@ export class Peers {
     assert((key === "") === (this.#kernel.options.peering.key === ""), "all connections prove a key, or none does");
     const session = new Session(connection, dialled, key, this.#now, fateAt);
     this.#sessions.set(connection, session);
+    this.hasWork = true;
     this.#watched.add(session);
     if (dialled === undefined) return;
     if (this.#open.has(dialled)) return this.#close(session);
     const channel = this.#kernel.channels.get(dialled);
     if (channel !== undefined && this.#kernel.restarts.isUnderWay(channel)) return this.#close(session);
-    this.#guarded(session, () => {
+    this.#orRefuse(session, () => {
       if (!this.#introductions.mayGreet(session, dialled)) return this.#close(session);
       this.#introductions.greet(session);
       this.#touched.add(session);
@@ -124,7 +127,7 @@ export class Peers {
   #forget(session: Session): void {
     this.#sessions.delete(session.connection);
     this.#touched.delete(session);
-    this.#held.delete(session);
+    this.#postponed.delete(session);
     this.#watched.delete(session);
     this.#mayRest.delete(session);
     this.#pressure.closed(session);
@@ -157,7 +160,7 @@ export class Peers {
     }
   }
 
-  #guarded(session: Session, action: () => void): void {
+  #orRefuse(session: Session, action: () => void): void {
     try {
       action();
     } catch (error) {
@@ -304,17 +307,17 @@ export class Peers {
 
   /** Called when more turns are durable: a greeting may have waited for one of them. */
   becameDurable(): void {
-    for (const session of this.#held) {
+    for (const session of this.#postponed) {
       if (!this.#introductions.isSettled(session.peer!)) continue;
-      this.#held.delete(session);
-      this.#guarded(session, () => this.#welcome(session, session.peerGreeting!, true));
+      this.#postponed.delete(session);
+      this.#orRefuse(session, () => this.#welcome(session, session.peerGreeting!, true));
     }
   }
 
-  #welcome(session: Session, hello: Hello, wasHeld: boolean): void {
-    const answer = this.#introductions.answer(session, hello, wasHeld);
+  #welcome(session: Session, hello: Hello, wasPostponed: boolean): void {
+    const answer = this.#introductions.answer(session, hello, wasPostponed);
     if (answer === "close") return this.#close(session);
-    if (answer === "hold") return void this.#held.add(session);
+    if (answer === "postpone") return void this.#postponed.add(session);
     this.#touched.add(session);
     if (answer === "wait") return;
     const channel = this.#kernel.channels.getOrCreate(session.peer!);
@@ -405,11 +408,17 @@ export class Peers {
     this.#touched.add(session);
   }
 
-  /** Called at the end of a step: one write for each session that has something to send. */
-  flush(): void {
+  /**
+   * Called at the end of a step: one write for each session that has something to send. Returns when the next tick is
+   * needed.
+   */
+  flush(): number {
     // Clearing an empty set is not free, and most steps have nothing to send.
     if (this.#touched.size > 0) this.#flushTouched();
     if (this.#pressure.size > 0) this.#pressure.flush(this.#now);
+    this.hasWork = this.#sessions.size > 0;
+    if (this.#watched.size > 0 || this.#pressure.size > 0) return this.#now + watchEveryMs;
+    return this.#mayRest.size > 0 ? Math.max(this.#restCheckAt, this.#now + watchEveryMs) : Infinity;
   }
 
   #flushTouched(): void {
@@ -486,12 +495,6 @@ export class Peers {
       session.rest();
       this.#close(session);
     }
-  }
-
-  /** When the next tick is needed. */
-  nextTickAt(): number {
-    if (this.#watched.size > 0 || this.#pressure.size > 0) return this.#now + watchEveryMs;
-    return this.#mayRest.size > 0 ? Math.max(this.#restCheckAt, this.#now + watchEveryMs) : Infinity;
   }
 
   /** A message was sent to a name that nobody configured. It is kept, and the operator is warned once. */

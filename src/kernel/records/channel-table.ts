@@ -12,7 +12,7 @@ export class ChannelTable {
   readonly #byKey = new Map<string, Channel>();
   readonly #byIndex: Channel[] = [];
   readonly #watch: OutboxWatch;
-  readonly inboxes: InboxShare = { heldBytes: 0 };
+  readonly inboxes: InboxShare = { usedBytes: 0 };
   /** Introductions that the next record must carry. */
   #introductions: RecordHead["peers"][number][] = [];
   /** Channels whose acknowledgements go into the next record. */

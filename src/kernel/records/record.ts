@@ -7,16 +7,17 @@ import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
 import type { Channel } from "../../protocol/channel.ts";
-import type { RecordNames } from "./record-names.ts";
 import { readRunEvent, writeRunEvent, type RunEvent } from "./run-ledger.ts";
 import type { StoredBlock } from "../../protocol/outbox-block.ts";
 
 /**
  * The format of the contents of records and snapshots; the log's own layout has another. The first record of each run
  * of the process and the beginning of each snapshot contain this number, so that a version that does not know the
- * format stops before it misreads anything. Format 1 was never released.
+ * format stops before it misreads anything.
  */
 export const recordFormat = 2;
+/** The format of the first release. It never rises: what a release has written stays readable. */
+const oldestFormat = 2;
 
 const flag = {
   consumed: 1,
@@ -33,7 +34,7 @@ const allFlags = 511;
 
 /** Errors: MK_DIRECTORY_FORMAT. */
 export function demandRecordFormat(format: number): void {
-  if (format === recordFormat) return;
+  if (format >= oldestFormat && format <= recordFormat) return;
   const details = { format, expected: recordFormat };
   if (format > recordFormat)
     throw new MaceKenError(
@@ -249,4 +250,47 @@ export function readChannel(reader: Reader, make: (peer: string) => Channel): Ch
   for (let i = 0; i < count; i++) outbox.push(reader.blob().slice());
   channel.restore({ incarnation, key, consumed, acknowledged, blocks, outbox });
   return channel;
+}
+
+/** No program has this many methods. Names of system turns, of which there may be any number, must not fill memory. */
+const mostNames = 4096;
+
+/**
+ * Encodes the labels of records: the name itself the first time, then only its number. A snapshot does not contain the
+ * numbers, so numbering starts again after each snapshot, and with each run of the process.
+ */
+export class RecordNames {
+  readonly #numbers = new Map<string, number>();
+  readonly #names: string[] = [];
+
+  /** Records written from now on will be read without the earlier ones. */
+  beginAnew(): void {
+    this.#numbers.clear();
+    this.#names.length = 0;
+  }
+
+  write(writer: Writer, name: string): void {
+    const known = this.#numbers.get(name);
+    if (known !== undefined) {
+      writer.uint(known + 1);
+      return;
+    }
+    if (this.#numbers.size === mostNames) this.beginAnew();
+    // 0 means that a new name follows, with its number. Number 0 starts the numbering again.
+    writer.uint(0);
+    writer.uint(this.#numbers.size);
+    writer.string(name);
+    this.#numbers.set(name, this.#numbers.size);
+  }
+
+  read(reader: Reader): string {
+    const known = reader.uint();
+    if (known > 0) return this.#names[known - 1] ?? reader.fail("the name of what ran is not known");
+    const number = reader.uint();
+    const name = reader.string();
+    if (number === 0) this.#names.length = 0;
+    if (number !== this.#names.length) reader.fail("names of what ran are not in order");
+    this.#names.push(name);
+    return name;
+  }
 }

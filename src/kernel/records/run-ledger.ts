@@ -1,8 +1,8 @@
 /**
  * Keeps account of the runs of the process, from the events in the node's records: whether the last run was stopped
- * cleanly, how many in a row were not, and how often an input or effect has ended the process. ("Life" in these names
- * means one run of the process.) The ledger is recovered from records and snapshots like everything else, and grows only
- * after an unclean stop. deadly-inputs.ts acts on it.
+ * cleanly, how many in a row were not, and how often an input or effect has ended the process. The ledger is
+ * recovered from records and snapshots like everything else, and grows only after an unclean stop. deadly-inputs.ts acts
+ * on it.
  */
 import type { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
@@ -127,7 +127,7 @@ export function readRunEvent(reader: Reader): RunEvent {
     case codes.parked:
       return { kind: "parked", attempt: readAttempt(reader) };
     default:
-      return reader.fail(`unknown event ${code} of a life`);
+      return reader.fail(`unknown event ${code} of a run`);
   }
 }
 

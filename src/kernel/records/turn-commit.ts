@@ -12,8 +12,7 @@ import type { OutgoingMessage } from "../../turn/running/turn-outputs.ts";
 import type { ChannelTable } from "./channel-table.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
 import type { RunEvent } from "./run-ledger.ts";
-import { RecordNames } from "./record-names.ts";
-import { beginRecord, endRecord, recordFormat, type RecordHead } from "./record.ts";
+import { beginRecord, endRecord, recordFormat, type RecordHead, RecordNames } from "./record.ts";
 
 /** A smaller change of the wall clock's lead is noise, which is not recorded. */
 const skewToleranceMs = 2;

@@ -46,10 +46,10 @@ export class UnsyncedTurns<Output> {
   }
 
   /**
-   * Holds the output until this turn, the last one executed, is durable. The output of a turn that only read waits for
+   * Keeps the output until this turn, the last one executed, is durable. The output of a turn that only read waits for
    * the turns that wrote what it read.
    */
-  hold(turn: number, output: Output): void {
+  addOutput(turn: number, output: Output): void {
     const newest = this.#newest;
     if (newest !== undefined && turn <= newest.turn) newest.outputs = appended(newest.outputs, output);
     else this.#outputs = appended(this.#outputs, output);

@@ -21,7 +21,7 @@ import {
 } from "../../turn/state/kept-answers.ts";
 import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
-import type { SystemInput } from "../waiting/turn-queue.ts";
+import type { SystemInput } from "../../turn/running/turn-input.ts";
 
 export interface AnswerLimits {
   readonly maxIdempotencyKeys: number;
@@ -66,6 +66,8 @@ const retryMs = 1000;
 const visitedPerTurn = 10_000;
 
 export class AnswerStorage {
+  /** Whether `flush` has anything to look at. */
+  hasWork = true;
   readonly #limits: AnswerLimits;
   readonly #ports: AnswerPorts;
   /** Keys whose long answers were in memory when they were added, the oldest first. */
@@ -123,6 +125,7 @@ export class AnswerStorage {
     for (let next = this.#inMemory.peek(); next !== undefined && !keys.has(next); next = this.#inMemory.peek())
       this.#inMemory.shift();
     this.#inMemory.push(key);
+    this.hasWork = true;
   }
 
   /** More long answers are in memory than should be. */
@@ -131,19 +134,16 @@ export class AnswerStorage {
     return answers !== undefined && answers.memoryBytes > this.#limits.answerMemoryBytes;
   }
 
-  /** When to try again to write a file that could not be written; Infinity when there is none. */
-  get nextTryAt(): number {
-    return this.#writing === undefined && this.#isFull ? this.#notBefore : Infinity;
-  }
-
-  /** Called at the end of a step. */
-  flush(): void {
+  /** Called at the end of a step. Returns when to try again to write a file that could not be written, or Infinity. */
+  flush(): number {
     const isFull = this.#isFull;
     const mayWrite = this.#ports.now() >= this.#notBefore;
     if (isFull && this.#writing === undefined && mayWrite) this.#write();
     // If the disk has no room, sorting goes on all the same, because a full disk must not keep the node from starting.
     // As bytes, the answers take less memory, and none of the engine's heap.
     if (this.#unsorted !== undefined && !this.#sorting && !(isFull && mayWrite)) this.#sort(this.#unsorted);
+    this.hasWork = isFull || this.#unsorted !== undefined;
+    return isFull && this.#writing === undefined ? this.#notBefore : Infinity;
   }
 
   // ---- from memory into files

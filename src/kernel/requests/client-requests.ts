@@ -1,6 +1,6 @@
 /**
- * Requests from outside (K10), over HTTP or from clients in this process: idempotency keys, client sessions, and which
- * callers in this process wait for which answer. Without a key a request runs at most once. With a key, a repeated
+ * Requests from outside (K10), over HTTP or from clients in this process: whether they are accepted, idempotency
+ * keys, client sessions, and which callers in this process wait for which answer. Without a key a request runs at most once. With a key, a repeated
  * request gets the same answer again, also after a crash.
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -18,7 +18,8 @@ import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { Caller, ExternalRequest } from "../contract/kernel-input.ts";
 
-export interface ExternalLimits {
+export interface RequestLimits {
+  readonly maxWaitingRequests: number;
   readonly idempotencyKeepMs: number;
 }
 
@@ -41,15 +42,29 @@ const scratch = new Writer(1024);
 
 export class ClientRequests {
   readonly queue = new Queue<ExternalRequest>();
+  isStopping = false;
+  /** Why there is no memory for more requests; undefined while there is. */
+  memoryShortage: string | undefined;
   readonly #waiters = new Map<string, number[]>();
-  readonly #limits: ExternalLimits;
+  readonly #limits: RequestLimits;
   readonly #answers: AnswerPlaces;
   readonly #app: Pick<AppDefinition, "nameOf">;
 
-  constructor(limits: ExternalLimits, answers: AnswerPlaces, app: Pick<AppDefinition, "nameOf">) {
+  constructor(limits: RequestLimits, answers: AnswerPlaces, app: Pick<AppDefinition, "nameOf">) {
     this.#limits = limits;
     this.#answers = answers;
     this.#app = app;
+  }
+
+  /**
+   * Why a request is refused now; undefined when it is accepted. Connections of peers are read in any case, or two full
+   * nodes would wait for each other.
+   */
+  get refusal(): string | undefined {
+    if (this.isStopping) return "the node is stopping";
+    if (this.memoryShortage !== undefined) return this.memoryShortage;
+    const { length } = this.queue;
+    return length < this.#limits.maxWaitingRequests ? undefined : `${length} requests wait for their turns`;
   }
 
   /** Called only when it is the request's turn, so that earlier requests with the same key have run. */
@@ -69,20 +84,11 @@ export class ClientRequests {
     if (key === null) return { kind: "run", input: { kind: "request", request: message, accepts, mustRead, context } };
     const fingerprint = fingerprintOf(request);
     const { session } = request;
-    const input: TurnInput =
-      session === undefined
-        ? { kind: "request", request: message, fingerprint, accepts, mustRead, context }
-        : {
-            kind: "request",
-            request: message,
-            fingerprint,
-            accepts,
-            mustRead,
-            context,
-            prepare: (now) => acknowledgeSession(state, session, now, this.#limits.idempotencyKeepMs),
-          };
-    if (request.session !== undefined) {
-      const { number, acknowledged, id } = request.session;
+    const prepare =
+      session && ((now: number) => acknowledgeSession(state, session, now, this.#limits.idempotencyKeepMs));
+    const input: TurnInput = { kind: "request", request: message, fingerprint, accepts, mustRead, context, prepare };
+    if (session !== undefined) {
+      const { number, acknowledged, id } = session;
       // A session that was silent for too long has been forgotten. It continues from the number that the client gives.
       const known = state.sessions.get(id)?.acknowledged ?? acknowledged;
       if (number <= known)

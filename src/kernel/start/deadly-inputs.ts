@@ -10,23 +10,24 @@
 import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isWorthwhile, type Attempt, type CrashNote } from "../contract/crash-note.ts";
-import { nameOf } from "../waiting/input-names.ts";
 import { longRunMs, type RunEvent, type RunLedger } from "../records/run-ledger.ts";
 import type { NextTurn, TurnQueue } from "../waiting/turn-queue.ts";
+import { AssertionFailure } from "../../base/assert.ts";
+import { digestOfKey, fingerprintOf } from "../requests/client-requests.ts";
 
 /** Stands before the queue after a start. */
-export interface StartGuard {
+export interface InputFilter {
   /** The input that may run now; undefined when none may. */
   next(): NextTurn | undefined;
   /** Called when the turn of that input is over. */
   ran(): void;
   /** Called when no turn runs for now. */
-  rests(): void;
+  pauses(): void;
   /** Nothing runs until more is durable. */
   readonly isWaiting: boolean;
 }
 
-export interface WatchPorts {
+export interface DeadlyInputPorts {
   readonly queue: TurnQueue;
   readonly ledger: RunLedger;
   readonly state: NodeState;
@@ -34,13 +35,13 @@ export interface WatchPorts {
   readonly executed: number;
   readonly durable: number;
   readonly lastId: number;
-  readonly limits: { readonly deathsBeforeParked: number; readonly guardedInputs: number };
+  readonly limits: { readonly deathsBeforeParked: number; readonly watchedInputs: number };
   /** Writes a record that contains only this event. */
   noteRun(event: RunEvent): void;
   /** Consumes the input without running it, and keeps it as a dead letter. */
   parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void;
   /** Undefined once nothing has to be written down any more. */
-  guard: StartGuard | undefined;
+  filter: InputFilter | undefined;
 }
 
 /** With each further unclean stop in a row, so many times as many inputs are written down. */
@@ -48,11 +49,11 @@ const growth = 4;
 /** Where it takes long to write an input down, so many times fewer are. */
 const slower = 10;
 
-/** The guard of a node that is stopped: nothing runs any more. */
-export const nothingRuns: StartGuard = { next: () => undefined, ran: () => {}, rests: () => {}, isWaiting: true };
+/** The filter of a node that is stopped: nothing runs any more. */
+export const nothingRuns: InputFilter = { next: () => undefined, ran: () => {}, pauses: () => {}, isWaiting: true };
 
-export class DeadlyInputs implements StartGuard {
-  readonly #ports: WatchPorts;
+export class DeadlyInputs implements InputFilter {
+  readonly #ports: DeadlyInputPorts;
   readonly #note: CrashNote | undefined;
   /** No turn runs before this one is durable. At first it is the record that says that this run of the process has begun. */
   #waitsFor: number;
@@ -66,13 +67,13 @@ export class DeadlyInputs implements StartGuard {
   #executedBefore = 0;
 
   /** `note`: undefined after a clean stop. */
-  constructor(ports: WatchPorts, note: CrashNote | undefined) {
+  constructor(ports: DeadlyInputPorts, note: CrashNote | undefined) {
     this.#ports = ports;
     const { uncleanStops } = ports.ledger;
     this.#note = note !== undefined && isWorthwhile(note, uncleanStops) ? note : undefined;
     this.#waitsFor = ports.executed;
     this.#nextDurableId = ports.lastId;
-    this.#left = (ports.limits.guardedInputs / (note?.isSlow === true ? slower : 1)) * growth ** (uncleanStops - 1);
+    this.#left = (ports.limits.watchedInputs / (note?.isSlow === true ? slower : 1)) * growth ** (uncleanStops - 1);
   }
 
   get isWaiting(): boolean {
@@ -83,8 +84,8 @@ export class DeadlyInputs implements StartGuard {
     if (this.isWaiting) return undefined;
     const { queue, state, ledger, limits } = this.#ports;
     if (this.#note === undefined || this.#isOver) {
-      this.rests();
-      this.#ports.guard = undefined;
+      this.pauses();
+      this.#ports.filter = undefined;
       return queue.next();
     }
     this.#durableId = this.#nextDurableId;
@@ -135,7 +136,7 @@ export class DeadlyInputs implements StartGuard {
     this.#executedBefore = 0;
   }
 
-  rests(): void {
+  pauses(): void {
     if (!this.#isWritten) return;
     this.#isWritten = false;
     this.#note!.write(undefined);
@@ -147,3 +148,38 @@ export class DeadlyInputs implements StartGuard {
     return clock.now - ledger.beganAt >= longRunMs || (this.#left <= 0 && ledger.deaths.size === 0);
   }
 }
+
+/**
+ * No two inputs of a node have the same name, except for requests that are equal or have the same key. Returns undefined
+ * for what the system itself does, which never ends the process.
+ */
+function nameOf({ input, channel }: NextTurn): string | undefined {
+  if (input.kind === "system" || input.kind === "unusable") return undefined;
+  // Message numbers start again at 1 with each incarnation of a peer.
+  if (channel !== undefined)
+    return `message ${channel.executed + 1} of ${channel.peer} (${channel.incarnation.slice(0, 8)})`;
+  switch (input.kind) {
+    case "local":
+      return `own message ${input.id}`;
+    case "deferred":
+      return `deferred message ${input.id}`;
+    case "timer":
+      return `timer ${input.id}`;
+    case "effect":
+      return `effect ${input.key}`;
+    case "outcome":
+      throw new AssertionFailure("outcomes come from peers");
+    case "request": {
+      const { request } = input;
+      // The caller has chosen these names, so they may be long or contain line breaks.
+      const what = `request ${request.service}.${request.method}`.slice(0, longestWords).replaceAll("\n", " ");
+      const { origin } = request;
+      if (origin.kind === "external" && origin.key !== null)
+        return `${what}, Idempotency-Key with digest ${digestOfKey(origin.key)}`;
+      const print = fingerprintOf(request);
+      return `${what}, arguments with digest ${print.slice(print.lastIndexOf(" ") + 1)}`;
+    }
+  }
+}
+
+const longestWords = 200;

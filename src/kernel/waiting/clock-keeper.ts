@@ -38,12 +38,10 @@ export class ClockKeeper {
     return () => this.#keep(shift);
   }
 
-  /**
-   * Called in each step. When the wall clock was set and then left alone for a while, node time follows it, in a turn.
-   */
-  step(): void {
+  /** The wall clock was set and then left alone for a while: node time follows it, in a turn. */
+  follow(): void {
     const { clock, queue } = this.#ports;
-    if (this.#isAsked || !clock.isToBeSet) return;
+    if (this.#isAsked) return;
     this.#isAsked = true;
     queue.addSystem({
       kind: "system",

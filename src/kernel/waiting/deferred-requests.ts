@@ -7,11 +7,11 @@ import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
-import { isHeld } from "../../turn/running/exclusive.ts";
+import { isLockedOut } from "../../turn/running/exclusive.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
-import type { TurnWatch } from "../../turn/running/active-turn.ts";
+import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 
 export class DeferredRequests {
   /** Behind its first entry, a queue may still contain requests that are gone. */
@@ -69,7 +69,7 @@ export class DeferredRequests {
     const service = findService(state, serviceName);
     if (service === undefined) return true;
     const type = classOfService(service);
-    if (isHeld(state, type, serviceName, methodName)) return false;
+    if (isLockedOut(state, type, serviceName, methodName)) return false;
     const entry = entryOf(type, methodName);
     if (entry?.guard === undefined) return true;
     this.#watch?.begins(serviceName, methodName);

@@ -11,15 +11,22 @@ import type { Outcome } from "../../base/rejection.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
-import { callOfInput, serviceName, type TurnInput } from "../../turn/running/turn-input.ts";
+import {
+  callOfInput,
+  serviceName,
+  type TurnInput,
+  requestOf,
+  type SystemInput,
+} from "../../turn/running/turn-input.ts";
 import { makeLane, type Lane } from "./lanes.ts";
 
-type AsideInput = Extract<TurnInput, { kind: "local" | "timer" | "deferred" | "effect" }>;
+/** What waits in a table of the state. Other inputs are not tried again, or first become a message of the node to itself. */
+type AsideInput = Exclude<TurnInput, { kind: "request" | "outcome" | "system" | "unusable" }>;
 
 /** So many inputs of a node may be aside. When there are more, peers' messages stay in their channels. */
 const mostAside = 10_000;
 
-export interface SetAsidePorts {
+export interface RetryPorts {
   state(): NodeState;
   now(): number;
   /** Whether a deferred request may run now. */
@@ -39,11 +46,11 @@ interface Group {
 
 export class RetryLanes {
   readonly #groups = new Map<string, Group>();
-  readonly #ports: SetAsidePorts;
+  readonly #ports: RetryPorts;
   #length = 0;
   #bytes = 0;
 
-  constructor(ports: SetAsidePorts) {
+  constructor(ports: RetryPorts) {
     this.#ports = ports;
   }
 
@@ -127,20 +134,42 @@ export class RetryLanes {
   /** False for what was cancelled in the meantime, or got another time. */
   #isPending(input: AsideInput): boolean {
     const { timers, deferred, effects, local } = this.#ports.state();
-    if (input.kind === "timer") return (timers.get(input.id)?.dueAt ?? Infinity) <= this.#ports.now();
-    if (input.kind === "effect") return effects.has(input.key);
-    return (input.kind === "local" ? local : deferred).has(input.id);
+    switch (input.kind) {
+      case "timer":
+        return (timers.get(input.id)?.dueAt ?? Infinity) <= this.#ports.now();
+      case "effect":
+        return effects.has(input.key);
+      case "local":
+        return local.has(input.id);
+      case "deferred":
+        return deferred.has(input.id);
+    }
   }
 }
 
 /** Inputs of the same group run in order. */
 function groupOf(input: TurnInput, state: NodeState, peer: string | undefined): string {
-  if (input.kind === "timer" || input.kind === "deferred") return `${input.kind} ${input.id}`;
-  if (input.kind === "effect") return `effect ${input.key}`;
-  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  const sender = peer ?? (message === undefined ? undefined : keptFor(message)) ?? "";
-  if (input.kind === "request") return `${sender} to ${input.request.service}`;
-  if (message !== undefined && "request" in message) return `${sender} to ${message.request.service}`;
+  switch (input.kind) {
+    case "timer":
+    case "deferred":
+      return `${input.kind} ${input.id}`;
+    case "effect":
+      return `effect ${input.key}`;
+    case "local": {
+      const message = state.local.get(input.id);
+      return groupOfMessage(input, state, peer ?? (message && keptFor(message)));
+    }
+    case "request":
+    case "outcome":
+    case "system":
+    case "unusable":
+      return groupOfMessage(input, state, peer);
+  }
+}
+
+function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string {
+  const request = requestOf(input, state);
+  if (request !== undefined) return `${sender} to ${request.service}`;
   const call = callOfInput(input, state);
   const service = state.calls.get(call)?.service ?? null;
   return service === null ? `call ${call}` : `${sender} to ${serviceName(service, state)}`;
@@ -163,7 +192,7 @@ function weightOf(message: LocalMessage): number {
 const valueOf = (outcome: Outcome<unknown>): unknown => (outcome.ok ? outcome.value : outcome.error);
 
 /** The input of a turn in which a peer's message leaves its channel, to wait among the messages of the node to itself. */
-export type StepAside = Extract<TurnInput, { kind: "system" }> & { readonly message: LocalMessage };
+export type StepAside = SystemInput & { readonly message: LocalMessage };
 
 export function stepAside(input: TurnInput): StepAside {
   assert(input.kind === "request" || input.kind === "outcome", "other messages of peers run no handler");

@@ -12,6 +12,8 @@ const before = (a: Entry, b: Entry): boolean => a.dueAt < b.dueAt || (a.dueAt ==
 
 export class TimerQueue {
   readonly #entries: Entry[] = [];
+  /** Of the next entry; Infinity if there is none. */
+  dueAt = Infinity;
 
   add(dueAt: number, id: number): void {
     const entries = this.#entries;
@@ -25,10 +27,12 @@ export class TimerQueue {
       at = parent;
     }
     entries[at] = entry;
+    if (at === 0) this.dueAt = dueAt;
   }
 
   clear(): void {
     this.#entries.length = 0;
+    this.dueAt = Infinity;
   }
 
   get next(): Entry | undefined {
@@ -51,7 +55,14 @@ export class TimerQueue {
     const entries = this.#entries;
     const first = entries[0];
     const last = entries.pop();
-    if (entries.length === 0 || last === undefined) return first;
+    if (entries.length > 0) this.#sink(last!);
+    this.dueAt = entries[0]?.dueAt ?? Infinity;
+    return first;
+  }
+
+  /** Puts the entry in place of the first, and moves it down to where it belongs. */
+  #sink(last: Entry): void {
+    const entries = this.#entries;
     let at = 0;
     for (;;) {
       let child = at * 2 + 1;
@@ -62,6 +73,5 @@ export class TimerQueue {
       at = child;
     }
     entries[at] = last;
-    return first;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Holds everything that waits to become a turn, and decides which input is next: messages in peers' inboxes, timers
+ * Keeps everything that waits to become a turn, and decides which input is next: messages in peers' inboxes, timers
  * that are due, messages of the node to itself, deferred messages whose guard holds, outcomes of effects, requests from
  * outside, system turns. Each kind has a lane, and so has each peer (lanes.ts). An input stays where it is until its
  * turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
@@ -9,10 +9,9 @@ import { messageOf } from "../../base/error.ts";
 import { DecodeError } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
+import { messageInput, type TurnInput, type SystemInput } from "../../turn/running/turn-input.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
-import type { TurnWatch } from "../../turn/running/active-turn.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
 import type { ClientRequests } from "../requests/client-requests.ts";
 import type { Note } from "../contract/kernel-effect.ts";
@@ -21,8 +20,8 @@ import { Lanes, makeLane, type Lane } from "./lanes.ts";
 import { keptFor, RetryLanes, stepAside } from "./retry-lanes.ts";
 import { TimerQueue } from "./timer-queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 
-export type SystemInput = Extract<TurnInput, { kind: "system" }>;
 type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
 
 /** The input whose turn is next, and the facts about its origin that the kernel needs. */
@@ -36,7 +35,7 @@ export interface NextTurn {
 }
 
 export interface TurnQueuePorts {
-  readonly external: ClientRequests;
+  readonly requests: ClientRequests;
   readonly watch: TurnWatch | undefined;
   /**
    * False while there is no memory for requests of peers. These then stay in the node's inboxes and, when those are
@@ -65,41 +64,44 @@ export class TurnQueue {
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   readonly #channelLanes = new Map<Channel, Lane>();
   readonly #channelOfLane = new Map<Lane, Channel>();
-  readonly #system = makeLane("system", false, {
-    isEmpty: () => this.#systemTurns.length === 0,
-    peek: () => this.#systemTurns.peek()?.input,
-    take: () => void this.#systemTurns.shift(),
-  });
-  readonly #deferredLane = makeLane(
-    "deferred",
-    true,
-    {
-      isEmpty: () => this.#deferred.length === 0,
-      peek: () => this.#deferred.ready(this.#ports.state()),
-      take: (input) => this.#deferred.taken((input as DeferredInput).id),
-    },
-    true,
-  );
-  readonly #local = makeLane("local", true, {
-    isEmpty: () => this.#localIds.length === 0,
-    peek: () => this.#peekLocal(),
-    take: () => void this.#localIds.shift(),
-  });
-  readonly #timerLane = makeLane("timers", true, {
-    isEmpty: () => (this.#timers.next?.dueAt ?? Infinity) > this.#ports.now(),
-    peek: () => this.#peekTimer(),
-    take: () => void this.#timers.shift(),
-  });
-  readonly #effects = makeLane("effects", true, {
-    isEmpty: () => this.#effectOutcomes.length === 0,
-    peek: () => this.#effectOutcomes.peek(),
-    take: () => void this.#effectOutcomes.shift(),
-  });
-  readonly #external = makeLane("external", false, {
-    isEmpty: () => this.#ports.external.queue.length === 0,
-    peek: () => this.#peekExternal(),
-    take: () => void this.#ports.external.queue.shift(),
-  });
+  /** The other kinds come only from peers. What a restart leaves waiting goes back into its lane in `restore`. */
+  readonly #laneOf: Readonly<Record<Exclude<TurnInput["kind"], "outcome" | "unusable">, Lane>> = {
+    system: makeLane("system", false, {
+      isEmpty: () => this.#systemTurns.length === 0,
+      peek: () => this.#systemTurns.peek()?.input,
+      take: () => void this.#systemTurns.shift(),
+    }),
+    deferred: makeLane(
+      "deferred",
+      true,
+      {
+        isEmpty: () => this.#deferred.length === 0,
+        peek: () => this.#deferred.ready(this.#ports.state()),
+        take: (input) => this.#deferred.taken((input as DeferredInput).id),
+      },
+      true,
+    ),
+    local: makeLane("local", true, {
+      isEmpty: () => this.#localIds.length === 0,
+      peek: () => this.#peekLocal(),
+      take: () => void this.#localIds.shift(),
+    }),
+    timer: makeLane("timers", true, {
+      isEmpty: () => this.#timers.dueAt > this.#ports.now(),
+      peek: () => this.#peekTimer(),
+      take: () => void this.#timers.shift(),
+    }),
+    effect: makeLane("effects", true, {
+      isEmpty: () => this.#effectOutcomes.length === 0,
+      peek: () => this.#effectOutcomes.peek(),
+      take: () => void this.#effectOutcomes.shift(),
+    }),
+    request: makeLane("external", false, {
+      isEmpty: () => this.#ports.requests.queue.length === 0,
+      peek: () => this.#peekExternal(),
+      take: () => void this.#ports.requests.queue.shift(),
+    }),
+  };
 
   constructor(ports: TurnQueuePorts) {
     this.#ports = ports;
@@ -125,7 +127,7 @@ export class TurnQueue {
     this.timersMoved();
     this.#addLocal([...state.local.keys()].sort((a, b) => a - b));
     this.#deferred.restore(state);
-    for (const lane of [this.#local, this.#timerLane, this.#deferredLane]) this.#lanes.wake(lane);
+    for (const lane of [this.#laneOf.local, this.#laneOf.timer, this.#laneOf.deferred]) this.#lanes.wake(lane);
   }
 
   /** Adds the timers and messages that a committed turn has left to be done. */
@@ -142,22 +144,22 @@ export class TurnQueue {
       if (peer === undefined) this.#localIds.push(id);
       else this.#lanes.wake(this.#aside.add({ kind: "local", id }, peer));
     }
-    if (this.#localIds.length > 0) this.#lanes.wake(this.#local);
+    if (this.#localIds.length > 0) this.#lanes.wake(this.#laneOf.local);
   }
 
   addRequest(request: ExternalRequest): void {
-    this.#ports.external.queue.push(request);
-    this.#lanes.wake(this.#external);
+    this.#ports.requests.queue.push(request);
+    this.#lanes.wake(this.#laneOf.request);
   }
 
   addEffectOutcome(key: string, outcome: Outcome<unknown>, isDeadly = false): void {
     this.#effectOutcomes.push({ kind: "effect", key, outcome, isDeadly });
-    this.#lanes.wake(this.#effects);
+    this.#lanes.wake(this.#laneOf.effect);
   }
 
   addSystem(input: SystemInput, operation?: number): void {
     this.#systemTurns.push({ input, operation });
-    this.#lanes.wake(this.#system);
+    this.#lanes.wake(this.#laneOf.system);
   }
 
   /** A message arrived in the channel's inbox. */
@@ -196,7 +198,7 @@ export class TurnQueue {
     const next = this.#lanes.next();
     if (next === undefined) return undefined;
     const { lane, input } = next;
-    const operation = lane === this.#system ? this.#systemTurns.peek()?.operation : undefined;
+    const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
     // The properties are listed one by one, because on Node 20 a spread that adds properties costs 2 us, a tenth of a
     // turn.
     return { lane, input, channel: this.#channelOfLane.get(lane), operation };
@@ -207,7 +209,7 @@ export class TurnQueue {
     lane.attempts = 0;
     lane.take(input);
     if (!wrote) return;
-    if (this.#deferred.length > 0) this.#lanes.wake(this.#deferredLane);
+    if (this.#deferred.length > 0) this.#lanes.wake(this.#laneOf.deferred);
     if (!this.#aside.isEmpty) for (const aside of this.#aside.lanes()) this.#lanes.wake(aside);
   }
 
@@ -241,8 +243,7 @@ export class TurnQueue {
 
   /** Wakes the lanes whose timers or pauses are due. */
   advance(): void {
-    const next = this.#timers.next;
-    if (next !== undefined && next.dueAt <= this.#ports.now()) this.#lanes.wake(this.#timerLane);
+    if (this.#timers.dueAt <= this.#ports.now()) this.#lanes.wake(this.#laneOf.timer);
     this.#lanes.resume(this.#ports.now());
   }
 
@@ -252,7 +253,7 @@ export class TurnQueue {
 
   /** When the next timer or the end of a pause is due, in node time; Infinity when nothing is. */
   get nextDueAt(): number {
-    return Math.min(this.#timers.next?.dueAt ?? Infinity, this.#lanes.nextResumeAt);
+    return Math.min(this.#timers.dueAt, this.#lanes.nextResumeAt);
   }
 
   get timerCount(): number {
@@ -315,11 +316,8 @@ export class TurnQueue {
 
   #peekTimer(): TurnInput | undefined {
     const { timers } = this.#ports.state();
-    for (
-      let next = this.#timers.next;
-      next !== undefined && next.dueAt <= this.#ports.now();
-      next = this.#timers.next
-    ) {
+    while (this.#timers.dueAt <= this.#ports.now()) {
+      const next = this.#timers.next!;
       const input = { kind: "timer", id: next.id } as const;
       if (timers.get(next.id)?.dueAt === next.dueAt && this.#aside.laneFor(input) === undefined) return input;
       this.#timers.shift();
@@ -329,11 +327,11 @@ export class TurnQueue {
 
   /** The next outside request that needs a turn. Requests before it that need none are answered here. */
   #peekExternal(): TurnInput | undefined {
-    const { external } = this.#ports;
-    for (let request = external.queue.peek(); request !== undefined; request = external.queue.peek()) {
-      const admission = external.admit(request, this.#ports.state());
+    const { requests } = this.#ports;
+    for (let request = requests.queue.peek(); request !== undefined; request = requests.queue.peek()) {
+      const admission = requests.admit(request, this.#ports.state());
       if (admission.kind === "run") return admission.input;
-      external.queue.shift();
+      requests.queue.shift();
       if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
     }
     return undefined;

@@ -7,8 +7,7 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { stackOf } from "../../base/error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../base/timers-node.ts";
-import type { Attempt, CrashNote, Ending } from "../../kernel/contract/crash-note.ts";
-import { runOf } from "../../kernel/waiting/input-names.ts";
+import { type Attempt, type CrashNote, type Ending, runOf } from "../../kernel/contract/crash-note.ts";
 import { longRunMs } from "../../kernel/records/run-ledger.ts";
 
 interface EffectRun {
@@ -120,13 +119,13 @@ export class EffectWatch implements CrashNote {
 
   #runs(effect: Attempt | undefined): void {
     if (effect === this.#effect) return;
-    // The event loop may come to rest before anything else runs.
-    if (this.#effect === undefined) this.#context.exit(() => setImmediate(() => this.#rests()));
+    // The event loop may become idle before anything else runs.
+    if (this.#effect === undefined) this.#context.exit(() => setImmediate(() => this.#idle()));
     this.#effect = effect;
     this.#note.write(this.#turn ?? effect);
   }
 
-  #rests(): void {
+  #idle(): void {
     // An error that the program has survived leaves callbacks behind.
     this.#stack.length = 0;
     this.#runs(undefined);

@@ -7,7 +7,7 @@
 import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
 import { messageOf } from "../../base/error.ts";
-import type { TurnTracer } from "../../turn/running/active-turn.ts";
+import type { TurnTracer } from "../../turn/running/turn-ports.ts";
 
 /** Every copy of the package keeps here what the program has registered. */
 const registry = Symbol.for("opentelemetry.js.api.1");

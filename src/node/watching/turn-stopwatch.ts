@@ -9,9 +9,9 @@ import { Histograms, type Histogram } from "../../base/histogram.ts";
 import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
-import type { TurnWatch } from "../../turn/running/active-turn.ts";
 import { FailingHandlers } from "./failing-handlers.ts";
 import type { Watchdog } from "./watchdog.ts";
+import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 
 const pauseMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */

@@ -3,12 +3,12 @@
  * program has not learned. How the tries went is known to the running process only.
  */
 import { callsOf, firstLine } from "../../base/error.ts";
-import { runOf } from "../../kernel/waiting/input-names.ts";
 import { triesOf } from "../../turn/failures/failed-effects.ts";
 import { effectOf } from "../../turn/failures/held-calls.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { LostCall } from "../../turn/running/turn-input.ts";
 import { sayAll } from "./patch-words.ts";
+import { runOf } from "../../kernel/contract/crash-note.ts";
 
 export interface EffectReport {
   readonly id: number;

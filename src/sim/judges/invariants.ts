@@ -6,7 +6,6 @@
  */
 import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import type { TurnClock } from "../../turn/running/active-turn.ts";
 import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { TapListener, Consumed, TappedTurn } from "../machines/kernel-tap.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
@@ -16,6 +15,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { outcomeInWords, valuesInWords } from "../world/value-words.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import type { TurnClock } from "../../turn/running/turn-ports.ts";
 
 export interface InvariantPorts {
   readonly timeline: Timeline;

@@ -9,13 +9,13 @@ import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelInput } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { NextTurn } from "../../kernel/waiting/turn-queue.ts";
-import type { TurnClock } from "../../turn/running/active-turn.ts";
 import type { TurnResult, ParkOptions } from "../../turn/executor.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
 import { trapTurn, type TrappedTurn } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import type { TurnClock } from "../../turn/running/turn-ports.ts";
 
 /** The input that a turn has consumed. */
 export type Consumed =
@@ -259,7 +259,8 @@ export class KernelTap {
         };
       case "system":
         return { kind: "system", what: input.what };
-      default:
+      case "outcome":
+      case "unusable":
         throw new Error(`no world has turns of ${input.kind}`);
     }
   }

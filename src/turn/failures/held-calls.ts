@@ -14,12 +14,19 @@ import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { entryOf } from "../running/dispatch.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
-import { claim, ReplyState, type EffectState, type NodeState, type RequestMessage } from "../state/node-state.ts";
+import {
+  claim,
+  ReplyState,
+  type EffectState,
+  type NodeState,
+  type RequestMessage,
+  type Origin,
+} from "../state/node-state.ts";
 import { isOutdated } from "./outdated-frames.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
-import { outcomeOf, type DeadInput, type LostCall, type Origin, type TurnInput } from "../running/turn-input.ts";
+import { outcomeOf, type DeadInput, type LostCall, type TurnInput, requestOf } from "../running/turn-input.ts";
 import { waitingFunction, whoWaitsFor } from "../running/who-waits.ts";
 
 /**
@@ -68,12 +75,6 @@ export function callsAbove(promise: DurablePromise): SuspendedCall[] {
   return [...outermost(promise), promise].flatMap((each) =>
     waitersOf(each).filter((waiter): waiter is SuspendedCall => waiter instanceof SuspendedCall),
   );
-}
-
-export function requestOf(input: TurnInput, state: NodeState): RequestMessage | undefined {
-  if (input.kind === "request" || input.kind === "deferred") return input.request;
-  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  return message !== undefined && "request" in message ? message.request : undefined;
 }
 
 /**

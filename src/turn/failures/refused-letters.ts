@@ -7,9 +7,8 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { hasRoomForLetter, type RefusedShare } from "../state/dead-letters.ts";
-import { requestOf } from "./held-calls.ts";
 import { lengthOfArguments } from "../state/payload.ts";
-import type { TurnInput } from "../running/turn-input.ts";
+import { type TurnInput, requestOf } from "../running/turn-input.ts";
 
 /** What a node keeps for each peer; for all that are not configured together, the same. */
 const most = { letters: 1_000, bytes: 4 * 1024 * 1024 };

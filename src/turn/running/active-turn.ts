@@ -5,7 +5,6 @@
  */
 import { DurablePromise, settle } from "../../async/durable-promise.ts";
 import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
-import { assert } from "../../base/assert.ts";
 import { type AsyncContext, contextToKeep, keepContext } from "../../base/async-context.ts";
 import { appended, none } from "../../base/short-list.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -16,17 +15,11 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { demandWriting, touch } from "../../heap/changes/barrier.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
-import {
-  runningTurn,
-  type RunningTurn as RunningTurnPort,
-  type Outside,
-  type Sender,
-  type Turn,
-} from "../../service/turn-context.ts";
+import { runningTurn, type RunningTurn, type Outside, type Sender, type Turn } from "../../service/turn-context.ts";
 import type { Reply } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { TurnWork, type LostCalls } from "./async-turn.ts";
-import { putLetter, type LetterLimits } from "../state/dead-letters.ts";
+import { putLetter } from "../state/dead-letters.ts";
 import { bindsKey, encodeAnswer, keepLongAnswer, longAnswerBytes } from "../state/kept-answers.ts";
 import {
   DeadLetter,
@@ -34,7 +27,6 @@ import {
   DeferredState,
   EventState,
   EffectState,
-  installStateMethods,
   KeyState,
   ReplyState,
   TimerState,
@@ -42,8 +34,10 @@ import {
   type NodeState,
   type RequestMessage,
   withTrace,
+  type Origin,
+  type StateTurn,
 } from "../state/node-state.ts";
-import type { AcceptsAnswer, Origin } from "./turn-input.ts";
+import type { AcceptsAnswer } from "./turn-input.ts";
 import {
   copiedBytes,
   copiedLength,
@@ -59,6 +53,7 @@ import { mayHaveRun } from "../state/outcome-bytes.ts";
 import { nameOfService } from "../state/service-table.ts";
 import { TurnFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
+import type { TurnClock, TurnPorts } from "./turn-ports.ts";
 
 /** A message sent in this turn. Complete, except that it is not yet known whether somebody waits for its outcome. */
 interface PendingSend {
@@ -94,81 +89,6 @@ interface PendingEffect {
 }
 
 /**
- * Tells a driver which handler runs, and when its turn is over. The turn itself knows no time: the driver decides how
- * long is too long, and what happens then.
- */
-export interface TurnWatch {
-  /**
-   * Code of the program is about to run: schemas of arguments, the guard, the handler, aspects. Not called for the
-   * system's own turns. `service` is empty if the name of what runs has no dot.
-   */
-  begins(service: string, method: string): void;
-  /** There is no such message: the names that `begins` got are somebody's invention. */
-  unknown?(): void;
-  /** The turn is over, however it ended. Also called for turns for which `begins` was not called. */
-  ends(): void;
-  /** Code of the program threw an error, such as in `bank.transfer`: the turn is undone, or the call has ended. */
-  failed?(handler: string, error: unknown): void;
-  /** The turns of this step have taken so long that other inputs should get their chance. */
-  readonly isStepLong?: boolean;
-}
-
-/**
- * Follows what causes what, over turns, nodes and crashes. A trace is a short text that names the turn which caused
- * something. It is stored with what the turn begins, and travels with its messages.
- */
-export interface TurnTracer {
-  /** Calls `turn`. The result has an `error` if the turn failed. `cause`: the trace of what the handler runs for. */
-  run<T extends object>(handler: string, cause: string | undefined, turn: () => T): T;
-  /** The trace of the turn that runs; undefined if it has none. */
-  readonly current: string | undefined;
-}
-
-export interface TurnClock {
-  readonly now: number;
-  readonly turnNumber: number;
-  readonly lastId: number;
-}
-
-export interface TurnPorts extends LetterLimits {
-  readonly nodeName: string;
-  random(): number;
-  /** Returns an integer from 0 up to, but not including, `options`. Default: by `random`. */
-  choose?(options: number): number;
-  /** Is notified when a handler reads the time or draws a random number. `used`: the function that it has called. */
-  noteUse?(what: "clock" | "random", used: (...args: never[]) => unknown): void;
-  /** The number of deferred messages at which a guard's "defer" becomes a rejection. */
-  readonly maxDeferred: number;
-  /** The number of suspended handlers at which the turn of one more is undone. */
-  readonly maxSuspended: number;
-  /** False for a peer that is not configured. Default: all are known. */
-  isListed?(node: string): boolean;
-  /** The node is draining: suspended calls may end, and no new call may be suspended. */
-  readonly drains?: boolean;
-  /**
-   * The limit for the arguments of one message to that node, in bytes. A larger message is refused inside the turn that
-   * sends it.
-   */
-  maxMessageBytesTo(node: string): number;
-  /**
-   * How many more bytes of messages may be sent to a node before its outbox is full. The limit is lower for a request
-   * from outside.
-   */
-  outboxRoomBytes(node: string, isFromOutside: boolean): number;
-  /** Overrides call numbering. The model checker needs it so that equal states get equal numbers. */
-  nextCall?(node: string): number;
-  /**
-   * False in the model checker: what suspended functions keep for later texts of them (async/spare-values.ts) would make
-   * states differ that are equal.
-   */
-  readonly keepsSpares?: boolean;
-  /** Is notified of each handler while it runs. */
-  readonly watch: TurnWatch | undefined;
-  /** Absent unless the program is traced. */
-  readonly tracer?: TurnTracer | undefined;
-}
-
-/**
  * The running turn, with the members that only `turn/` may use. The cast is safe: no other class is ever set as the
  * running turn.
  */
@@ -184,7 +104,7 @@ export interface TurnHost {
   isWaitedFor(call: number): boolean;
 }
 
-export class ActiveTurn implements RunningTurnPort {
+export class ActiveTurn implements RunningTurn, StateTurn {
   readonly state: NodeState;
   readonly outputs = new TurnOutputs();
   readonly now: number;
@@ -412,6 +332,35 @@ export class ActiveTurn implements RunningTurnPort {
     return this.#traced(new EventState(this.#nextCall(this.ports.nodeName), "", "an event"));
   }
 
+  awaitReply(reply: ReplyState): DurablePromise {
+    const promise = new DurablePromise(reply);
+    claim(reply, { promise });
+    if (reply.outcome !== null)
+      settle(promise, reply.outcome.ok, reply.outcome.ok ? reply.outcome.value : reply.outcome.error);
+    // A reply of an earlier turn waits in the user's objects; now it is in the table as well. An event is not, because it
+    // may never happen: it goes when the program drops it.
+    else if (isPersistent(reply) && !(reply instanceof EventState)) this.state.calls.set(reply.call, reply);
+    return promise;
+  }
+
+  settleDeferred(deferred: DeferredState, outcome: Outcome<unknown>): void {
+    if (deferred.settled) throw new MaceKenError("MK_DEFERRED_SETTLED", "the deferred reply was already settled");
+    touch(deferred).settled = true;
+    // The handler has not thrown, so what it did stays.
+    this.answer(deferred.origin, mayHaveRun(outcome), "a deferred reply");
+  }
+
+  settleEvent(event: EventState, outcome: Outcome<unknown>): void {
+    if (!event.isOpen || event.outcome !== null)
+      throw new MaceKenError("MK_DEFERRED_SETTLED", "the event has already happened");
+    const copy = copyOutcome(outcome, "an event");
+    touch(event).outcome = copy;
+    if (!event.claimed) return;
+    // What waits goes on in a turn of its own, so that its failures are not those of this turn.
+    this.state.calls.set(event.call, event);
+    this.addLocal({ call: event.call, outcome: copy });
+  }
+
   /**
    * Sends an outcome to the origin of a request. Throws MK_VALUE_NOT_SENDABLE before anything is sent. `hasTraces`:
    * earlier turns of the request have been committed, so it must not run again under its key, whatever the outcome.
@@ -611,40 +560,3 @@ function copyOutcome(outcome: Outcome<unknown>, what: string): Outcome<unknown> 
   }
   return { ok: false, error };
 }
-
-installStateMethods({
-  awaitReply(reply) {
-    const turn = activeTurn("awaiting a reply");
-    const promise = new DurablePromise(reply);
-    claim(reply, { promise });
-    if (reply.outcome !== null)
-      settle(promise, reply.outcome.ok, reply.outcome.ok ? reply.outcome.value : reply.outcome.error);
-    // A reply of an earlier turn waits in the user's objects; now it is in the table as well. An event is not, because it
-    // may never happen: it goes when the program drops it.
-    else if (isPersistent(reply) && !(reply instanceof EventState)) turn.state.calls.set(reply.call, reply);
-    return promise;
-  },
-  settle(deferred, outcome) {
-    const turn = activeTurn("a deferred reply");
-    if (deferred.settled) throw new MaceKenError("MK_DEFERRED_SETTLED", "the deferred reply was already settled");
-    touch(deferred).settled = true;
-    // The handler has not thrown, so what it did stays.
-    turn.answer(deferred.origin, mayHaveRun(outcome), "a deferred reply");
-  },
-  settleEvent(event, outcome) {
-    const turn = activeTurn("an event");
-    if (!event.isOpen || event.outcome !== null)
-      throw new MaceKenError("MK_DEFERRED_SETTLED", "the event has already happened");
-    const copy = copyOutcome(outcome, "an event");
-    touch(event).outcome = copy;
-    if (!event.claimed) return;
-    // What waits goes on in a turn of its own, so that its failures are not those of this turn.
-    turn.state.calls.set(event.call, event);
-    turn.addLocal({ call: event.call, outcome: copy });
-  },
-  cancelTimer(timer) {
-    const turn = activeTurn("a timer");
-    assert(timer instanceof TimerState, "a timer is a TimerState");
-    turn.state.timers.delete(timer.id);
-  },
-});

@@ -20,7 +20,6 @@ import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { DeferredState, releaseGroups } from "../state/node-state.ts";
-import { withTrueCause } from "./other-copies.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { demandRoomForLetter, isFull } from "../state/dead-letters.ts";
@@ -28,6 +27,7 @@ import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { LostCall } from "./turn-input.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { whoWaitsFor } from "./who-waits.ts";
+import { withTrueCause } from "./call-handler.ts";
 
 /** Calls that end in this turn with an error. */
 export interface LostCalls {

@@ -7,11 +7,10 @@ import { DurablePromise } from "../../async/durable-promise.ts";
 import { abandon } from "../../base/abandon.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
-import type { Handler } from "./dispatch.ts";
 import { ReplyState } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import { classOfService, methodOf } from "../../service/service-class.ts";
-import { withTrueCause } from "./other-copies.ts";
+import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
+import { noteCopyOf, oneCopyRemedy } from "../../base/other-copy.ts";
 
 export type HandlerResult = { readonly value: unknown } | { readonly rejection: Rejection };
 
@@ -37,9 +36,24 @@ export function refuseThenable(value: unknown, what: string): void {
   throw new MaceKenError("MK_TURN_ASYNC", `${what} returned a promise`);
 }
 
-/** Runs an optional life-cycle method. */
+/** Runs a method that a service may have for its start. */
 export function callHook(service: object, name: "born" | "restarted" | "upgraded", ...args: unknown[]): void {
   const hook = methodOf(service, name);
   if (hook === undefined) return;
   refuseThenable(hook.apply(service, args), `${classOfService(service).name}.${name}`);
+}
+
+const isPrototypeOf = Object.prototype.isPrototypeOf;
+
+/**
+ * Returns an error that was thrown in a turn, or another one with the true cause: functions of an older copy of maceken do
+ * not know the turns of this one, and say that no turn runs.
+ */
+export function withTrueCause(error: unknown): unknown {
+  if (!(error instanceof MaceKenError) || error.code !== "MK_NO_TURN") return error;
+  if (isPrototypeOf.call(MaceKenError.prototype, error)) return error;
+  noteCopyOf(error);
+  const message = `${error.message} of that copy of maceken: the node runs with another one`;
+  const { stack } = error;
+  return Object.assign(new MaceKenError("MK_NO_TURN", message, { remedy: oneCopyRemedy() }), { stack });
 }

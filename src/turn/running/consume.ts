@@ -38,7 +38,9 @@ export function consume(turn: ActiveTurn, input: TurnInput, settledCall: number)
       state.effects.delete(input.key);
       turn.outputs.abandonedKeys = appended(turn.outputs.abandonedKeys, input.key);
       return undefined;
-    default:
+    case "outcome":
+    case "system":
+    case "unusable":
       return undefined;
   }
 }

@@ -5,8 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { storedArrow } from "../../heap/classes/stored-arrows.ts";
-import type { Handler } from "./dispatch.ts";
-import { classOfService, methodOf } from "../../service/service-class.ts";
+import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
 
 /**
  * What is stored of a continuation: a method's name, and the arguments `given` with it, behind which an arrow around the

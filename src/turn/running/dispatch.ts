@@ -7,12 +7,10 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { MaceKenError } from "../../base/error.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
-import { classOfService, methodOf } from "../../service/service-class.ts";
+import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
 import { refuseThenable } from "./call-handler.ts";
-import { isHeld } from "./exclusive.ts";
+import { isLockedOut } from "./exclusive.ts";
 import type { NodeState, RequestMessage } from "../state/node-state.ts";
-
-export type Handler = (...args: unknown[]) => unknown;
 
 export type Dispatch =
   | {
@@ -50,7 +48,7 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
         );
     }
   }
-  if (isHeld(state, type, request.service, request.method)) return { kind: "defer", service: service! };
+  if (isLockedOut(state, type, request.service, request.method)) return { kind: "defer", service: service! };
   const handler = methodOf(service!, request.method)!;
   return { kind: "run", service: service!, handler, args, isReadOnly: entry.readOnly === true };
 }

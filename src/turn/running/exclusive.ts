@@ -1,6 +1,6 @@
 /**
  * `static exclusive`: while one message of a group waits inside its handler, the other messages of the group are
- * deferred, durably and in order. The node's state says which call holds a service's group; this file reads what a
+ * deferred, durably and in order. The node's state says which call has locked a service's group; this file reads what a
  * class declares. Messages are deferred and tried again by the same code as for guards.
  */
 import { cancelCall } from "../../async/suspended-calls.ts";
@@ -20,13 +20,13 @@ function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
   return messages === true || messages.includes(method);
 }
 
-/** The message must wait until the call that holds its group has ended. */
-export function isHeld(state: NodeState, type: ServiceClass, service: string, method: string): boolean {
+/** The message must wait until the call that has locked its group has ended. */
+export function isLockedOut(state: NodeState, type: ServiceClass, service: string, method: string): boolean {
   return state.holds?.has(service) === true && isInGroup(type, method);
 }
 
-/** The call is suspended from now on. If its message belongs to the group, the call holds the group. */
-export function holdGroup(
+/** The call is suspended from now on. If its message belongs to the group, the call locks the group. */
+export function lockGroup(
   turn: ActiveTurn,
   type: ServiceClass,
   service: string,
@@ -36,13 +36,13 @@ export function holdGroup(
   if (!isInGroup(type, method)) return;
   const { state } = turn;
   if (state.holds === undefined) touch(state).holds = new Map();
-  const hold = new Hold(call, limitOf(type) ?? 0);
-  if (hold.maxMs > 0) hold.timer = turn.startTimer(hold, "due", [], turn.now + hold.maxMs, 0);
-  state.holds!.set(service, hold);
+  const lock = new GroupLock(call, limitOf(type) ?? 0);
+  if (lock.maxMs > 0) lock.timer = turn.startTimer(lock, "due", [], turn.now + lock.maxMs, 0);
+  state.holds!.set(service, lock);
 }
 
-/** A service's group, held by a call, for no longer than the class allows. */
-export class Hold extends TimedPromise {
+/** A service's group, locked by a call, for no longer than the class allows. */
+class GroupLock extends TimedPromise {
   readonly call: SuspendedCall;
   /** 0 for no limit. */
   readonly maxMs: number;
@@ -56,7 +56,7 @@ export class Hold extends TimedPromise {
 
   due(): void {
     const { call, maxMs } = this;
-    releaseGroups(activeTurn("the end of a hold").state, call);
+    releaseGroups(activeTurn("the end of a lock").state, call);
     cancelCall(
       call.promise,
       new MaceKenError(
@@ -67,7 +67,7 @@ export class Hold extends TimedPromise {
   }
 }
 
-registerClass(Hold, "maceken#Hold");
+registerClass(GroupLock, "maceken#Hold");
 
 function limitOf({ exclusive }: ServiceClass): number | undefined {
   return typeof exclusive === "object" && "messages" in exclusive ? millisecondsOf(exclusive.maxMs) : undefined;

@@ -1,6 +1,7 @@
 /**
  * The kinds of input that a turn consumes, and for each input: who sent it, which call it answers, which handler it
- * runs, and what a dead letter keeps of it. Reads the system's tables, writes nothing.
+ * runs, and what a dead letter keeps of it. Reads the system's tables, writes nothing. No `switch` over kinds has a
+ * default, here or elsewhere, so that the compiler names each place where a new kind needs a decision.
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
 import type { SuspendedFunction } from "../../async/suspended-calls.ts";
@@ -17,6 +18,7 @@ import {
   type ReplyState,
   type RequestMessage,
   withTrace,
+  type Origin,
 } from "../state/node-state.ts";
 import type { RefusedShare } from "../state/dead-letters.ts";
 import type { Payload } from "../state/payload.ts";
@@ -24,23 +26,15 @@ import { nameOfService } from "../state/service-table.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { classOfService } from "../../service/service-class.ts";
 
-/** Where a request came from, and so where its answer goes. Plain data: origins persist inside deferred replies and messages. */
-export type Origin =
-  /**
-   * A call of another node; `call` is 0 when the caller wants no answer. `begun`: how often the channel had been reset,
-   * undefined for never.
-   */
-  | { readonly kind: "node"; readonly node: string; readonly call: number; readonly begun?: number }
-  /** A call of this node itself; `call` is 0 when the caller wants no answer. */
-  | { readonly kind: "local"; readonly call: number }
-  /**
-   * HTTP or a client in this process: `request` is known to this process only, `key` binds the answer durably. `effects`:
-   * the keys of the outside effects that wait for the answer.
-   */
-  | { readonly kind: "external"; readonly request: number; readonly key: string | null; readonly effects?: string };
-
 /** Returns why the caller cannot be given this value; undefined if it can. */
 export type AcceptsAnswer = (value: unknown) => MaceKenError | undefined;
+
+/** A system turn: `run` writes the system's own tables. */
+export interface SystemInput {
+  readonly kind: "system";
+  readonly what: string;
+  run(): void;
+}
 
 export type TurnInput =
   | {
@@ -52,7 +46,7 @@ export type TurnInput =
       readonly mustRead?: boolean | undefined;
       readonly context?: AsyncContext | undefined;
       /** Runs in the turn that consumes the request. */
-      prepare?(now: number): void;
+      readonly prepare?: ((now: number) => void) | undefined;
     }
   /** The outcome of a call to another node. */
   | { readonly kind: "outcome"; readonly call: number; readonly outcome: Outcome<unknown>; readonly node: string }
@@ -61,8 +55,7 @@ export type TurnInput =
   | { readonly kind: "timer"; readonly id: number }
   /** `isDeadly`: the effect has ended the process too often, and is a dead letter even if a call waits for it. */
   | { readonly kind: "effect"; readonly key: string; readonly outcome: Outcome<unknown>; readonly isDeadly?: boolean }
-  /** A system turn: `run` writes the system's own tables. */
-  | { readonly kind: "system"; readonly what: string; run(): void }
+  | SystemInput
   /** A peer's message that could not be read, or a note that a one-way message failed: consumed, nothing runs. */
   | { readonly kind: "unusable"; readonly what: string };
 
@@ -91,31 +84,89 @@ export function messageInput(
   }
 }
 
-/** The sender that caused the turn. */
+/**
+ * What an input asks for, wherever it has waited. Code that treats all requests alike, or all outcomes, asks this and
+ * not the input's kind.
+ */
+export type Task =
+  | { readonly kind: "request"; readonly request: RequestMessage }
+  | { readonly kind: "outcome"; readonly call: number; readonly outcome: Outcome<unknown> }
+  | { readonly kind: "timer"; readonly id: number }
+  /** No code of the program runs. */
+  | { readonly kind: "system" | "unusable"; readonly what: string };
+
+/** Call it before the input is consumed. */
+export function taskOf(input: TurnInput, state: NodeState): Task {
+  switch (input.kind) {
+    case "request":
+    case "outcome":
+    case "timer":
+    case "system":
+    case "unusable":
+      return input;
+    case "deferred":
+      return { kind: "request", request: input.request };
+    case "effect":
+      return { kind: "outcome", call: state.effects.get(input.key)?.call ?? 0, outcome: input.outcome };
+    case "local": {
+      const message = state.local.get(input.id);
+      if (message === undefined) return { kind: "unusable", what: "a message that is gone" };
+      if ("request" in message) return { kind: "request", request: message.request };
+      return { kind: "outcome", call: message.call, outcome: message.outcome };
+    }
+  }
+}
+
+/** Undefined if the input is no request. */
+export function requestOf(input: TurnInput, state: NodeState): RequestMessage | undefined {
+  const task = taskOf(input, state);
+  return task.kind === "request" ? task.request : undefined;
+}
+
+/** The call whose outcome the input carries; 0 for other inputs. */
+export function callOfInput(input: TurnInput, state: NodeState): number {
+  const task = taskOf(input, state);
+  return task.kind === "outcome" ? task.call : 0;
+}
+
+export function outcomeOf(input: TurnInput, state: NodeState): Outcome<unknown> {
+  const task = taskOf(input, state);
+  assert(task.kind === "outcome", "the input carries an outcome");
+  return task.outcome;
+}
+
 export function senderOf(input: TurnInput, state: NodeState): Sender {
   switch (input.kind) {
     case "request":
     case "deferred":
       return input.request.sender;
-    case "local": {
-      const message = state.local.get(input.id);
-      return message !== undefined && "request" in message ? message.request.sender : { kind: "self" };
-    }
+    case "local":
+      return requestOf(input, state)?.sender ?? { kind: "self" };
     case "outcome":
       return { kind: "node", name: input.node };
     case "timer":
       return { kind: "timer" };
-    default:
+    case "effect":
+    case "system":
+    case "unusable":
       return { kind: "self" };
   }
 }
 
 /** The trace that the input belongs to. `reply`: the one that it settles. */
 export function traceOfInput(input: TurnInput, state: NodeState, reply: ReplyState | undefined): string | undefined {
-  if (input.kind === "request" || input.kind === "deferred") return input.request.trace;
-  if (input.kind === "timer") return state.timers.get(input.id)?.trace;
-  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  return message !== undefined && "request" in message ? message.request.trace : reply?.trace;
+  const task = taskOf(input, state);
+  switch (task.kind) {
+    case "request":
+      return task.request.trace;
+    case "outcome":
+      return reply?.trace;
+    case "timer":
+      return state.timers.get(task.id)?.trace;
+    case "system":
+    case "unusable":
+      return undefined;
+  }
 }
 
 /**
@@ -129,14 +180,22 @@ export function contextOfInput(
 ): AsyncContext | undefined {
   if (input.kind === "request") return input.context;
   if (!areContextsKept()) return undefined;
-  if (input.kind === "deferred") return contextOf(input.request);
-  const waits = input.kind === "timer" ? state.timers.get(input.id)?.service : undefined;
-  if (input.kind === "timer") return waits instanceof DurablePromise ? contextAbove(waits, undefined) : undefined;
-  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  if (message !== undefined && "request" in message) return contextOf(message.request);
-  const settled = reply();
-  if (settled === undefined) return undefined;
-  return settled.promise === undefined ? contextOf(settled) : contextAbove(settled.promise, undefined);
+  const task = taskOf(input, state);
+  switch (task.kind) {
+    case "request":
+      return contextOf(task.request);
+    case "outcome": {
+      const settled = reply();
+      return settled?.promise === undefined ? settled && contextOf(settled) : contextAbove(settled.promise, undefined);
+    }
+    case "timer": {
+      const waits = state.timers.get(task.id)?.service;
+      return waits instanceof DurablePromise ? contextAbove(waits, undefined) : undefined;
+    }
+    case "system":
+    case "unusable":
+      return undefined;
+  }
 }
 
 const longestWords = 100;
@@ -157,44 +216,35 @@ export function inWords(input: TurnInput): string | undefined {
     case "system":
     case "unusable":
       return input.what.slice(0, longestWords);
-    default:
+    case "outcome":
+    case "local":
+    case "deferred":
+    case "timer":
+    case "effect":
       return undefined;
   }
 }
 
-/** The call whose outcome the input carries; 0 for other inputs. */
-export function callOfInput(input: TurnInput, state: NodeState): number {
-  if (input.kind === "outcome") return input.call;
-  if (input.kind === "effect") return state.effects.get(input.key)?.call ?? 0;
-  if (input.kind !== "local") return 0;
-  const message = state.local.get(input.id);
-  return message !== undefined && "call" in message ? message.call : 0;
-}
-
-/** The outcome that the input carries. */
-export function outcomeOf(input: TurnInput, state: NodeState): Outcome<unknown> {
-  if (input.kind === "outcome" || input.kind === "effect") return input.outcome;
-  assert(input.kind === "local", "only these inputs carry outcomes");
-  const message = state.local.get(input.id);
-  assert(message !== undefined && "outcome" in message, "a message to itself is a request or an outcome");
-  return message.outcome;
-}
-
 /** The handler that the input runs, for people: `bank.transfer`. */
 export function handlerOf(input: TurnInput, state: NodeState): string {
-  if (input.kind === "request" || input.kind === "deferred") return `${input.request.service}.${input.request.method}`;
-  if (input.kind === "timer") {
-    const timer = state.timers.get(input.id);
-    if (timer?.service instanceof DurablePromise) return whoWaitsFor(timer.service, state.services);
-    return timer === undefined ? "a timer" : `${serviceName(timer.service, state)}.${timer.method}`;
+  const task = taskOf(input, state);
+  switch (task.kind) {
+    case "request":
+      return `${task.request.service}.${task.request.method}`;
+    case "outcome": {
+      const reply = state.calls.get(task.call);
+      if (reply?.promise !== undefined) return whoWaitsFor(reply.promise, state.services);
+      return reply?.service ? `${serviceName(reply.service, state)}.${reply.method}` : "an outcome";
+    }
+    case "timer": {
+      const timer = state.timers.get(task.id);
+      if (timer?.service instanceof DurablePromise) return whoWaitsFor(timer.service, state.services);
+      return timer === undefined ? "a timer" : `${serviceName(timer.service, state)}.${timer.method}`;
+    }
+    case "system":
+    case "unusable":
+      return task.what;
   }
-  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  if (message !== undefined && "request" in message) return `${message.request.service}.${message.request.method}`;
-  const reply = state.calls.get(callOfInput(input, state));
-  if (reply?.promise !== undefined) return whoWaitsFor(reply.promise, state.services);
-  return reply === undefined || reply.service === null
-    ? "an outcome"
-    : `${serviceName(reply.service, state)}.${reply.method}`;
 }
 
 /** The name under which this node has the service. */
@@ -236,7 +286,9 @@ export type DeadInput =
     }
   | LostCall
   | { readonly kind: "effect"; readonly what: string; readonly effect: EffectState }
-  | { readonly kind: Exclude<TurnInput["kind"], "request" | "timer" | "outcome"> | "outcome" };
+  | { readonly kind: KindAlone };
+
+type KindAlone = "outcome" | "local" | "effect" | "system" | "nothing";
 
 /** An async handler that failed after an `await`, and whose caller was not told. */
 export interface LostCall {
@@ -262,25 +314,25 @@ export function describeInput(
   reply: ReplyState | undefined,
   isHeld: boolean,
 ): DeadInput {
-  if (input.kind === "request" || input.kind === "deferred") return describeRequest(input.request, state, isHeld);
-  if (input.kind === "timer") {
-    const { id, service, method, args, periodMs } = state.timers.get(input.id)!;
-    return { kind: "timer", id, service: serviceName(service, state), method, args, periodMs };
+  const task = taskOf(input, state);
+  switch (task.kind) {
+    case "request":
+      return describeRequest(task.request, state, isHeld);
+    case "outcome": {
+      if (reply === undefined || reply.service === null) return { kind: input.kind as KindAlone };
+      const { call, node, what, method, context } = reply;
+      const service = serviceName(reply.service, state);
+      return { kind: "outcome", call, node, what, service, method, context, outcome: task.outcome };
+    }
+    case "timer": {
+      const { id, service, method, args, periodMs } = state.timers.get(task.id)!;
+      return { kind: "timer", id, service: serviceName(service, state), method, args, periodMs };
+    }
+    case "system":
+    case "unusable":
+      // Dead letters of all releases call it so.
+      return { kind: task.kind === "unusable" ? "nothing" : "system" };
   }
-  const message = input.kind === "local" ? state.local.get(input.id) : undefined;
-  if (message !== undefined && "request" in message) return describeRequest(message.request, state, isHeld);
-  if (reply === undefined || reply.service === null) return { kind: input.kind };
-  const { call, node, what, service, method, context } = reply;
-  return {
-    kind: "outcome",
-    call,
-    node,
-    what,
-    service: serviceName(service, state),
-    method,
-    context,
-    outcome: outcomeOf(input, state),
-  };
 }
 
 function describeRequest(

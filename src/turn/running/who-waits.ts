@@ -1,7 +1,9 @@
-/** Finds the handler that waits for a promise, and names it for people. */
+/** Finds what waits for a promise: the handler, with its name for people, and outside effects that have called this node. */
 import { waitersOf, type DurablePromise } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { describeFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";
+import type { NodeState, Origin } from "../state/node-state.ts";
+import type { SuspendedCall } from "../state/suspended-call.ts";
 
 type Frame = Waiter & { readonly $result: DurablePromise; readonly $this?: unknown };
 /** A waiter that may be a frame, or the end of a handler's call. */
@@ -55,5 +57,28 @@ export function waitingFunction(promise: DurablePromise): SuspendedFunction | un
     if (waiter?.$result !== undefined) return describeFrame(waiter);
     at = waiter?.passesTo;
   }
+  return undefined;
+}
+
+/** So many calls of the node to itself may be between two effects. */
+const mostSteps = 100;
+
+/** The keys of the effects that wait for this one, the latest first. They came with the request from outside. */
+export function effectsAbove({ calls, effects }: NodeState, key: string): readonly string[] {
+  let call = effects.get(key)?.call;
+  for (let steps = 0; call !== undefined && steps < mostSteps; steps++) {
+    const reply = calls.get(call);
+    const origin: Origin | null | undefined =
+      reply?.forward ?? (reply?.promise === undefined ? null : originThatWaits(reply.promise));
+    if (origin?.kind === "external") return origin.effects?.split(",") ?? [];
+    call = origin?.kind === "local" ? origin.call : undefined;
+  }
+  return [];
+}
+
+/** Where the answer goes of the handler's call that waits for the promise; undefined if nobody awaits it. */
+function originThatWaits(promise: DurablePromise): Origin | null | undefined {
+  for (const waiter of waitersAbove(promise))
+    if (waiter.sender !== undefined) return (waiter as unknown as SuspendedCall).origin;
   return undefined;
 }

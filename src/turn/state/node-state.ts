@@ -14,9 +14,7 @@ import type { ConstructedFields } from "../../heap/classes/constructed-fields.ts
 import type { StoredGrowth } from "../../heap/loading/growth.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { RefusedTotal } from "./dead-letters.ts";
-import type { Origin } from "../running/turn-input.ts";
-import type { Sender } from "../../service/turn-context.ts";
-import type { Hold } from "../running/exclusive.ts";
+import { type Sender, runningTurn } from "../../service/turn-context.ts";
 import type { KeptAnswers } from "./kept-answers.ts";
 import type { Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";
@@ -50,7 +48,7 @@ export class NodeState {
   /** Suspended handlers. Absent until there is one. */
   declare suspended?: Set<SuspendedCall>;
   /** By service: the call that the other messages of its group wait for (exclusive.ts). Absent until there is one. */
-  declare holds?: Map<string, Hold>;
+  declare holds?: Map<string, { readonly call: SuspendedCall; readonly timer: TimerState | null }>;
   /** Absent where the machine gives no information about its clocks. */
   declare clock?: StoredClock;
   /** What the dead letters take together. Absent until there is one. */
@@ -95,12 +93,12 @@ export interface StoredClock {
 /** Node time after the jump, and the length of the jump. */
 export type Jump = readonly [now: number, ms: number];
 
-/** The call no longer holds any group: messages that were deferred because of it may run. */
+/** The call no longer locks any group: messages that were deferred because of it may run. */
 export function releaseGroups({ holds }: NodeState, call: SuspendedCall): void {
   if (holds === undefined || holds.size === 0) return;
-  for (const [service, hold] of holds) {
-    if (hold.call !== call) continue;
-    hold.timer?.cancel();
+  for (const [service, lock] of holds) {
+    if (lock.call !== call) continue;
+    lock.timer?.cancel();
     holds.delete(service);
   }
 }
@@ -163,7 +161,7 @@ export class ReplyState {
   }
 
   [awaited](): DurablePromise {
-    return this.promise ?? awaitReply(this);
+    return this.promise ?? turnOf("awaiting a reply").awaitReply(this);
   }
 
   // biome-ignore lint: `then` is what await looks for; it must say what to write instead.
@@ -178,11 +176,11 @@ export class ReplyState {
 /** The reply of nobody: the program settles it itself. */
 export class EventState extends ReplyState {
   resolve(value: unknown): void {
-    settleEvent(this, { ok: true, value });
+    turnOf("an event").settleEvent(this, { ok: true, value });
   }
 
   reject(error: Error): void {
-    settleEvent(this, { ok: false, error: sendable(error) });
+    turnOf("an event").settleEvent(this, { ok: false, error: sendable(error) });
   }
 }
 
@@ -190,7 +188,7 @@ function sendable(error: Error): Rejection | MaceKenError {
   return error instanceof Rejection || error instanceof MaceKenError ? error : new Rejection(error.message);
 }
 
-/** The run-time form of Deferred. The running turn implements its methods (active-turn.ts). */
+/** The run-time form of Deferred. */
 export class DeferredState {
   readonly origin: Origin;
   settled = false;
@@ -200,11 +198,11 @@ export class DeferredState {
   }
 
   resolve(value: unknown): void {
-    settle(this, { ok: true, value });
+    turnOf("a deferred reply").settleDeferred(this, { ok: true, value });
   }
 
   reject(error: Error): void {
-    settle(this, { ok: false, error: sendable(error) });
+    turnOf("a deferred reply").settleDeferred(this, { ok: false, error: sendable(error) });
   }
 }
 
@@ -233,7 +231,7 @@ export class TimerState {
   }
 
   cancel(): void {
-    cancelTimer(this);
+    turnOf("a timer").state.timers.delete(this.id);
   }
 
   /** Whether it does the same at the same times. */
@@ -249,6 +247,21 @@ export class TimerState {
     );
   }
 }
+
+/** Where a request came from, and so where its answer goes. Plain data: origins persist inside deferred replies and messages. */
+export type Origin =
+  /**
+   * A call of another node; `call` is 0 when the caller wants no answer. `begun`: how often the channel had been reset,
+   * undefined for never.
+   */
+  | { readonly kind: "node"; readonly node: string; readonly call: number; readonly begun?: number }
+  /** A call of this node itself; `call` is 0 when the caller wants no answer. */
+  | { readonly kind: "local"; readonly call: number }
+  /**
+   * HTTP or a client in this process: `request` is known to this process only, `key` binds the answer durably. `effects`:
+   * the keys of the outside effects that wait for the answer.
+   */
+  | { readonly kind: "external"; readonly request: number; readonly key: string | null; readonly effects?: string };
 
 export interface RequestMessage {
   readonly service: string;
@@ -379,23 +392,17 @@ export function declareTables(heap: Heap, state: NodeState): void {
   if (state.suspended !== undefined) heap.declareUnordered(state.suspended);
 }
 
-// Deferred replies and timers need the running turn, whose file imports this one. So that file installs its functions
-// here.
-let settle: (deferred: DeferredState, outcome: Outcome<unknown>) => void;
-let settleEvent: (event: EventState, outcome: Outcome<unknown>) => void;
-let cancelTimer: (timer: TimerState) => void;
-let awaitReply: (reply: ReplyState) => DurablePromise;
+/** What the objects of the state ask of the turn in which they are used (running/active-turn.ts). */
+export interface StateTurn {
+  readonly state: NodeState;
+  readonly work: { ended(call: SuspendedCall, ok: boolean, value: unknown): void };
+  awaitReply(reply: ReplyState): DurablePromise;
+  settleDeferred(deferred: DeferredState, outcome: Outcome<unknown>): void;
+  settleEvent(event: EventState, outcome: Outcome<unknown>): void;
+}
 
-export function installStateMethods(methods: {
-  settle: typeof settle;
-  settleEvent: typeof settleEvent;
-  cancelTimer: typeof cancelTimer;
-  awaitReply: typeof awaitReply;
-}): void {
-  awaitReply = methods.awaitReply;
-  settle = methods.settle;
-  settleEvent = methods.settleEvent;
-  cancelTimer = methods.cancelTimer;
+function turnOf(what: string): StateTurn {
+  return runningTurn(what) as unknown as StateTurn;
 }
 
 export function claim(

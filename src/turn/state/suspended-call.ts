@@ -9,10 +9,8 @@ import { framesBelow, outermost } from "../../async/suspended-calls.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { Sender } from "../../service/turn-context.ts";
-import type { NodeState } from "./node-state.ts";
-import type { Origin } from "../running/turn-input.ts";
-import { activeTurn } from "../running/active-turn.ts";
+import { type Sender, runningTurn } from "../../service/turn-context.ts";
+import type { NodeState, Origin, StateTurn } from "./node-state.ts";
 
 export class SuspendedCall implements Waiter {
   /** Null for timers and continuations, which have no caller to answer, and when the caller has been told that the call is held. */
@@ -46,7 +44,7 @@ export class SuspendedCall implements Waiter {
   }
 
   settled(ok: boolean, value: unknown): void {
-    activeTurn("the end of a call").work.ended(this, ok, value);
+    (runningTurn("the end of a call") as unknown as StateTurn).work.ended(this, ok, value);
   }
 }
 

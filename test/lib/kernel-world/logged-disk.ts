@@ -5,7 +5,7 @@
  */
 import { assert } from "#maceken/base/assert.js";
 import { MaceKenError } from "#maceken/base/error.js";
-import type { KernelLoader, KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
+import type { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import type { DiskOperation } from "#maceken/log/disk/disk.js";
 import { examineTurnLog, type ExaminedLog, anchorOf } from "#maceken/log/reading/recover.js";
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
@@ -14,6 +14,7 @@ import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
 import { MemoryDisk, type Fault } from "#maceken/sim/machines/memory-disk.js";
 import type { DiskOutcome } from "./simulated-node.ts";
 import { groupsOf } from "#maceken/log/reading/verify.js";
+import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 const directory = "/node";
 const markAfterIdleMs = 10;

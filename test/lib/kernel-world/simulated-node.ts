@@ -9,11 +9,11 @@ import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import type { KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { LoggedDisk } from "./logged-disk.ts";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
+import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 export interface Append {
   readonly bytes: Uint8Array;

@@ -11,7 +11,7 @@ import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
 import type { TimeOfStep } from "#maceken/kernel/time/kernel-clock.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
-import { KernelLoader, KernelSnapshot } from "#maceken/kernel/kernel-loader.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { Connections, splitFrames } from "./connections.ts";
 import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { copyOf, crashDisk, dropBlock, installSnapshot, isEmpty, loadFrom, putBackOn } from "./plain-disk.ts";
@@ -24,6 +24,7 @@ import {
   type SimulatedNodeOptions,
 } from "./simulated-node.ts";
 import { simulatedKey } from "#maceken/sim/machines/simulated-network.js";
+import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 /** The source of every decision in a run: an integer below `options`. */
 type Choose = (options: number, what: string) => number;

@@ -1,0 +1,94 @@
+/**
+ * Takes a snapshot of a kernel, in slices between turns: first the channels, each in the state that it has when it is
+ * written, then the heap (heap/images/heap-snapshot.ts). kernel-loader.ts reads it. The caller writes the bytes.
+ */
+import { assert } from "../base/assert.ts";
+import { Writer } from "../codec/writer.ts";
+import type { Channel } from "../protocol/channel.ts";
+import { HeapSnapshot } from "../heap/images/heap-snapshot.ts";
+import type { Kernel } from "./kernel.ts";
+import { recordFormat, writeChannel } from "./records/record.ts";
+
+/** Writing a slice of this size takes a quarter of a millisecond, with the audit on. */
+const sliceBytes = 16 * 1024;
+
+/**
+ * A snapshot that is being taken. It may be installed only when every turn that it shows is durable: those up to the one that was executed last when the
+ * last slice was made.
+ */
+export class KernelSnapshot {
+  readonly #kernel: Kernel;
+  readonly #heap: HeapSnapshot;
+  readonly atTurn: number;
+  /** The blocks of messages to which the snapshot refers. They are part of it. */
+  readonly blocks = new Set<number>();
+  /** The files of answers that were needed at the snapshot's last turn, out of all files up to number `last`. */
+  answers: { readonly last: number; readonly needed: ReadonlySet<number> } = { last: 0, needed: new Set() };
+  #next: "beginning" | "channels" | "heap" = "beginning";
+  readonly #channels: Iterator<Channel>;
+  #channel: IteratorResult<Channel> | undefined;
+
+  constructor(kernel: Kernel) {
+    this.#kernel = kernel;
+    this.#heap = new HeapSnapshot(kernel.heap);
+    this.atTurn = kernel.executed;
+    kernel.recorder.snapshotBegins();
+    this.#channels = kernel.channels.all()[Symbol.iterator]();
+  }
+
+  get done(): boolean {
+    return this.#next === "heap" && this.#heap.done;
+  }
+
+  /** The next chunk; valid until the next call. */
+  slice(maxBytes = sliceBytes): Uint8Array {
+    if (this.#next === "beginning") return this.#writeBeginning();
+    if (this.#next === "channels") return this.#writeChannels(maxBytes);
+    const chunk = this.#heap.slice(this.#kernel.executed, maxBytes);
+    const { answers } = this.#kernel.state;
+    if (this.#heap.done && answers !== undefined)
+      this.answers = { last: answers.lastFile, needed: new Set(answers.files.keys()) };
+    return chunk;
+  }
+
+  #writeBeginning(): Uint8Array {
+    const kernel = this.#kernel;
+    assert(kernel.executed === this.atTurn, "the beginning shows the turn at which the snapshot began");
+    this.#next = "channels";
+    const writer = new Writer(256);
+    const { now, skew, lastId } = kernel.recorded;
+    writer.uint(recordFormat);
+    writer.uint(this.atTurn);
+    writer.uint(lastId);
+    writer.uint(now);
+    writer.f64(skew);
+    kernel.ledger.write(writer);
+    return writer.view();
+  }
+
+  /** Channels that are created in the meantime are included, because they come last. */
+  #writeChannels(maxBytes: number): Uint8Array {
+    const some = new Writer();
+    let count = 0;
+    this.#channel ??= this.#channels.next();
+    while (this.#channel.done !== true && some.length < maxBytes) {
+      const channel = this.#channel.value;
+      writeChannel(some, channel);
+      for (const { block } of channel.outbox.blocks) this.blocks.add(block);
+      count++;
+      this.#channel = this.#channels.next();
+    }
+    const isLast = this.#channel.done === true;
+    if (isLast) this.#next = "heap";
+    const writer = new Writer(some.length + 16);
+    writer.u8(isLast ? 1 : 0);
+    writer.uint(this.#kernel.executed);
+    writer.uint(count);
+    writer.raw(some.view());
+    return writer.view();
+  }
+
+  end(): void {
+    this.#heap.end();
+  }
+}

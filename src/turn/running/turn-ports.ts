@@ -1,0 +1,77 @@
+/** What turns need from whoever runs them: the kernel, the model checker, or the reference run of a simulation. Only types. */
+import type { LetterLimits } from "../state/dead-letters.ts";
+
+/**
+ * Tells a driver which handler runs, and when its turn is over. The turn itself knows no time: the driver decides how
+ * long is too long, and what happens then.
+ */
+export interface TurnWatch {
+  /**
+   * Code of the program is about to run: schemas of arguments, the guard, the handler, aspects. Not called for the
+   * system's own turns. `service` is empty if the name of what runs has no dot.
+   */
+  begins(service: string, method: string): void;
+  /** There is no such message: the names that `begins` got are somebody's invention. */
+  unknown?(): void;
+  /** The turn is over, however it ended. Also called for turns for which `begins` was not called. */
+  ends(): void;
+  /** Code of the program threw an error, such as in `bank.transfer`: the turn is undone, or the call has ended. */
+  failed?(handler: string, error: unknown): void;
+  /** The turns of this step have taken so long that other inputs should get their chance. */
+  readonly isStepLong?: boolean;
+}
+
+/**
+ * Follows what causes what, over turns, nodes and crashes. A trace is a short text that names the turn which caused
+ * something. It is stored with what the turn begins, and travels with its messages.
+ */
+export interface TurnTracer {
+  /** Calls `turn`. The result has an `error` if the turn failed. `cause`: the trace of what the handler runs for. */
+  run<T extends object>(handler: string, cause: string | undefined, turn: () => T): T;
+  /** The trace of the turn that runs; undefined if it has none. */
+  readonly current: string | undefined;
+}
+
+export interface TurnClock {
+  readonly now: number;
+  readonly turnNumber: number;
+  readonly lastId: number;
+}
+
+export interface TurnPorts extends LetterLimits {
+  readonly nodeName: string;
+  random(): number;
+  /** Returns an integer from 0 up to, but not including, `options`. Default: by `random`. */
+  choose?(options: number): number;
+  /** Is notified when a handler reads the time or draws a random number. `used`: the function that it has called. */
+  noteUse?(what: "clock" | "random", used: (...args: never[]) => unknown): void;
+  /** The number of deferred messages at which a guard's "defer" becomes a rejection. */
+  readonly maxDeferred: number;
+  /** The number of suspended handlers at which the turn of one more is undone. */
+  readonly maxSuspended: number;
+  /** False for a peer that is not configured. Default: all are known. */
+  isListed?(node: string): boolean;
+  /** The node is draining: suspended calls may end, and no new call may be suspended. */
+  readonly drains?: boolean;
+  /**
+   * The limit for the arguments of one message to that node, in bytes. A larger message is refused inside the turn that
+   * sends it.
+   */
+  maxMessageBytesTo(node: string): number;
+  /**
+   * How many more bytes of messages may be sent to a node before its outbox is full. The limit is lower for a request
+   * from outside.
+   */
+  outboxRoomBytes(node: string, isFromOutside: boolean): number;
+  /** Overrides call numbering. The model checker needs it so that equal states get equal numbers. */
+  nextCall?(node: string): number;
+  /**
+   * False in the model checker: what suspended functions keep for later texts of them (async/spare-values.ts) would make
+   * states differ that are equal.
+   */
+  readonly keepsSpares?: boolean;
+  /** Is notified of each handler while it runs. */
+  readonly watch: TurnWatch | undefined;
+  /** Absent unless the program is traced. */
+  readonly tracer?: TurnTracer | undefined;
+}
