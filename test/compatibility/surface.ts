@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import typescript from "typescript-javascript";
-import { commands as allCommands, commands } from "#maceken/cli/commands.js";
+import { commands as allCommands } from "#maceken/cli/commands.js";
 import { parseCommand } from "#maceken/cli/command/parse.js";
 import { startNode } from "#maceken/index.js";
 import everythingApp from "../fixtures/everything-app.ts";
@@ -157,7 +157,7 @@ async function running(data: string): Promise<string[]> {
 
 /** What a command prints. */
 async function said(name: string, ...args: string[]): Promise<string> {
-  const { command } = await commands[name]!();
+  const { command } = await allCommands[name]!();
   const { write } = process.stdout;
   let text = "";
   process.stdout.write = (some: string | Uint8Array, ...rest: unknown[]) => {
