@@ -8,7 +8,7 @@ import { ref, Rejection, Service, type Messages, type Outcome, type Ref } from "
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
 import type { Mesh } from "./mesh.ts";
-import { nodeOf } from "../node-of.ts";
+import { nodeOf } from "../overlay/node-of.ts";
 
 /**
  * How many members a `HyParView` knows, and how it looks after them.

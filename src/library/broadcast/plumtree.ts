@@ -11,7 +11,7 @@ import { ref, Service, type Messages, type Ref } from "maceken";
 import type { Broadcast, BroadcastUser } from "./broadcast.ts";
 import { keyOf } from "../overlay/key.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
-import { nodeOf } from "../node-of.ts";
+import { nodeOf } from "../overlay/node-of.ts";
 
 /**
  * Over which members a `Plumtree` sends, and how much it keeps.

@@ -11,7 +11,7 @@
 import type { Messages, Ref, Timer } from "maceken";
 import { TreePlace, type Tree, type TreeUser } from "./tree.ts";
 import { WatchingNode, type WatchApi, type WatchOptions } from "./watching-node.ts";
-import { nodeOf } from "../node-of.ts";
+import { nodeOf } from "../overlay/node-of.ts";
 
 /**
  * The roots of a `RandTree`, and how wide it is.

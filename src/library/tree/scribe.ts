@@ -14,7 +14,7 @@ import type { Overlay, OverlayUser } from "../overlay/overlay.ts";
 import { Group, type GroupMember, type GroupMessage, type History } from "./group.ts";
 import type { Link, Tree } from "./tree.ts";
 import { WatchingNode, type WatchApi, type WatchOptions } from "./watching-node.ts";
-import { nodeOf } from "../node-of.ts";
+import { nodeOf } from "../overlay/node-of.ts";
 
 /**
  * The overlay of a `Scribe`, and how much it keeps.
