@@ -12,14 +12,16 @@ import { repository, writeFiles } from "./lib/consumer-project.ts";
 import {
   allowed,
   allowedPackages,
+  crowdRule,
   cycleRule,
   deadFileRule,
+  doorRule,
+  folderRule,
   frameRule,
   headerRule,
   importRule,
   importsOf,
   knotRule,
-  knotsOf,
   isPure,
   lengthRule,
   markerRule,
@@ -28,7 +30,6 @@ import {
   roomOf,
   roomsRule,
   sharedNameRule,
-  sharedNames,
   wholeRunRule,
   wordRule,
   type Rule,
@@ -39,11 +40,7 @@ const linesMax = 700;
 /** So many files may depend on each other in a circle, types included. */
 const knotMost = 5;
 
-/** Larger circles that exist, by room. A number may only get smaller: the aim is an empty list. */
-const knownKnots: Readonly<Record<string, number>> = { check: 9, heap: 21, turn: 13 };
-
-/** Names that two rooms export. */
-const knownSharedNames: readonly string[] = [];
+const namesMost = 25;
 
 /** Known violations, by what they begin with, and why they are. */
 const exceptions: Readonly<Record<string, string>> = {
@@ -65,9 +62,17 @@ const manifest = JSON.parse(readFileSync(join(repository, "package.json"), "utf8
   scripts: Record<string, string>;
 };
 
-function read(directory: string): SourceFile[] {
+/** The rows of the table below a heading of ARCHITECTURE.md: the folder in the first cell, and the last cell. */
+function rowsOf(heading: string): [folder: string, last: string][] {
+  const section = readFileSync(join(repository, "ARCHITECTURE.md"), "utf8")
+    .split(`\n## ${heading}\n`)[1]!
+    .split("\n## ")[0]!;
+  return [...section.matchAll(/^\| `([^`]+)\/` \|(?:.*\|)? *(.*?) *\|$/gm)].map(([, folder, last]) => [folder!, last!]);
+}
+
+function read(directory: string, names = /\.[mc]?[tj]sx?$/): SourceFile[] {
   return readdirSync(join(repository, directory), { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.[mc]?[tj]sx?$/.test(entry.name))
+    .filter((entry) => entry.isFile() && names.test(entry.name))
     .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
     .filter((file) => !file.includes("node_modules"))
     .map((file) => ({ path: file.slice(repository.length).split("\\").join("/"), text: readFileSync(file, "utf8") }))
@@ -108,6 +113,47 @@ describe("rooms and imports", () => {
   test("every folder of src is a room", () => {
     holds(roomsRule);
     finds(roomsRule, { "src/attic/chest.ts": "" }, /src\/attic is not a room/);
+    const described = rowsOf("Rooms").map(([room]) => room);
+    assert.deepEqual([...described, "index"].sort(), Object.keys(allowed).sort());
+  });
+
+  test(`no folder shows more than ${namesMost} names`, () => {
+    holds(crowdRule(namesMost), read("src", /./));
+    finds(crowdRule(2), { "src/log/a.ts": "", "src/log/b.css": "", "src/log/disk/c.ts": "" }, /src\/log shows 3 names/);
+  });
+
+  test("within a room, no import goes to a folder above, types included", () => {
+    holds(folderRule(rowsOf("Folders").map(([folder]) => folder)));
+    const rule = folderRule(["log/disk", "log/format"]);
+    const room = {
+      "src/log/disk/a.ts": "",
+      "src/log/format/b.ts": 'import "../disk/a.ts";',
+      "src/log/c.ts": 'import "./format/b.ts";',
+    };
+    for (const text of [
+      'import { b } from "../format/b.ts";',
+      'import type { B } from "../format/b.ts";',
+      'type B = import("../format/b.ts").B;',
+      'const c = await import("../c.ts");',
+      'export * from "../c.ts";',
+    ])
+      finds(rule, { ...room, "src/log/disk/a.ts": text }, /disk\/a\.ts imports .*, which is above it/);
+    finds(rule, { ...room, "src/log/attic/d.ts": "" }, /log\/attic is not a folder of/);
+    finds(rule, { ...room, "src/log/disk/deeper/d.ts": "" }, /disk\/deeper is not a folder of/);
+    finds(rule, { "src/log/disk/a.ts": "" }, /there is no folder src\/log\/format/);
+  });
+
+  test("other rooms use only the doors of a room, and each door is used", () => {
+    const doors = rowsOf("Doors").map(([room, names]) => [room, names === "all" ? names : names.split(", ")]);
+    holds(doorRule(Object.fromEntries(doors)));
+    const rule = doorRule({ base: "all", log: ["turn-log"] });
+    const used = {
+      "src/driver/a.ts": 'import "../log/writing/turn-log.ts"; import "../base/any.ts"; import "./b.ts";',
+    };
+    for (const text of ['import type { S } from "../log/writing/segments.ts";', 'import "../log/disk/turn-log.ts";'])
+      finds(rule, { ...used, "src/node/b.ts": text }, /node\/b\.ts imports .*, which is no door of log/);
+    finds(rule, { ...used, "src/node/b.ts": 'import "../driver/a.ts";' }, /no door of driver/);
+    finds(rule, { "src/log/a.ts": 'import "./writing/turn-log.ts";' }, /no other room uses the door turn-log of log/);
   });
 
   test("no import goes up, types included", () => {
@@ -177,38 +223,31 @@ describe("rooms and imports", () => {
     );
   });
 
-  test("few files depend on each other in a circle, types included", (t) => {
-    holds(knotRule(knotMost, knownKnots));
+  test("few files depend on each other in a circle, types included", () => {
+    holds(knotRule(knotMost));
     const circle = (files: number, how: string): Record<string, string> =>
       Object.fromEntries(
         Array.from({ length: files }, (_, at) => [`src/log/f${at}.ts`, `${how} "./f${(at + 1) % files}.ts";`]),
       );
-    finds(knotRule(5), circle(6, "import type { A } from"), /6 files of log depend on each other, and 5 may/);
-    finds(knotRule(5, { log: 6 }), circle(7, "export * from"), /7 files of log depend on each other, and 6 may/);
+    finds(knotRule(5), circle(6, "import type { A } from"), /6 files depend on each other, and 5 may/);
+    finds(knotRule(5), circle(7, "export * from"), /7 files depend on each other, and 5 may/);
     const small = Object.entries(circle(5, "import")).map(([path, text]) => ({ path, text }));
     assert.deepEqual(knotRule(5)(small), []);
     assert.deepEqual(knotRule(5)([{ path: "src/log/a.ts", text: 'import "./b.ts";' }, ...small]), []);
-    const largest = (room: string): number =>
-      Math.max(0, ...knotsOf(source.filter(({ path }) => roomOf(path) === room)).map((knot) => knot.length));
-    for (const [room, size] of Object.entries(knownKnots))
-      if (largest(room) < size) t.diagnostic(`knownKnots: ${room} can be lowered to ${largest(room)}`);
   });
 
-  test("no two rooms export the same name", (t) => {
-    holds(sharedNameRule(knownSharedNames));
+  test("no two rooms export the same name", () => {
+    holds(sharedNameRule);
     const twice = {
       "src/heap/a.ts": "export interface Pending {}",
       "src/turn/b.ts": "export const other = 1, Pending = 2;",
     };
-    finds(sharedNameRule(), twice, /Pending is exported by heap and turn/);
+    finds(sharedNameRule, twice, /Pending is exported by heap and turn/);
     finds(
-      sharedNameRule(["Pending"]),
-      { ...twice, "src/log/c.ts": "export function go() {}", "src/node/d.ts": "export class go {}" },
+      sharedNameRule,
+      { "src/log/c.ts": "export function go() {}", "src/node/d.ts": "export class go {}" },
       /go is exported by log and node/,
     );
-    const shared = sharedNames(source);
-    for (const name of knownSharedNames)
-      if (!shared.has(name)) t.diagnostic(`knownSharedNames: ${name} can be removed`);
   });
 
   test("what the package names is bundled", () => {

@@ -168,6 +168,70 @@ export const roomsRule: Rule = (files) => [
   ),
 ];
 
+/** The path below its room: `changes/barrier.ts`. */
+const withinRoom = (path: string): string => path.split("/").slice(2).join("/");
+/** `heap/changes`; undefined for a file that lies directly in its room. */
+const folderOf = (path: string): string | undefined => /^src\/(.+\/.+)\//.exec(path)?.[1];
+
+function importedPaths(file: SourceFile): string[] {
+  return importsOf(file).flatMap(({ specifier }) => (specifier.startsWith(".") ? [resolved(file, specifier)] : []));
+}
+
+/** `folders`: those of all rooms, from the ground up. Files that lie directly in a room are above all its folders. */
+export const folderRule =
+  (folders: readonly string[]): Rule =>
+  (files) => {
+    const heightOf = (path: string): number =>
+      folderOf(path) === undefined ? Infinity : folders.indexOf(folderOf(path)!);
+    const found = new Set(files.flatMap(({ path }) => folderOf(path) ?? []));
+    const unknown = [...found].filter((folder) => !folders.includes(folder));
+    if (unknown.length > 0) return unknown.map((folder) => `src/${folder} is not a folder of ARCHITECTURE.md`);
+    return [
+      ...folders.filter((folder) => !found.has(folder)).map((folder) => `there is no folder src/${folder}`),
+      ...files.flatMap((file) =>
+        importedPaths(file)
+          .filter((path) => roomOf(path) === roomOf(file.path) && heightOf(path) > heightOf(file.path))
+          .map((path) => `${file.path} imports ${path}, which is above it`),
+      ),
+    ];
+  };
+
+/** `doors`: by room, the names of the files that other rooms may import, without folder and ending; or "all". */
+export const doorRule =
+  (doors: Readonly<Record<string, readonly string[] | "all">>): Rule =>
+  (files) => {
+    const nameOf = (path: string): string => posix.basename(path).replace(/\.tsx?$/, "");
+    const opened = new Map<string, string>();
+    const found: string[] = [];
+    for (const file of files)
+      for (const path of importedPaths(file)) {
+        const room = roomOf(path);
+        const ofRoom = doors[room] ?? [];
+        if (room === roomOf(file.path) || room === "index" || ofRoom === "all") continue;
+        const door = `${room}/${nameOf(path)}`;
+        if (!ofRoom.includes(nameOf(path)) || (opened.get(door) ?? path) !== path)
+          found.push(`${file.path} imports ${withinRoom(path)}, which is no door of ${room}`);
+        else opened.set(door, path);
+      }
+    for (const [room, names] of Object.entries(doors))
+      for (const name of names === "all" ? [] : names)
+        if (!opened.has(`${room}/${name}`)) found.push(`no other room uses the door ${name} of ${room}`);
+    return found;
+  };
+
+/** Counts what a listing shows: files and folders. */
+export const crowdRule =
+  (most: number): Rule =>
+  (files) => {
+    const entries = new Map<string, Set<string>>();
+    for (const file of files)
+      for (let path = file.path; path.includes("/"); path = posix.dirname(path))
+        entries.set(posix.dirname(path), (entries.get(posix.dirname(path)) ?? new Set()).add(path));
+    return [...entries]
+      .filter(([, { size }]) => size > most)
+      .map(([folder, { size }]) => `${folder} shows ${size} names, more than ${most}`);
+  };
+
 /** No file reaches itself through imports that remain at run time. Types may name each other within a room, up to what the knot rule allows. */
 export const cycleRule: Rule = (files) => {
   const edges = new Map(
@@ -194,23 +258,16 @@ export const cycleRule: Rule = (files) => {
   return found;
 };
 
-/**
- * Files that cannot be understood one by one: each names all the others, directly or by a detour, if only for a type. `most` says how large such
- * a knot may be; `known` are the rooms in which one is larger, and its size.
- */
+/** Files that cannot be understood one by one: each names all the others, directly or by a detour, if only for a type. */
 export const knotRule =
-  (most: number, known: Readonly<Record<string, number>> = {}): Rule =>
+  (most: number): Rule =>
   (files) =>
-    knotsOf(files).flatMap((knot) => {
-      const room = roomOf(knot[0]!);
-      const limit = known[room] ?? most;
-      return knot.length > limit
-        ? [`${knot.length} files of ${room} depend on each other, and ${limit} may: ${knot.join(", ")}`]
-        : [];
-    });
+    knotsOf(files)
+      .filter((knot) => knot.length > most)
+      .map((knot) => `${knot.length} files depend on each other, and ${most} may: ${knot.join(", ")}`);
 
 /** Files that reach each other; those that only reach others are left out. */
-export function knotsOf(files: readonly SourceFile[]): string[][] {
+function knotsOf(files: readonly SourceFile[]): string[][] {
   const numbers = new Map(files.map(({ path }, number) => [path, number]));
   const targets: number[] = [];
   const begins = files.map((file) => {
@@ -231,7 +288,7 @@ export function knotsOf(files: readonly SourceFile[]): string[][] {
  * Names that files of several rooms export: whoever searches for one finds the other. The service library is left out: it imports nothing but
  * the public interface, and is imported by nothing.
  */
-export function sharedNames(files: readonly SourceFile[]): Map<string, readonly string[]> {
+function sharedNames(files: readonly SourceFile[]): Map<string, readonly string[]> {
   const rooms = new Map<string, Set<string>>();
   for (const file of files) {
     const room = roomOf(file.path);
@@ -241,12 +298,10 @@ export function sharedNames(files: readonly SourceFile[]): Map<string, readonly 
   return new Map([...rooms].filter(([, each]) => each.size > 1).map(([name, each]) => [name, [...each].sort()]));
 }
 
-export const sharedNameRule =
-  (known: readonly string[] = []): Rule =>
-  (files) =>
-    [...sharedNames(files)]
-      .filter(([name]) => !known.includes(name))
-      .map(([name, rooms]) => `${name} is exported by ${rooms.join(" and ")}: give one of them another name`);
+export const sharedNameRule: Rule = (files) =>
+  [...sharedNames(files)].map(
+    ([name, rooms]) => `${name} is exported by ${rooms.join(" and ")}: give one of them another name`,
+  );
 
 /** What a file declares and exports. What it passes on from another file has its name from there. */
 const exportedNames = onceForEach((file): readonly string[] => {
