@@ -5,7 +5,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import { readManifest } from "../log/disk/data-directory.ts";
-import { closeFile, pathIn } from "../log/disk/disk.ts";
+import { pathIn, withFile } from "../log/disk/disk.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { frameHeaderBytes, getU48 } from "../log/format/group-format.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
@@ -110,10 +110,8 @@ export class ArchiveWriter {
     return withLogErrors(() => {
       const [first] = listLogFiles(disk, directory).segments;
       if (first === undefined) return 0;
-      const file = disk.open(pathIn(directory, first.name), "read");
       const header = new Uint8Array(frameHeaderBytes);
-      disk.read(file, 0, header);
-      closeFile(disk, file);
+      withFile(disk, pathIn(directory, first.name), "read", (file) => disk.read(file, 0, header));
       return getU48(header, 24);
     });
   }

@@ -47,25 +47,13 @@ export class Archiving {
   /**
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
    */
-  static of(
-    { archive, keepArchive }: ArchiveOptions,
-    also: readonly string[],
-    onNote: (note: Note) => void,
-  ): Archiving {
-    if (archive !== undefined) return new Archiving(archive, keepArchive, also, onNote);
-    throw new MaceKenError("MK_USAGE", "keepArchive says how long to keep an archive, and there is none", {
-      remedy: "Say where it is to be: --archive DIR, or `archive` for startNode.",
-    });
-  }
-
-  private constructor(
-    location: string,
-    keep: Duration | undefined,
-    also: readonly string[],
-    onNote: (note: Note) => void,
-  ) {
+  constructor({ archive, keepArchive: keep }: ArchiveOptions, also: readonly string[], onNote: (note: Note) => void) {
+    if (archive === undefined)
+      throw new MaceKenError("MK_USAGE", "keepArchive says how long to keep an archive, and there is none", {
+        remedy: "Say where it is to be: --archive DIR, or `archive` for startNode.",
+      });
     // As a whole path, because the program may change its directory.
-    this.#location = openStore(location).shown;
+    this.#location = openStore(archive).shown;
     this.#also = also;
     this.#keepMs = keep === undefined ? undefined : millisecondsOf(keep);
     if (this.#keepMs !== undefined && !(this.#keepMs >= leastKeepMs && this.#keepMs < Infinity))

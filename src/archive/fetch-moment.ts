@@ -4,10 +4,10 @@
  * state needs.
  */
 import { turnsIn } from "../kernel/records/record.ts";
-import { DataDirectory, readManifest } from "../log/disk/data-directory.ts";
+import { readManifest, writeManifest } from "../log/disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, type DiskFile } from "../log/disk/disk.ts";
 import { answersName, segmentName } from "../log/disk/file-names.ts";
-import { GroupBuffer } from "../log/writing/group-buffer.ts";
+import { GroupBuffer } from "../log/writing/group-writer.ts";
 import type { Frame } from "../log/format/segment-walk.ts";
 import { alignFrame, frameHeaderBytes, sealFrame } from "../log/format/group-format.ts";
 import { answersObjectOf, type Moment } from "./archive-names.ts";
@@ -62,8 +62,7 @@ export async function fetchMoment(
   }
   log.end(at.turn);
   const { restoredAs: _, ...rest } = manifest;
-  const whole = { ...rest, backup: { turn: at.turn, wallMs: at.ms } };
-  new DataDirectory(disk, directory, whole, true).replace(whole);
+  writeManifest(disk, directory, { ...rest, backup: { turn: at.turn, wallMs: at.ms } });
   return { turn: at.turn, ms: at.ms, group: log.group };
 }
 

@@ -9,11 +9,11 @@ import { Reader } from "../codec/reader.ts";
 import { turnsIn } from "../kernel/records/record.ts";
 import { readSnapshotBeginning } from "../kernel/kernel-loader.ts";
 import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
-import { closeFile, pathIn, type Disk } from "../log/disk/disk.ts";
+import { pathIn, type Disk, readWholeFile } from "../log/disk/disk.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { alignFrame, frameHeaderBytes } from "../log/format/group-format.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
-import { SnapshotReader } from "../log/reading/snapshot-reader.ts";
+import { newestSnapshot } from "../log/reading/snapshot-reader.ts";
 import { answersObjectName, logPieceName, type Moment } from "./archive-names.ts";
 import { type ObjectStore, putChecked } from "./object-store.ts";
 import { SnapshotCopy } from "./snapshot-copy.ts";
@@ -103,21 +103,14 @@ export class OpenLine {
    */
   static begin(ports: LinePorts, folder: string, salt: number): OpenLine {
     const { disk, directory } = ports;
-    const newest = listLogFiles(disk, directory).snapshots.at(-1);
-    if (newest === undefined) throw new MaceKenError("MK_LOG_READ_FAILED", "the node has not taken a snapshot yet");
-    const snapshot = new SnapshotReader(disk, directory, newest.number, salt);
+    const snapshot = newestSnapshot(disk, directory, salt);
+    if (snapshot === null) throw new MaceKenError("MK_LOG_READ_FAILED", "the node has not taken a snapshot yet");
     const [beginning] = snapshot.chunks();
     const { turn, now: ms } = readSnapshotBeginning(new Reader(beginning!));
     const group = snapshot.position.group - 2;
     const log = new LogFollower(disk, directory, salt, group);
-    return new OpenLine(ports, folder, salt, log, {
-      group,
-      turn,
-      ms,
-      snapshot: undefined,
-      sinceSnapshotBytes: 0,
-      answers: [],
-    });
+    const end = { group, turn, ms, snapshot: undefined, sinceSnapshotBytes: 0, answers: [] };
+    return new OpenLine(ports, folder, salt, log, end);
   }
 
   /** `log` continues behind the end of the line. */
@@ -226,13 +219,8 @@ export class OpenLine {
       const { ino, size, mtimeMs } = statSync(path);
       const state = `${ino} ${size} ${mtimeMs}`;
       const known = this.#answers.get(number);
-      if (known !== state && known !== asItIs) {
-        const file = disk.open(path, "read");
-        const bytes = new Uint8Array(disk.size(file));
-        disk.read(file, 0, bytes);
-        closeFile(disk, file);
-        await putChecked(store, this.#folder, answersObjectName(group, number), bytes);
-      }
+      if (known !== state && known !== asItIs)
+        await putChecked(store, this.#folder, answersObjectName(group, number), readWholeFile(disk, path));
       this.#answers.set(number, state);
     };
     // A node may have gigabytes of them when its archive begins, and the log has to wait.
@@ -258,20 +246,17 @@ export class OpenLine {
   async #beginCopy(): Promise<SnapshotCopy | undefined> {
     if (!this.#isSnapshotDue()) return undefined;
     const { disk, directory, also, batchBytes, takeSnapshot } = this.#ports;
-    const isNew = (found: SnapshotReader | undefined): boolean =>
-      found !== undefined && found.atTurn > (this.#lastSnapshot?.turn ?? -1);
-    let newest = this.#newestSnapshot();
-    if (!isNew(newest[1])) {
+    let snapshot = newestSnapshot(disk, directory, this.#salt);
+    if (snapshot === null || snapshot.atTurn <= (this.#lastSnapshot?.turn ?? -1)) {
       await takeSnapshot();
-      newest = this.#newestSnapshot();
+      snapshot = newestSnapshot(disk, directory, this.#salt);
     }
-    const [number, snapshot] = newest;
-    if (snapshot === undefined) return undefined;
+    if (snapshot === null) return undefined;
     this.#isAwaited = this.#stored.turn < snapshot.end.durableTurn;
     if (this.#isAwaited) return undefined;
     const group = this.#group;
     const moment = this.#stored;
-    const copy = new SnapshotCopy({ disk, directory, number, snapshot, also, group, moment, partBytes: batchBytes });
+    const copy = new SnapshotCopy({ disk, directory, snapshot, also, group, moment, partBytes: batchBytes });
     this.#lastSnapshot = moment;
     this.#lastSnapshotMs = this.#ports.nowMs();
     this.#sinceSnapshotBytes = 0;
@@ -282,12 +267,5 @@ export class OpenLine {
     if (this.#lastSnapshot === undefined || this.#sinceSnapshotBytes >= this.#betweenSnapshotsBytes) return true;
     const { keepMs = Infinity, nowMs } = this.#ports;
     return this.#sinceSnapshotBytes > 0 && nowMs() - this.#lastSnapshotMs > keepMs / snapshotsInKeep;
-  }
-
-  #newestSnapshot(): readonly [number: number, snapshot: SnapshotReader | undefined] {
-    const { disk, directory } = this.#ports;
-    const newest = listLogFiles(disk, directory).snapshots.at(-1);
-    if (newest === undefined) return [0, undefined];
-    return [newest.number, new SnapshotReader(disk, directory, newest.number, this.#salt)];
   }
 }

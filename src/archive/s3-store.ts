@@ -18,7 +18,7 @@ function inTime(): { readonly abortSignal: AbortSignal } {
 }
 
 /** Errors: MK_PACKAGE_MISSING. */
-export function pathOfS3Client(): string {
+function pathOfS3Client(): string {
   try {
     return createRequire(import.meta.url).resolve("@aws-sdk/client-s3");
   } catch (error) {

@@ -4,8 +4,8 @@
  * the parts; without it, they mean nothing.
  */
 import { MaceKenError } from "../base/error.ts";
-import { closeFile, pathIn, type Disk } from "../log/disk/disk.ts";
-import { answersName, blockName, listLogFiles, snapshotName } from "../log/disk/file-names.ts";
+import { pathIn, type Disk, withFile, sizeOfFile } from "../log/disk/disk.ts";
+import { blockName, listLogFiles, snapshotName } from "../log/disk/file-names.ts";
 import { manifestName } from "../log/disk/manifest.ts";
 import type { SnapshotReader } from "../log/reading/snapshot-reader.ts";
 import { type Moment, partName, type SnapshotObject, snapshotObjectName } from "./archive-names.ts";
@@ -40,7 +40,6 @@ export async function readSnapshotObject(
 export interface SnapshotToCopy {
   readonly disk: Disk;
   readonly directory: string;
-  readonly number: number;
   readonly snapshot: SnapshotReader;
   /** Files of other rooms that a node needs. */
   readonly also: readonly string[];
@@ -63,10 +62,10 @@ export class SnapshotCopy {
   /** Errors: MK_LOG_READ_FAILED and DiskErrors, also later: the node may have removed a file. */
   constructor(from: SnapshotToCopy) {
     this.#from = from;
-    const { disk, directory, also, number, snapshot } = from;
-    this.#answers = listLogFiles(disk, directory).answers.map((file) => answersName(file.number));
-    const names = [manifestName, ...also, snapshotName(number), ...snapshot.blocks.map(blockName)];
-    this.#files = names.map((name) => ({ name, bytes: sizeOf(disk, pathIn(directory, name)) }));
+    const { disk, directory, also, snapshot } = from;
+    this.#answers = listLogFiles(disk, directory).answers.map(({ name }) => name);
+    const names = [manifestName, ...also, snapshotName(snapshot.sequence), ...snapshot.blocks.map(blockName)];
+    this.#files = names.map((name) => ({ name, bytes: sizeOfFile(disk, pathIn(directory, name)) }));
   }
 
   get totalBytes(): number {
@@ -107,13 +106,8 @@ export class SnapshotCopy {
     while (length < partBytes && this.#file < this.#files.length) {
       const { name, bytes } = this.#files[this.#file]!;
       const into = part.subarray(length, length + Math.min(partBytes - length, bytes - this.#at));
-      const file = disk.open(pathIn(directory, name), "read");
-      try {
-        if (disk.read(file, this.#at, into) !== into.length)
-          throw new MaceKenError("MK_LOG_READ_FAILED", `${name} was cut short while it was being read`);
-      } finally {
-        closeFile(disk, file);
-      }
+      if (withFile(disk, pathIn(directory, name), "read", (file) => disk.read(file, this.#at, into)) !== into.length)
+        throw new MaceKenError("MK_LOG_READ_FAILED", `${name} was cut short while it was being read`);
       length += into.length;
       this.#at += into.length;
       if (this.#at < bytes) break;
@@ -121,14 +115,5 @@ export class SnapshotCopy {
       this.#at = 0;
     }
     return part.subarray(0, length);
-  }
-}
-
-function sizeOf(disk: Disk, path: string): number {
-  const file = disk.open(path, "read");
-  try {
-    return disk.size(file);
-  } finally {
-    closeFile(disk, file);
   }
 }

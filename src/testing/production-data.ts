@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
-import { DataDirectory, readManifest } from "../log/disk/data-directory.ts";
+import { readManifest, writeManifest } from "../log/disk/data-directory.ts";
 import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
@@ -40,7 +40,7 @@ export async function productionData(path: string, incarnation: string): Promise
     disk.close(file);
   }
   const { backup, ...rest } = manifest;
-  new DataDirectory(disk, dataPath, manifest, false).replace(rest);
+  writeManifest(disk, dataPath, rest);
   return {
     disk: backup === undefined ? disk : restoredDisk(disk, incarnation),
     key: String.fromCharCode(...manifest.meta),

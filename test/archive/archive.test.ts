@@ -16,7 +16,7 @@ import { gapsBetween, stretchesIn, stretchWith, type Wanted } from "#maceken/arc
 import { MaceKenError } from "#maceken/base/error.js";
 import { app, type MaceNode, type Messages, ref, Service, startNode } from "#maceken/index.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
-import { DataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
+import { readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
@@ -132,7 +132,7 @@ class Archived {
   async startRestored(wanted: Wanted): Promise<void> {
     const { directory } = await this.restore(wanted);
     const { backup: _, ...manifest } = readManifest(disk, directory)!;
-    new DataDirectory(disk, directory, manifest, false).replace({ ...manifest, restoredAs: "feedfeedfeedfeed" });
+    writeManifest(disk, directory, { ...manifest, restoredAs: "feedfeedfeedfeed" });
     await this.start(directory);
   }
 }

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { GroupTiming } from "#maceken/log/writing/group-timing.js";
+import { GroupTiming } from "#maceken/log/writing/sync-policy.js";
 
 interface Flight {
   readonly turns: number;

@@ -2,7 +2,7 @@
  * `maceken restore --log URL`: after a database was restored to an earlier time, all nodes whose logs it has continue as new
  * incarnations. Otherwise they would give numbers to messages that their peers have already seen, and these would be lost.
  */
-import { ensureDirectory, DataDirectory, readManifest } from "../../log/disk/data-directory.ts";
+import { ensureDirectory, readManifest, writeManifest } from "../../log/disk/data-directory.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { randomName } from "../../node/process/random-name.ts";
 
@@ -23,7 +23,7 @@ export async function renewAll(log: string): Promise<string[]> {
       const manifest = readManifest(disk, directory);
       if (manifest === null || !manifest.born) continue;
       const renewed = { ...manifest, restoredAs: randomName("hex") };
-      withLogErrors(() => new DataDirectory(disk, directory, manifest, false).replace(renewed));
+      withLogErrors(() => writeManifest(disk, directory, renewed));
       await each.store();
       await each.acceptLoss();
     }

@@ -1,13 +1,13 @@
 /**
  * The data directory of one node and its manifest: creates the directory if it is missing, accepts an empty one, and
- * refuses one that belongs to somebody else (fault 11). Does not lock it (directory-lock-node.ts) and does not open the
+ * refuses one that belongs to somebody else. Does not lock it (directory-lock-node.ts) and does not open the
  * log.
  *
  * A directory that may hold durable turns never gets a new identity: log files without a manifest count as damage, and
  * so does an empty log once the manifest says `born`.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { closeFile, DiskError, pathIn, type Disk } from "./disk.ts";
+import { closeFile, DiskError, pathIn, type Disk, readWholeFile, writeWholeFile } from "./disk.ts";
 import { isLogFile } from "./file-names.ts";
 import { damaged, remedyFor, withLogErrors } from "./log-error.ts";
 import {
@@ -68,20 +68,21 @@ export function readManifest(disk: Disk, path: string): Manifest | null {
   return usable(path, () => {
     const manifestPath = pathIn(path, manifestName);
     if (disk.kind(manifestPath) === null) return null;
-    const file = disk.open(manifestPath, "read");
-    let bytes: Uint8Array;
-    try {
-      bytes = new Uint8Array(disk.size(file));
-      disk.read(file, 0, bytes);
-    } finally {
-      closeFile(disk, file);
-    }
-    const { format, manifest } = decodeManifest(disk, bytes);
+    const { format, manifest } = decodeManifest(disk, readWholeFile(disk, manifestPath));
     if (manifest !== null) return manifest;
     const age = format > manifestFormat ? "newer" : "older";
     const what = `${path} has format ${format}, which is ${age} than ${manifestFormat}, the one this version writes`;
     throw new MaceKenError("MK_DIRECTORY_FORMAT", what, { details: { format, expected: manifestFormat } });
   });
+}
+
+/** Replaces the manifest as a whole; durable on return. Throws DiskErrors. */
+export function writeManifest(disk: Disk, path: string, manifest: Manifest): void {
+  const temporary = pathIn(path, temporaryName);
+  if (disk.kind(temporary) !== null) disk.unlink(temporary);
+  writeWholeFile(disk, temporary, [encodeManifest(disk, manifest)]);
+  disk.rename(temporary, pathIn(path, manifestName));
+  disk.syncDirectoryNow(path);
 }
 
 /**
@@ -96,9 +97,8 @@ export function openDataDirectory(disk: Disk, options: DataDirectoryOptions): Da
     return usable(path, () => {
       const { salt, meta = new Uint8Array(0) } = options;
       const fresh: Manifest = { format: manifestFormat, name, salt: salt() >>> 0, born: false, meta };
-      const directory = new DataDirectory(disk, path, fresh, true);
-      directory.replace(fresh);
-      return directory;
+      writeManifest(disk, path, fresh);
+      return new DataDirectory(disk, path, fresh, true);
     });
   }
   if (manifest.backup !== undefined) throw isBackup(path, manifest);
@@ -150,29 +150,16 @@ export class DataDirectory {
    */
   markBorn(): void {
     const { restoredAs, ...rest } = this.#manifest;
-    if (!rest.born || restoredAs !== undefined) withLogErrors(() => this.replace({ ...rest, born: true }));
+    if (!rest.born || restoredAs !== undefined) this.#replace({ ...rest, born: true });
   }
 
   /** Replaces the data that the room `node/` stores in the manifest; durable on return. */
   setMeta(meta: Uint8Array): void {
-    withLogErrors(() => this.replace({ ...this.#manifest, meta: meta.slice() }));
+    this.#replace({ ...this.#manifest, meta: meta.slice() });
   }
 
-  /** @internal */
-  replace(manifest: Manifest): void {
-    const disk = this.#disk;
-    const temporary = pathIn(this.path, temporaryName);
-    if (disk.kind(temporary) !== null) disk.unlink(temporary);
-    const bytes = encodeManifest(disk, manifest);
-    const file = disk.create(temporary);
-    try {
-      disk.write(file, 0, bytes, 0, bytes.length);
-      disk.syncNow(file);
-    } finally {
-      closeFile(disk, file);
-    }
-    disk.rename(temporary, pathIn(this.path, manifestName));
-    disk.syncDirectoryNow(this.path);
+  #replace(manifest: Manifest): void {
+    withLogErrors(() => writeManifest(this.#disk, this.path, manifest));
     this.#manifest = manifest;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Ensures that only one process uses a data directory, with two locks. The operating system releases them when their
- * process ends, however it ends, and keeps them while the process is suspended (fault 13). So there is no heartbeat and
+ * process ends, however it ends, and keeps them while the process is suspended. So there is no heartbeat and
  * no timeout after which a lock counts as stale.
  *
  * The shared lock belongs to the file system (shared-lock-node.ts), so it also works between containers. The machine

@@ -86,11 +86,7 @@ export class NodeDisk implements Disk {
   }
 
   syncNow(file: DiskFile): void {
-    try {
-      fs.fdatasyncSync(descriptor(file));
-    } catch (error) {
-      throw asDiskError(error, "sync", file.path);
-    }
+    attempt("sync", file.path, () => fs.fdatasyncSync(descriptor(file)));
   }
 
   rename(from: string, to: string): void {

@@ -4,7 +4,15 @@
  * any more.
  */
 import type { KeptForArchive } from "./kept-for-archive.ts";
-import { closeFile, DiskError, type Disk, type DiskCallback, type DiskFile } from "./disk.ts";
+import { closeFile, DiskError, type Disk, type DiskCallback, type DiskFile, sizeOfFile } from "./disk.ts";
+
+/** How a part of the log that works in the background reports trouble. */
+export interface LackReports {
+  /** A write or a sync has failed for good: the node must stop. */
+  onFailed(error: DiskError): void;
+  /** Called with the reason why the part cannot go on at the moment; with null once it can, or need not any more. */
+  onLacking(error: DiskError | null): void;
+}
 
 export class DiskWork {
   readonly #disk: Disk;
@@ -60,10 +68,7 @@ export class DiskWork {
 
   #sizeOf(path: string): number {
     try {
-      const file = this.#disk.open(path, "read");
-      const bytes = this.#disk.size(file);
-      closeFile(this.#disk, file);
-      return bytes;
+      return sizeOfFile(this.#disk, path);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       return 0;

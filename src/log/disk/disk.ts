@@ -1,7 +1,7 @@
 /**
  * The port Disk: everything the log needs from a file system. Operations are synchronous, because each is short on a
  * page cache. Only making data durable and removing large files take long, so `sync`, `syncDirectory` and `unlinkLater`
- * have a callback. Holds no policy: callers decide what to sync and when. Errors are DiskErrors with the system's code.
+ * have a callback. Has no policy: callers decide what to sync and when. Errors are DiskErrors with the system's code.
  *
  * Every implementation must guarantee this for K1 and K8: after a successful `sync`, every write made to the file
  * before the call is durable; after a successful `syncDirectory`, every entry created, renamed or removed before the
@@ -110,6 +110,43 @@ export function closeFile(disk: Disk, file: DiskFile): void {
     disk.close(file);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
+  }
+}
+
+/** Opens an existing file for the time of `action`. */
+export function withFile<T>(disk: Disk, path: string, mode: "read" | "write", action: (file: DiskFile) => T): T {
+  const file = disk.open(path, mode);
+  try {
+    return action(file);
+  } finally {
+    closeFile(disk, file);
+  }
+}
+
+export function sizeOfFile(disk: Disk, path: string): number {
+  return withFile(disk, path, "read", (file) => disk.size(file));
+}
+
+export function readWholeFile(disk: Disk, path: string): Uint8Array {
+  return withFile(disk, path, "read", (file) => {
+    const bytes = new Uint8Array(disk.size(file));
+    disk.read(file, 0, bytes);
+    return bytes;
+  });
+}
+
+/** Creates a file with this content, and syncs it. Its name is not durable yet. */
+export function writeWholeFile(disk: Disk, path: string, pieces: Iterable<Uint8Array>): void {
+  const file = disk.create(path);
+  try {
+    let at = 0;
+    for (const piece of pieces) {
+      disk.write(file, at, piece, 0, piece.length);
+      at += piece.length;
+    }
+    disk.syncNow(file);
+  } finally {
+    closeFile(disk, file);
   }
 }
 

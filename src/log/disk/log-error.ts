@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { DiskError, mayPass } from "./disk.ts";
 
-/** Damage to durable data: the node does not start, and nothing is cut off (faults 5, 6). */
+/** Damage to durable data: the node does not start, and nothing is cut off. */
 export function damaged(file: string, offset: number, what: string): MaceKenError {
   return new MaceKenError("MK_LOG_DAMAGED", `${file} is damaged at byte ${offset}: ${what}`, {
     details: { file, offset },
@@ -60,6 +60,23 @@ export function remedyFor(code: string): { readonly remedy?: string } {
       remedy: "The machine has no file descriptors left: raise `fs.file-max`, or find the process that uses them.",
     };
   return {};
+}
+
+/** What the log lacks, in words for operators and for clients whose requests are refused. */
+export function lackInWords({ code }: DiskError): string {
+  switch (code) {
+    case "EMFILE":
+      return "the process has no file descriptors left for the log";
+    case "ENFILE":
+      return "the machine has no file descriptors left for the log";
+    case "ENOSPC":
+    case "EDQUOT":
+      return "the disk has no space for the log to grow";
+    case "EFBIG":
+      return "a limit on the size of files keeps the log from growing";
+    default:
+      return `the log cannot grow: the system says ${code}`;
+  }
 }
 
 /** Whether the log or its disk threw this because something has run out that may be available again later. */

@@ -7,7 +7,7 @@
  * callbacks of `sync` and `syncDirectory` mean that something is durable. The next owner of the files finds them as they
  * were after one of these changes, and after every change that was reported durable (K8).
  */
-import { DiskError, type Disk, type DiskCallback, type DiskFile } from "./disk.ts";
+import { DiskError, type Disk, type DiskCallback, type DiskFile, readWholeFile } from "./disk.ts";
 
 export type FileChange =
   | { readonly kind: "write"; readonly name: string; readonly position: number; readonly bytes: Uint8Array }
@@ -25,7 +25,7 @@ export interface FileStore {
 }
 
 /** The code of the DiskErrors after another owner has taken over, or after `abandon`. */
-export const notOwned = "ENOTOWNED";
+const notOwned = "ENOTOWNED";
 
 /**
  * Files that are of no use to another machine. Segments that wait to be used again are among them: the store has
@@ -70,15 +70,9 @@ export class MirroredDisk implements Disk {
   /** Sends a file to the store that was written without this disk. */
   adopt(path: string): void {
     const name = nameOf(path);
-    const file = this.#disk.open(path, "read");
-    try {
-      const bytes = new Uint8Array(this.#disk.size(file));
-      this.#disk.read(file, 0, bytes);
-      if (this.#ends.has(name)) this.#remove(name);
-      this.#write(name, 0, bytes);
-    } finally {
-      this.#disk.close(file);
-    }
+    const bytes = readWholeFile(this.#disk, path);
+    this.#remove(name);
+    this.#write(name, 0, bytes);
   }
 
   /** Calls back when everything so far is durable, or with an error if it never will be. */

@@ -2,7 +2,7 @@
  * Reads all segments for the first time: passes every frame to a chain, and keeps for each segment the facts that the
  * rest of recovery needs. Changes nothing.
  */
-import { closeFile, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import { pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
 import type { Chain } from "./chain.ts";
 import type { LogFiles, NumberedFile } from "../disk/file-names.ts";
 import { frameHeaderBytes, frameMagic, getU32 } from "./group-format.ts";
@@ -98,16 +98,13 @@ function* framesOf(walk: SegmentWalk): Generator<FoundFrame, void> {
  * A segment in reserve is megabytes of zeros, and a start would spend most of its time allocating memory for them.
  */
 export function readSegment(disk: Disk, path: string, buffer: Uint8Array | null): SegmentText {
-  const file = disk.open(path, "read");
-  try {
+  return withFile(disk, path, "read", (file) => {
     const sizeBytes = disk.size(file);
     // Read some more, because a header may end in zeros. For payloads that end in zeros, see SegmentWalk.
     const length = Math.min(sizeBytes, withoutTrailingZeros(disk, file, sizeBytes) + frameHeaderBytes);
     const bytes = buffer !== null && buffer.length >= length ? buffer : new Uint8Array(length);
     return { bytes, length: disk.read(file, 0, bytes.subarray(0, length)), sizeBytes };
-  } finally {
-    closeFile(disk, file);
-  }
+  });
 }
 
 /** Checks the layout version, which is in the frame at the beginning of each segment. Errors: MK_DIRECTORY_FORMAT. */

@@ -8,8 +8,8 @@
  * decide.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { DataDirectory } from "../disk/data-directory.ts";
-import { closeFile, pathIn, type Disk } from "../disk/disk.ts";
+import { writeManifest } from "../disk/data-directory.ts";
+import { closeFile, pathIn, type Disk, withFile, writeWholeFile } from "../disk/disk.ts";
 import { blockName, isLogFile, listLogFiles } from "../disk/file-names.ts";
 import { frameHeaderBytes } from "../format/group-format.ts";
 import { damaged } from "../disk/log-error.ts";
@@ -61,8 +61,7 @@ export function copyDirectory(disk: Disk, { from, to, salt, also, manifest }: Co
   if (problem !== null) throw problem;
   if (lastTurn === 0) throw damaged("log", 0, "there is no turn in it");
   disk.syncDirectoryNow(to);
-  const whole = manifest(lastTurn);
-  new DataDirectory(disk, to, whole, true).replace(whole);
+  writeManifest(disk, to, manifest(lastTurn));
   disk.unlink(mark);
   disk.syncDirectoryNow(to);
   return { turn: lastTurn, bytes };
@@ -96,15 +95,14 @@ function copySegment(disk: Disk, from: string, to: string, name: string, use: nu
   if (length === 0) length = Math.min(walk.length, frameHeaderBytes);
   const bytes = new Uint8Array(length);
   bytes.set(walk.bytes.subarray(0, Math.min(length, walk.length)));
-  write(disk, pathIn(to, name), [bytes]);
+  writeWholeFile(disk, pathIn(to, name), [bytes]);
   return length;
 }
 
 function copyFile(disk: Disk, from: string, to: string): number {
-  const file = disk.open(from, "read");
-  try {
+  return withFile(disk, from, "read", (file) => {
     const size = disk.size(file);
-    write(disk, to, pieces());
+    writeWholeFile(disk, to, pieces());
     return size;
     function* pieces(): Iterable<Uint8Array> {
       for (let at = 0; at < size; at += pieceBytes) {
@@ -114,21 +112,5 @@ function copyFile(disk: Disk, from: string, to: string): number {
         yield piece;
       }
     }
-  } finally {
-    closeFile(disk, file);
-  }
-}
-
-function write(disk: Disk, path: string, pieces: Iterable<Uint8Array>): void {
-  const file = disk.create(path);
-  try {
-    let at = 0;
-    for (const piece of pieces) {
-      disk.write(file, at, piece, 0, piece.length);
-      at += piece.length;
-    }
-    disk.syncNow(file);
-  } finally {
-    closeFile(disk, file);
-  }
+  });
 }

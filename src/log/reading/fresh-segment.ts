@@ -4,22 +4,15 @@
  * it first removes data that no recovery reads. Whether the log is damaged has been decided before (chain.ts).
  */
 import { assert } from "../../base/assert.ts";
-import { closeFile, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import { closeFile, pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
 import type { Chain } from "../format/chain.ts";
 import { freeName, segmentName, type LogFiles } from "../disk/file-names.ts";
 import { alignFrame, frameHeaderBytes, getU32, sealFrame } from "../format/group-format.ts";
 import { damaged, isExhaustion } from "../disk/log-error.ts";
 import type { ScannedSegment } from "../format/scan.ts";
 import type { Frame } from "../format/segment-walk.ts";
-import type { ClosedSegment, CurrentSegment } from "../writing/segments.ts";
+import type { ClosedSegment, CurrentSegment, BegunSegment } from "../writing/segments.ts";
 import { defaultFirstSegmentBytes, defaultSegmentBytes, type TurnLogOptions } from "../writing/turn-log-options.ts";
-
-export interface BegunSegment {
-  readonly epoch: number;
-  readonly current: CurrentSegment;
-  readonly closed: ClosedSegment[];
-  readonly free: string[];
-}
 
 /** `superfluous`: files that no recovery reads; they are removed. */
 export function beginSegment(
@@ -30,7 +23,7 @@ export function beginSegment(
   chain: Chain,
   superfluous: string[],
 ): BegunSegment {
-  const { directory, salt = 0 } = options;
+  const { directory, salt } = options;
   const segmentBytes = options.segmentBytes ?? defaultSegmentBytes;
   const firstBytes = Math.min(options.firstSegmentBytes ?? defaultFirstSegmentBytes, segmentBytes);
   // Never use a number twice: fragments that a crash has left under an older number then never count as frames of this
@@ -77,7 +70,7 @@ export function beginSegment(
       .filter((segment) => segment.lastGroup > 0)
       .map((segment) => close(disk, directory, segment));
     for (const name of superfluous) disk.unlink(pathIn(directory, name));
-    // One file waits to become the next segment; more than that would only hold space.
+    // One file waits to become the next segment; more than that would only take space.
     for (const spare of reusable.splice(1)) disk.unlink(spare);
     return { epoch, current, closed, free: reusable.map((from) => setFree(disk, directory, from)) };
   } catch (error) {
@@ -123,13 +116,8 @@ function fill(disk: Disk, file: DiskFile, wanted: number, isBirth: boolean, make
 function copyGroup(disk: Disk, salt: number, epoch: number, to: CurrentSegment, fromPath: string, frame: Frame): void {
   const length = frameHeaderBytes + frame.payloadBytes;
   const bytes = new Uint8Array(length);
-  const from = disk.open(fromPath, "read");
-  try {
-    const count = disk.read(from, frame.offset, bytes);
-    if (count !== length) throw damaged(fromPath, frame.offset, "it was longer a moment ago");
-  } finally {
-    closeFile(disk, from);
-  }
+  const count = withFile(disk, fromPath, "read", (from) => disk.read(from, frame.offset, bytes));
+  if (count !== length) throw damaged(fromPath, frame.offset, "it was longer a moment ago");
   sealFrame(disk, salt, bytes, { ...frame, use: to.use, epoch });
   // If the disk returns other bytes than at the first reading, they must not get a valid checksum.
   if (getU32(bytes, 8) !== frame.payloadCrc)
@@ -150,12 +138,7 @@ function close(disk: Disk, directory: string, segment: ScannedSegment): ClosedSe
 
 function cut(disk: Disk, directory: string, segment: ScannedSegment, sizeBytes: number): void {
   if (segment.sizeBytes <= sizeBytes) return;
-  const file = disk.open(pathIn(directory, segment.name), "write");
-  try {
-    disk.truncate(file, sizeBytes);
-  } finally {
-    closeFile(disk, file);
-  }
+  withFile(disk, pathIn(directory, segment.name), "write", (file) => disk.truncate(file, sizeBytes));
   segment.sizeBytes = sizeBytes;
 }
 

@@ -4,12 +4,12 @@
  * log is damaged is decided by recovery (recover.ts): what cannot be read here counts as not written yet.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { closeFile, pathIn, type Disk } from "../disk/disk.ts";
+import { pathIn, type Disk, withFile } from "../disk/disk.ts";
 import { listLogFiles, type NumberedFile } from "../disk/file-names.ts";
 import { withLogErrors } from "../disk/log-error.ts";
 import { anchorOf } from "./recover.ts";
 import { SegmentWalk, type Frame, type LogEntry } from "../format/segment-walk.ts";
-import { SnapshotReader } from "./snapshot-reader.ts";
+import { SnapshotReader, newestSnapshot } from "./snapshot-reader.ts";
 
 const windowBytes = 256 * 1024;
 
@@ -42,11 +42,10 @@ export class LogFollower {
     this.#disk = disk;
     this.#directory = directory;
     this.#salt = salt;
-    const { snapshots, segments } = withLogErrors(() => listLogFiles(disk, directory));
-    const newest = after === undefined ? snapshots.at(-1) : undefined;
-    this.#newest = newest?.number ?? 0;
-    this.#snapshot =
-      newest === undefined ? null : withLogErrors(() => new SnapshotReader(disk, directory, newest.number, salt));
+    const files = withLogErrors(() => listLogFiles(disk, directory));
+    const { segments } = files;
+    this.#snapshot = after === undefined ? withLogErrors(() => newestSnapshot(disk, directory, salt, files)) : null;
+    this.#newest = this.#snapshot?.sequence ?? 0;
     this.#group = after ?? anchorOf(this.#snapshot).group;
     this.#firstGroup = this.#group + 1;
     this.#segment = segments[0];
@@ -139,15 +138,12 @@ export class LogFollower {
   }
 
   #read({ name }: NumberedFile, mostBytes: number): Uint8Array {
-    return withLogErrors(() => {
-      const file = this.#disk.open(pathIn(this.#directory, name), "read");
-      try {
+    return withLogErrors(() =>
+      withFile(this.#disk, pathIn(this.#directory, name), "read", (file) => {
         const bytes = new Uint8Array(Math.max(0, Math.min(mostBytes, this.#disk.size(file) - this.#position)));
         return bytes.subarray(0, this.#disk.read(file, this.#position, bytes));
-      } finally {
-        closeFile(this.#disk, file);
-      }
-    });
+      }),
+    );
   }
 
   /** Goes on to the segment that continues the log. There is none while the writer has only prepared it. */

@@ -12,15 +12,16 @@
  */
 import { pathIn, type Disk } from "../disk/disk.ts";
 import { Chain, type ChainAnchor } from "../format/chain.ts";
-import { beginSegment, type BegunSegment } from "./fresh-segment.ts";
+import { beginSegment } from "./fresh-segment.ts";
 import { listLogFiles, type LogFiles } from "../disk/file-names.ts";
 import { damaged, withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
 import { blockSizes } from "../writing/outbox-blocks.ts";
 import { type KnownSegments, readSegment, scanSegments, type ScannedSegment } from "../format/scan.ts";
 import { SegmentWalk, type LogEntry } from "../format/segment-walk.ts";
-import { SnapshotReader } from "./snapshot-reader.ts";
+import { type SnapshotReader, newestSnapshot } from "./snapshot-reader.ts";
 import { TurnLog } from "../writing/turn-log.ts";
 import type { TurnLogOptions } from "../writing/turn-log-options.ts";
+import type { BegunSegment } from "../writing/segments.ts";
 
 export interface OpenLogOptions extends TurnLogOptions {
   /**
@@ -64,8 +65,7 @@ export function examineTurnLog(disk: Disk, options: OpenLogOptions): ExaminedLog
 function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
   const { directory, salt } = options;
   const files = listLogFiles(disk, directory);
-  const newest = files.snapshots.at(-1);
-  const snapshot = newest === undefined ? null : new SnapshotReader(disk, directory, newest.number, salt);
+  const snapshot = newestSnapshot(disk, directory, salt, files);
   const anchor = anchorOf(snapshot);
   const chain = new Chain(anchor, files.segments[0]?.name ?? "log");
   const segments = scanSegments(disk, directory, salt, files, chain, options.known);

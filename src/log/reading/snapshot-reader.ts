@@ -3,9 +3,8 @@
  * is returned. A snapshot gets its name only when it is whole and durable, so any error in one is damage, and never the
  * result of a crash (K1).
  */
-import type { Disk, DiskFile } from "../disk/disk.ts";
-import { closeFile, pathIn } from "../disk/disk.ts";
-import { snapshotName } from "../disk/file-names.ts";
+import { type Disk, type DiskFile, closeFile, pathIn } from "../disk/disk.ts";
+import { snapshotName, listLogFiles, type LogFiles } from "../disk/file-names.ts";
 import { getU32 } from "../format/group-format.ts";
 import { damaged, demandLayout, withLogErrors } from "../disk/log-error.ts";
 import {
@@ -25,7 +24,20 @@ import {
   type SnapshotPosition,
 } from "../format/snapshot-format.ts";
 
+/** The snapshot with which a recovery would begin; null if there is none. */
+export function newestSnapshot(
+  disk: Disk,
+  directory: string,
+  salt: number,
+  { snapshots }: LogFiles = listLogFiles(disk, directory),
+): SnapshotReader | null {
+  const newest = snapshots.at(-1);
+  return newest === undefined ? null : new SnapshotReader(disk, directory, newest.number, salt);
+}
+
 export class SnapshotReader {
+  /** The number in its name. */
+  readonly sequence: number;
   readonly position: SnapshotPosition;
   readonly end: SnapshotEnd;
   readonly sizeBytes: number;
@@ -36,14 +48,13 @@ export class SnapshotReader {
   readonly #disk: Disk;
   readonly #path: string;
   readonly #name: string;
-  readonly #sequence: number;
   readonly #salt: number;
 
   constructor(disk: Disk, directory: string, sequence: number, salt: number) {
     this.#disk = disk;
     this.#name = snapshotName(sequence);
     this.#path = pathIn(directory, this.#name);
-    this.#sequence = sequence;
+    this.sequence = sequence;
     this.#salt = salt;
     const file = disk.open(this.#path, "read");
     try {
@@ -125,8 +136,7 @@ export class SnapshotReader {
     const payload = this.#read(file, at + pieceHeaderBytes, payloadBytes);
     const crc = pieceCrc(this.#disk, this.#salt, header, payload);
     if (getU32(header, 4) !== crc) throw damaged(this.#name, at, "the checksum of a piece is wrong");
-    const expected =
-      getU32(header, 8) === this.#sequence && getU32(header, 12) === index && getU32(header, 16) === kind;
+    const expected = getU32(header, 8) === this.sequence && getU32(header, 12) === index && getU32(header, 16) === kind;
     if (!expected) throw damaged(this.#name, at, "a piece is out of place");
     return payload;
   }

@@ -4,16 +4,17 @@
  * the manifest.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { closeFile, pathIn, type Disk } from "../disk/disk.ts";
+import { pathIn, type Disk, sizeOfFile } from "../disk/disk.ts";
 import { Chain } from "../format/chain.ts";
-import { blockName, listLogFiles, type LogFiles } from "../disk/file-names.ts";
+import { blockName, listLogFiles } from "../disk/file-names.ts";
 import { frameMagic, getU32 } from "../format/group-format.ts";
 import { withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
-import { readBlock, readPiece } from "../writing/outbox-blocks.ts";
+import { readPiece } from "../writing/outbox-blocks.ts";
+import { readPiece } from "../format/piece-file.ts";
 import { anchorOf } from "./recover.ts";
 import { demandSegmentLayout, readSegment } from "../format/scan.ts";
 import { SegmentWalk, type Frame } from "../format/segment-walk.ts";
-import { SnapshotReader } from "./snapshot-reader.ts";
+import { SnapshotReader, newestSnapshot } from "./snapshot-reader.ts";
 
 export interface FileReport {
   readonly name: string;
@@ -79,48 +80,52 @@ function namesIn(disk: Disk, directory: string): string {
   return withLogErrors(() => disk.list(directory)).join("\n");
 }
 
+const nothingRead = { usedBytes: 0, groups: 0, marks: 0, records: 0, lastTurn: null, remark: null };
+
 function verifyOnce(disk: Disk, directory: string, salt: number): LogReport {
   const files: FileReport[] = [];
   let problem: MaceKenError | null = null;
-  const attempt = (file: FileReport, action: () => void): void => {
+  /** Adds a file to the report. What `check` throws is a reason to refuse a start. */
+  const add = (name: string, kind: FileReport["kind"], check?: (report: FileReport) => void, isThere = true): void => {
+    const sizeBytes = isThere ? withLogErrors(() => sizeOfFile(disk, pathIn(directory, name))) : 0;
+    const report: FileReport = { name, kind, sizeBytes, ...nothingRead };
+    files.push(report);
     try {
-      withLogErrors(action);
+      withLogErrors(() => check?.(report));
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
-      file.remark ??= error.message;
+      report.remark ??= error.message;
       problem ??= error;
     }
   };
+  const checkPiece =
+    (number: number) =>
+    (report: FileReport): void => {
+      report.usedBytes = readPiece(disk, directory, salt, report.name, number).length;
+      report.records = 1;
+    };
+
   const listed = withLogErrors(() => listLogFiles(disk, directory));
-  let snapshot: SnapshotReader | null = null;
-  for (const { name, number } of listed.snapshots) {
-    const report = emptyReport(disk, directory, name, "snapshot");
-    files.push(report);
-    attempt(report, () => {
-      const reader = new SnapshotReader(disk, directory, number, salt);
-      snapshot = reader;
-      report.lastTurn = reader.atTurn;
-      for (const _ of reader.chunks()) report.records++;
+  let snapshot = null as SnapshotReader | null;
+  for (const { name, number } of listed.snapshots)
+    add(name, "snapshot", (report) => {
+      snapshot = new SnapshotReader(disk, directory, number, salt);
+      report.lastTurn = snapshot.atTurn;
+      for (const _ of snapshot.chunks()) report.records++;
       report.usedBytes = report.sizeBytes;
     });
-  }
   const chain = new Chain(anchorOf(snapshot), listed.segments[0]?.name ?? "log");
-  for (const { name, number } of listed.segments) {
-    const report = emptyReport(disk, directory, name, "segment");
-    files.push(report);
-    attempt(report, () => readInto(report, disk, directory, number, salt, chain));
-  }
-  checkBlocks(disk, directory, salt, listed, snapshot, files, attempt);
-  for (const { name, number } of listed.answers) {
-    const report = emptyReport(disk, directory, name, "answers");
-    files.push(report);
-    attempt(report, () => {
-      report.usedBytes = readPiece(disk, directory, salt, name, number).length;
-      report.records = 1;
-    });
-  }
-  for (const { name } of listed.free) files.push(emptyReport(disk, directory, name, "free"));
-  for (const { name } of listed.unfinished) files.push(emptyReport(disk, directory, name, "unfinished"));
+  for (const { name, number } of listed.segments)
+    add(name, "segment", (report) => readInto(report, disk, directory, number, salt, chain));
+  // Blocks that the snapshot names must exist and be whole; a recovery removes the others.
+  const named = new Set(snapshot?.blocks);
+  for (const { name, number } of listed.blocks)
+    if (named.delete(number)) add(name, "outbox", checkPiece(number));
+    else add(name, "outbox", (report) => (report.remark = "no snapshot names it: what it holds is in the log"));
+  for (const missing of named) add(blockName(missing), "outbox", checkPiece(missing), false);
+  for (const { name, number } of listed.answers) add(name, "answers", checkPiece(number));
+  for (const { name } of listed.free) add(name, "free");
+  for (const { name } of listed.unfinished) add(name, "unfinished");
   problem ??= chain.damage();
   const { lastTurn, lastGroup } = chain;
   return { files, lastTurn, lastGroup, lastGroupProved: chain.durableGroup >= lastGroup, problem };
@@ -129,17 +134,11 @@ function verifyOnce(disk: Disk, directory: string, salt: number): LogReport {
 /** Every group and mark on disk, in the order of files and offsets. */
 export function* groupsOf(disk: Disk, directory: string, salt = 0): Generator<GroupReport, void> {
   const listed = withLogErrors(() => listLogFiles(disk, directory));
-  const newest = listed.snapshots.at(-1);
-  const snapshot =
-    newest === undefined ? null : withLogErrors(() => new SnapshotReader(disk, directory, newest.number, salt));
+  const snapshot = withLogErrors(() => newestSnapshot(disk, directory, salt, listed));
   const chain = new Chain(anchorOf(snapshot), listed.segments[0]?.name ?? "log");
   for (const { name, number } of listed.segments) {
-    const walk = new SegmentWalk(
-      disk,
-      salt,
-      number,
-      withLogErrors(() => readSegment(disk, pathIn(directory, name), null)),
-    );
+    const text = withLogErrors(() => readSegment(disk, pathIn(directory, name), null));
+    const walk = new SegmentWalk(disk, salt, number, text);
     for (let frame = walk.next(); frame !== null; frame = walk.next()) {
       const mark = frame.payloadBytes === 0;
       yield { ...frame, file: name, mark, current: chain.accept(name, frame, walk.skippedFrom) };
@@ -147,50 +146,11 @@ export function* groupsOf(disk: Disk, directory: string, salt = 0): Generator<Gr
   }
 }
 
-/** Blocks that the snapshot names must exist and be whole; a recovery removes the others. */
-function checkBlocks(
-  disk: Disk,
-  directory: string,
-  salt: number,
-  listed: LogFiles,
-  snapshot: SnapshotReader | null,
-  files: FileReport[],
-  attempt: (file: FileReport, action: () => void) => void,
-): void {
-  const named = new Set(snapshot?.blocks ?? []);
-  for (const { name, number } of listed.blocks) {
-    const report = emptyReport(disk, directory, name, "outbox");
-    files.push(report);
-    if (named.delete(number)) {
-      attempt(report, () => {
-        report.usedBytes = readBlock(disk, directory, salt, number).length;
-        report.records = 1;
-      });
-    } else report.remark = "no snapshot names it: what it holds is in the log";
-  }
-  for (const number of named) {
-    const report: FileReport = {
-      name: blockName(number),
-      kind: "outbox",
-      sizeBytes: 0,
-      usedBytes: 0,
-      groups: 0,
-      marks: 0,
-      records: 0,
-      lastTurn: null,
-      remark: null,
-    };
-    files.push(report);
-    attempt(report, () => void readBlock(disk, directory, salt, number));
-  }
-}
-
 function readInto(report: FileReport, disk: Disk, directory: string, use: number, salt: number, chain: Chain): void {
   const text = readSegment(disk, pathIn(directory, report.name), null);
   demandSegmentLayout(disk, salt, report.name, text);
   const walk = new SegmentWalk(disk, salt, use, text);
-  let frame = walk.next();
-  for (; frame !== null; frame = walk.next()) {
+  for (let frame = walk.next(); frame !== null; frame = walk.next()) {
     if (walk.skippedFrom >= 0)
       report.remark ??= `no frame at byte ${walk.skippedFrom}, but one at byte ${frame.offset}`;
     if (!frame.whole) report.remark ??= `group ${frame.group} at byte ${frame.offset} is torn`;
@@ -209,16 +169,4 @@ function readInto(report: FileReport, disk: Disk, directory: string, use: number
   if (tail + 20 <= walk.length && getU32(walk.bytes, tail) === frameMagic && getU32(walk.bytes, tail + 16) === use) {
     report.remark ??= `an unfinished write at byte ${tail}`;
   }
-}
-
-function emptyReport(disk: Disk, directory: string, name: string, kind: FileReport["kind"]): FileReport {
-  const sizeBytes = withLogErrors(() => {
-    const file = disk.open(pathIn(directory, name), "read");
-    try {
-      return disk.size(file);
-    } finally {
-      closeFile(disk, file);
-    }
-  });
-  return { name, kind, sizeBytes, usedBytes: 0, groups: 0, marks: 0, records: 0, lastTurn: null, remark: null };
 }

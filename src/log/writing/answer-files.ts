@@ -5,11 +5,11 @@
  * log: the answer stays in memory, or cannot be read.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { closeFile, DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import { DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { answersName, listLogFiles } from "../disk/file-names.ts";
 import { damaged, withLogErrors } from "../disk/log-error.ts";
-import { readPiece, writePiece } from "./outbox-blocks.ts";
+import { readPiece, createPieceFile } from "../format/piece-file.ts";
 
 /** Space left free for the log and its snapshots, which the node cannot do without. */
 const spareBytes = 256 * 1024 * 1024;
@@ -58,15 +58,7 @@ export class AnswerFiles {
     if (freeBytes < content.length + spareBytes) throw new DiskError("ENOSPC", "create", path);
     // Left by a process that died before a record named this file.
     if (disk.kind(path) !== null) disk.unlink(path);
-    const file = disk.create(path);
-    try {
-      writePiece(disk, this.#salt, file, number, content);
-    } catch (error) {
-      closeFile(disk, file);
-      this.#work.remove(path);
-      throw error;
-    }
-    return file;
+    return createPieceFile(disk, this.#work, this.#salt, path, number, content);
   }
 
   /** The content, or the error that prevents reading it. */

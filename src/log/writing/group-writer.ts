@@ -1,13 +1,68 @@
 /**
- * Writes groups and marks into the current segment: chooses the position, completes the frame's header, and writes the
- * frame with a single write. Syncing and reporting are done in turn-log.ts. Throws the disk's DiskErrors unchanged.
+ * Collects appends into a group, and writes groups and marks into the current segment: chooses the position, completes
+ * the frame's header, and writes the frame with a single write. Syncing and reporting are done in turn-log.ts. Throws
+ * the disk's DiskErrors unchanged.
  */
 import { assert } from "../../base/assert.ts";
 import type { Disk, DiskFile } from "../disk/disk.ts";
-import type { GroupBuffer } from "./group-buffer.ts";
 import { alignFrame, frameHeaderBytes, sealFrame } from "../format/group-format.ts";
 import type { CurrentSegment, Segments } from "./segments.ts";
 import type { TurnLogCounters } from "./turn-log-options.ts";
+import { Writer } from "../../codec/writer.ts";
+
+/**
+ * The initial size. The buffer grows with its groups and keeps its size, up to `keptBytes`; most nodes of a large
+ * simulation never need more than this.
+ */
+const usualBytes = 4 * 1024;
+/** A buffer that one large group has made larger than this is not kept. */
+const keptBytes = 8 * 1024 * 1024;
+
+/**
+ * The group that is being filled while another one is synced: room for the frame's header, then one entry for each
+ * append, in the same form as on disk. One buffer is enough, because it is free again when the write returns.
+ */
+export class GroupBuffer {
+  #writer = new Writer(usualBytes);
+  entries = 0;
+  /** The turn before the first entry. */
+  baseTurn: number;
+  lastTurn: number;
+
+  constructor(lastTurn: number) {
+    this.baseTurn = lastTurn;
+    this.lastTurn = lastTurn;
+    this.#writer.length = frameHeaderBytes;
+  }
+
+  /** Header and entries. */
+  get frameBytes(): number {
+    return this.#writer.length;
+  }
+
+  /** The buffer, valid in [0, frameBytes) until the next add. */
+  get bytes(): Uint8Array {
+    return this.#writer.bytes;
+  }
+
+  add(records: Uint8Array, lastTurn: number): void {
+    assert(lastTurn >= this.lastTurn, "turns are appended in order");
+    const writer = this.#writer;
+    writer.uint(records.length);
+    writer.uint(lastTurn - this.lastTurn);
+    writer.raw(records);
+    this.lastTurn = lastTurn;
+    this.entries++;
+  }
+
+  /** Empties the buffer; the next entry follows the last turn. */
+  reset(): void {
+    if (this.#writer.bytes.length > keptBytes) this.#writer = new Writer(usualBytes);
+    this.#writer.length = frameHeaderBytes;
+    this.entries = 0;
+    this.baseTurn = this.lastTurn;
+  }
+}
 
 /** A group that is written and not yet known durable. */
 export interface Flight {

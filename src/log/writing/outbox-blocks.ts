@@ -4,12 +4,12 @@
  * a recovery removes blocks that no snapshot names. A block that a snapshot names is kept until a snapshot without it
  * is durable (K1, K6, K8).
  */
-import { closeFile, DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
-import type { DiskWork } from "../disk/disk-work.ts";
+import { closeFile, DiskError, mayPass, pathIn, type Disk, type DiskFile, sizeOfFile } from "../disk/disk.ts";
+import type { DiskWork, LackReports } from "../disk/disk-work.ts";
 import { blockName } from "../disk/file-names.ts";
-import { getU32 } from "../format/group-format.ts";
-import { damaged, isExhaustion, withLogErrors } from "../disk/log-error.ts";
-import { pieceCrc, pieceHeader, pieceHeaderBytes, pieceKinds, pieceMagic } from "../format/snapshot-format.ts";
+import { damaged, isExhaustion } from "../disk/log-error.ts";
+import { pieceHeaderBytes } from "../format/snapshot-format.ts";
+import { writePiece, readPiece, createPieceFile } from "../format/piece-file.ts";
 
 interface Kept {
   readonly bytes: number;
@@ -18,19 +18,14 @@ interface Kept {
   isDropped: boolean;
 }
 
-export interface OutboxBlocksOptions {
+export interface OutboxBlocksOptions extends LackReports {
   readonly directory: string;
   readonly salt: number;
-  /** Called when a write or a sync has failed permanently. */
-  onFailed(error: DiskError): void;
-  /**
-   * Called with the reason why blocks cannot be made durable at the moment; with null once they are, or are no longer
-   * needed.
-   */
-  onLacking(error: DiskError | null): void;
 }
 
 export class OutboxBlocks {
+  /** Size of the blocks that are kept only because a snapshot names them. */
+  droppedBytes = 0;
   readonly #disk: Disk;
   readonly #work: DiskWork;
   readonly #options: OutboxBlocksOptions;
@@ -51,7 +46,6 @@ export class OutboxBlocks {
    * more.
    */
   #frozen = false;
-  #droppedBytes = 0;
   /** Blocks whose sync failed for lack of space: their content must be written again. */
   readonly #unsynced = new Map<number, DiskError>();
 
@@ -64,27 +58,16 @@ export class OutboxBlocks {
       this.#kept.set(block, { bytes, isDurable: true, isSyncing: false, isDropped: false });
   }
 
-  /** Size of the blocks that are kept only because a snapshot names them. */
-  get droppedBytes(): number {
-    return this.#droppedBytes;
-  }
-
   /**
    * Returns false if the block was not written. If the reason was not a lack of space or of file descriptors, the log
    * fails.
    */
   write(block: number, content: Uint8Array): boolean {
-    const path = this.#path(block);
-    let file: DiskFile | undefined;
+    let file: DiskFile;
     try {
-      file = this.#disk.create(path);
-      writePiece(this.#disk, this.#options.salt, file, block, content);
+      file = createPieceFile(this.#disk, this.#work, this.#options.salt, this.#path(block), block, content);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      if (file !== undefined) {
-        closeFile(this.#disk, file);
-        this.#work.remove(path);
-      }
       if (!mayPass(error)) this.#options.onFailed(error);
       return false;
     }
@@ -159,7 +142,7 @@ export class OutboxBlocks {
     const kept = this.#kept.get(block);
     if (kept === undefined || kept.isDropped) return;
     kept.isDropped = true;
-    this.#droppedBytes += kept.bytes;
+    this.droppedBytes += kept.bytes;
     if (!this.#snapshotUnderWay && !this.#named.has(block)) this.#remove(block, kept);
   }
 
@@ -171,7 +154,7 @@ export class OutboxBlocks {
     if (this.#frozen) return;
     this.#kept.delete(block);
     this.#isUnsynced(block, null);
-    this.#droppedBytes -= kept.bytes;
+    this.droppedBytes -= kept.bytes;
     this.#work.retire(this.#path(block));
   }
 
@@ -228,40 +211,6 @@ export function readBlock(disk: Disk, directory: string, salt: number, block: nu
   return readPiece(disk, directory, salt, blockName(block), block);
 }
 
-/** Writes the content into a file, as its only piece. */
-export function writePiece(disk: Disk, salt: number, file: DiskFile, number: number, content: Uint8Array): void {
-  const about = { sequence: number, index: 0, kind: pieceKinds.block, payloadBytes: content.length };
-  disk.write(file, 0, pieceHeader(disk, salt, about, content), 0, pieceHeaderBytes);
-  disk.write(file, pieceHeaderBytes, content, 0, content.length);
-}
-
-/** Errors: the same as of readBlock. */
-export function readPiece(disk: Disk, directory: string, salt: number, name: string, number: number): Uint8Array {
-  const path = pathIn(directory, name);
-  return withLogErrors(() => {
-    if (disk.kind(path) !== "file") throw damaged(name, 0, "it is missing");
-    const file = disk.open(path, "read");
-    try {
-      const bytes = new Uint8Array(disk.size(file));
-      if (disk.read(file, 0, bytes) !== bytes.length || bytes.length < pieceHeaderBytes)
-        throw damaged(name, 0, "the file ends early");
-      const header = bytes.subarray(0, pieceHeaderBytes);
-      const content = bytes.subarray(pieceHeaderBytes);
-      const fits =
-        getU32(header, 0) === pieceMagic &&
-        getU32(header, 8) === number &&
-        getU32(header, 12) === 0 &&
-        getU32(header, 16) === pieceKinds.block;
-      if (!fits || getU32(header, 20) !== content.length)
-        throw damaged(name, 0, "it is not the block that its name says");
-      if (getU32(header, 4) !== pieceCrc(disk, salt, header, content)) throw damaged(name, 0, "its checksum is wrong");
-      return content;
-    } finally {
-      closeFile(disk, file);
-    }
-  });
-}
-
 /** The sizes of blocks that must exist. Their content is checked when they are read. Errors: MK_LOG_DAMAGED. */
 export function blockSizes(disk: Disk, directory: string, blocks: Iterable<number>): Map<number, number> {
   const sizes = new Map<number, number>();
@@ -269,12 +218,7 @@ export function blockSizes(disk: Disk, directory: string, blocks: Iterable<numbe
     const name = blockName(block);
     const path = pathIn(directory, name);
     if (disk.kind(path) !== "file") throw damaged(name, 0, "the snapshot needs this block, and it is missing");
-    const file = disk.open(path, "read");
-    try {
-      sizes.set(block, disk.size(file));
-    } finally {
-      closeFile(disk, file);
-    }
+    sizes.set(block, sizeOfFile(disk, path));
   }
   return sizes;
 }

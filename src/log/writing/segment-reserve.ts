@@ -1,12 +1,12 @@
 /**
  * Keeps the next segment ready: creates or recycles its file, makes its name durable, fills it with zeros and syncs it
- * in small slices, one at a time, while groups are being written. So a group never waits for a file to grow, and a
- * finished turn finds room (semantics: "A finished turn is never undone"). An error when the file is created or written
- * is reported to `onLacking` and may pass. A failed sync is reported to `onFailed` and is permanent, except for lack of
+ * in small slices, one at a time, while groups are being written. So a group never waits for a file to grow. A turn
+ * that has run is never undone, so room for it must exist before. An error when the file is created or written is
+ * reported to `onLacking` and may pass. A failed sync is reported to `onFailed` and is permanent, except for lack of
  * space. segments.ts decides which segments are free.
  */
 import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
-import type { DiskWork } from "../disk/disk-work.ts";
+import type { DiskWork, LackReports } from "../disk/disk-work.ts";
 import { segmentName } from "../disk/file-names.ts";
 
 export interface NextSegment {
@@ -17,13 +17,10 @@ export interface NextSegment {
   filledBytes: number;
 }
 
-export interface ReserveOptions {
+export interface ReserveOptions extends LackReports {
+  readonly directory: string;
   readonly segmentBytes: number;
   readonly sliceBytes: number;
-  /** A sync failed: the node must stop. */
-  onFailed(error: DiskError): void;
-  /** Called with the reason why there can be no next segment at the moment; with null once it is ready. */
-  onLacking(error: DiskError | null): void;
 }
 
 export class SegmentReserve {
@@ -37,10 +34,10 @@ export class SegmentReserve {
   #next: NextSegment | null = null;
   #stopped = false;
 
-  constructor(disk: Disk, work: DiskWork, directory: string, free: string[], options: ReserveOptions) {
+  constructor(disk: Disk, work: DiskWork, free: string[], options: ReserveOptions) {
     this.#disk = disk;
     this.#work = work;
-    this.#directory = directory;
+    this.#directory = options.directory;
     this.#free = free;
     this.#options = options;
     this.#zeros = new Uint8Array(options.sliceBytes);

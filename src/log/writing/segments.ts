@@ -27,6 +27,15 @@ export interface ClosedSegment {
   readonly sizeBytes: number;
 }
 
+/** The segments as a recovery leaves them (fresh-segment.ts). */
+export interface BegunSegment {
+  readonly epoch: number;
+  readonly current: CurrentSegment;
+  readonly closed: ClosedSegment[];
+  /** Paths of segments that may be overwritten. */
+  readonly free: string[];
+}
+
 /** How many freed segments are kept: one becomes the next segment, one waits. Others are removed. */
 const keepFree = 2;
 
@@ -37,31 +46,18 @@ export class Segments {
   readonly #directory: string;
   readonly #segmentBytes: number;
   readonly #archive: KeptForArchive | undefined;
-  #current: CurrentSegment;
+  current: CurrentSegment;
   #closed: ClosedSegment[];
 
-  constructor(
-    disk: Disk,
-    work: DiskWork,
-    directory: string,
-    current: CurrentSegment,
-    closed: ClosedSegment[],
-    free: string[],
-    options: ReserveOptions,
-    archive?: KeptForArchive,
-  ) {
+  constructor(disk: Disk, work: DiskWork, options: ReserveOptions, begun: BegunSegment, archive?: KeptForArchive) {
     this.#disk = disk;
     this.#work = work;
-    this.#directory = directory;
+    this.#directory = options.directory;
     this.#segmentBytes = options.segmentBytes;
     this.#archive = archive;
-    this.#current = current;
-    this.#closed = closed;
-    this.reserve = new SegmentReserve(disk, work, directory, free, options);
-  }
-
-  get current(): CurrentSegment {
-    return this.#current;
+    this.current = begun.current;
+    this.#closed = begun.closed;
+    this.reserve = new SegmentReserve(disk, work, begun.free, options);
   }
 
   /** Segments that a recovery would read. */
@@ -71,13 +67,13 @@ export class Segments {
 
   /** About how many bytes a recovery would read. */
   get liveBytes(): number {
-    let total = this.#current.position;
+    let total = this.current.position;
     for (const segment of this.#closed) total += segment.sizeBytes;
     return total;
   }
 
   prepareNext(): void {
-    this.reserve.prepare(this.#current.use + 1);
+    this.reserve.prepare(this.current.use + 1);
   }
 
   /**
@@ -86,15 +82,15 @@ export class Segments {
    * segment gets a segment of its own, which grows to hold it.
    */
   roomFor(frameBytes: number): CurrentSegment {
-    const { position, capacityBytes } = this.#current;
-    if (position === 0 || position + alignFrame(frameBytes) + frameHeaderBytes <= capacityBytes) return this.#current;
-    const use = this.#current.use + 1;
+    const { position, capacityBytes } = this.current;
+    if (position === 0 || position + alignFrame(frameBytes) + frameHeaderBytes <= capacityBytes) return this.current;
+    const use = this.current.use + 1;
     const next = this.reserve.take(use);
     assert(next.use === use, "segments are used in the order of their numbers");
-    this.#close(this.#current);
-    this.#current = { use, file: next.file, capacityBytes: this.#segmentBytes, position: 0, lastGroup: 0 };
+    this.#close(this.current);
+    this.current = { use, file: next.file, capacityBytes: this.#segmentBytes, position: 0, lastGroup: 0 };
     this.prepareNext();
-    return this.#current;
+    return this.current;
   }
 
   /**
@@ -116,7 +112,7 @@ export class Segments {
 
   stop(): void {
     this.reserve.stop();
-    this.#work.close(this.#current.file);
+    this.#work.close(this.current.file);
   }
 
   #close(segment: CurrentSegment): void {

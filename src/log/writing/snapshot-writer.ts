@@ -166,17 +166,9 @@ export class SnapshotWriter {
   }
 
   #piece(kind: PieceKind, payload: Uint8Array): void {
-    const header = pieceHeader(
-      this.#disk,
-      this.#options.salt,
-      {
-        sequence: this.#options.sequence,
-        index: this.#pieces,
-        kind,
-        payloadBytes: payload.length,
-      },
-      payload,
-    );
+    const { salt, sequence } = this.#options;
+    const about = { sequence, index: this.#pieces, kind, payloadBytes: payload.length };
+    const header = pieceHeader(this.#disk, salt, about, payload);
     this.#disk.write(this.#file!, this.#position, header, 0, pieceHeaderBytes);
     this.#disk.write(this.#file!, this.#position + pieceHeaderBytes, payload, 0, payload.length);
     this.#position += pieceHeaderBytes + payload.length;

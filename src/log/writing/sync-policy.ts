@@ -1,8 +1,12 @@
 /**
- * Decides whether a group is made durable by a blocking sync or by one in the thread pool. A blocking sync saves the
- * overhead of the pool: about 100 us, and sometimes milliseconds when the system lets the pool wait for a processor.
- * But nothing else can run during it. So it is right only when the thread would have nothing else to do, that is, if it
- * was idle while the pool synced. Carries no invariant: in both cases the group is durable before anything is released.
+ * When a group begins, and how it is synced. Carries no invariant: in every case the group is durable before anything
+ * is released.
+ */
+import type { Disk } from "../disk/disk.ts";
+/**
+ * Chooses between a blocking sync and one in the thread pool. A blocking sync saves the overhead of the pool: about 100
+ * us, and sometimes milliseconds when the system lets the pool wait for a processor. But nothing else can run during
+ * it. So it is right only when the thread would have nothing else to do, that is, if it was idle while the pool synced.
  */
 export interface SyncPolicy {
   /** Called once for each group, when no sync is in progress and nothing else is waiting to be written. */
@@ -73,3 +77,47 @@ export class AdaptiveSyncPolicy implements SyncPolicy {
 
 export const alwaysAsynchronous: SyncPolicy = { chooseBlocking: () => false, observe: () => {} };
 export const alwaysBlocking: SyncPolicy = { chooseBlocking: () => true, observe: () => {} };
+
+/** Choosing costs a little: the next group is not written at once. */
+const groupsBetweenChoices = 32;
+/** Groups that differ by this factor are evened out sooner. They come from callers who all begin at once. */
+const unevenShare = 4;
+/** A group costs the thread, and peers that get its messages, some time of their own: for a shorter sync, another one is not worth it. */
+const leastSyncMs = 0.3;
+
+/**
+ * Decides how the turns that are under way are divided into groups. Callers wait for the answers of one group and then
+ * run the turns of the next one. If all of them are in one group, the thread waits while that is synced, and the disk
+ * waits while they run. In two halves, each is synced while the other one runs. But where a sync takes longer than
+ * that, one group is better. The sizes repeat themselves, so while the thread waits they are chosen again now and then.
+ */
+export class GroupTiming {
+  /** How long a sync takes when the thread does not keep it waiting. */
+  #syncMs = Infinity;
+  #half = Infinity;
+  #durableMs = 0;
+  #sinceChoice = 0;
+
+  /**
+   * A group is durable, and `pending` turns wait for the next one. False if that should not begin at once. `idleMs`: how much of `tookMs` the thread
+   * was idle; undefined for a blocking sync.
+   */
+  observe(turns: number, pending: number, tookMs: number, idleMs: number | undefined, nowMs: number): boolean {
+    this.#syncMs = tookMs < this.#syncMs ? tookMs : this.#syncMs + (tookMs - this.#syncMs) / 16;
+    this.#half = Math.ceil((turns + pending) / 2);
+    this.#durableMs = nowMs;
+    const isUneven = pending > 0 && pending * unevenShare < turns;
+    if (++this.#sinceChoice < groupsBetweenChoices && !isUneven) return true;
+    if (idleMs === undefined || idleMs < tookMs / 4) return true;
+    this.#sinceChoice = 0;
+    return false;
+  }
+
+  /** Whether a group should begin, although more turns follow in this round of the event loop. Nothing is being synced. */
+  shouldBegin(pending: number, clock: Pick<Disk, "nowMs">): boolean {
+    if (pending < this.#half) return false;
+    // Only once for each group.
+    this.#half = Infinity;
+    return this.#syncMs > leastSyncMs && clock.nowMs() - this.#durableMs > this.#syncMs / 2;
+  }
+}

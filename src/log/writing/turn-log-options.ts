@@ -3,7 +3,7 @@
  */
 import type { MaceKenError } from "../../base/error.ts";
 import type { KeptForArchive } from "../disk/kept-for-archive.ts";
-import type { ClosedSegment, CurrentSegment } from "./segments.ts";
+import type { BegunSegment } from "./segments.ts";
 import type { SyncPolicy } from "./sync-policy.ts";
 
 export const defaultSegmentBytes = 8 * 1024 * 1024;
@@ -16,7 +16,7 @@ export interface TurnLogOptions {
   onDurable(lastTurn: number): void;
   /** The log has stopped for ever: nothing more becomes durable. Called once, possibly from within another call. */
   onFailed(error: MaceKenError): void;
-  /** Called when `reserved` changes. While it is false, the driver holds new requests back. */
+  /** Called when `reserved` changes. While it is false, the driver refuses new requests. */
   onReserved?(reserved: boolean): void;
   /**
    * A number that only this directory has. It is part of every checksum, so that frames of another log, or bytes that a
@@ -52,14 +52,10 @@ export function noCounts(): TurnLogCounters {
 }
 
 /** What recovery found, and where the log continues. */
-export interface TurnLogStart {
-  readonly epoch: number;
+export interface TurnLogStart extends BegunSegment {
   /** The last group; durable. */
   readonly lastGroup: number;
   readonly lastTurn: number;
-  readonly current: CurrentSegment;
-  readonly closed: ClosedSegment[];
-  readonly free: string[];
   /** Names of the existing snapshots, the newest last. */
   readonly snapshots: string[];
   readonly snapshotSequence: number;

@@ -1,10 +1,11 @@
 /**
  * The turn log of one node: opaque checkpoint records, appended in order and made durable in groups. Made by
- * openTurnLog (recover.ts).
+ * reading/recover.ts.
  *
  * One group is written and synced at a time, while the next one fills. So when a group is written every earlier group
- * is durable, and at most the last one on disk is in doubt. The log does not know the content of records, has no timer,
- * and does not decide when to flush or to take a snapshot: its driver does.
+ * is durable, and at most the last one on disk is in doubt. The log does not know the content of records and has no
+ * timer. It begins the next group itself when one is durable (`#synced`); the driver flushes in all other cases, and
+ * decides when to take a snapshot.
  *
  * Carries K1 (the turns reported durable are a prefix that recovery finds) and K7 (the durable watermark never goes
  * back). K2 and K5 rely on it: it never reports anything durable that a sync has not confirmed.
@@ -14,18 +15,15 @@ import { assert } from "../../base/assert.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { ArchiveProgress } from "../disk/kept-for-archive.ts";
 import { DiskError, mayPass, pathIn, type Disk } from "../disk/disk.ts";
-import { DiskWork } from "../disk/disk-work.ts";
-import { GroupBuffer } from "./group-buffer.ts";
-import { GroupTiming } from "./group-timing.ts";
+import { DiskWork, type LackReports } from "../disk/disk-work.ts";
+import { GroupBuffer, GroupWriter, type Flight } from "./group-writer.ts";
+import { GroupTiming, AdaptiveSyncPolicy, type SyncPolicy } from "./sync-policy.ts";
 import { frameHeaderBytes } from "../format/group-format.ts";
-import { GroupWriter, type Flight } from "./group-writer.ts";
-import { isExhaustion, logFailure } from "../disk/log-error.ts";
-import { lackInWords, LogRoom } from "./log-room.ts";
+import { isExhaustion, logFailure, lackInWords } from "../disk/log-error.ts";
 import { Segments } from "./segments.ts";
 import { AnswerFiles } from "./answer-files.ts";
 import { OutboxBlocks } from "./outbox-blocks.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
-import { AdaptiveSyncPolicy, type SyncPolicy } from "./sync-policy.ts";
 import {
   defaultSegmentBytes,
   defaultSliceBytes,
@@ -36,11 +34,17 @@ import {
 } from "./turn-log-options.ts";
 
 /**
- * On file systems where space cannot be reserved: the log holds requests back when there is free space for fewer
- * segments than the first number, and accepts them again when there is space for the second.
+ * On file systems where space cannot be reserved: requests are refused when there is free space for fewer
+ * segments than the first number, and accepted again when there is space for the second.
  */
 const spareSegments = 4;
 const spareSegmentsAgain = 5;
+
+/**
+ * What can be missing: room for a group that waits to be written, the next segment, a block of messages, or free space
+ * on a file system where overwriting takes new space.
+ */
+type Lacking = "group" | "segment" | "block" | "spare";
 
 export class TurnLog {
   readonly counters: TurnLogCounters = noCounts();
@@ -52,22 +56,22 @@ export class TurnLog {
   readonly answers: AnswerFiles;
   readonly #disk: Disk;
   readonly #options: TurnLogOptions;
-  readonly #salt: number;
   readonly #work: DiskWork;
-  readonly #room: LogRoom;
+  /** Why the log cannot grow. Such a lack can pass, and durable data are in no danger meanwhile. */
+  readonly #lacking = new Map<Lacking, DiskError>();
   #letGo: () => void;
   readonly #segments: Segments;
   readonly #writer: GroupWriter;
   readonly #policy: SyncPolicy;
   readonly #pending: GroupBuffer;
-  readonly #halves = new GroupTiming();
+  readonly #timing = new GroupTiming();
   readonly #snapshots: string[];
   #snapshotSequence: number;
   #snapshot: SnapshotWriter | null = null;
   #snapshotBytes: number;
   #durableGroup: number;
   #durableTurn: number;
-  #markedGroup: number;
+  #markedGroup = 0;
   #flight: Flight | null = null;
   /** True during onDurable: a flush is then only noted, and done afterwards. */
   #reporting = false;
@@ -79,9 +83,7 @@ export class TurnLog {
   constructor(disk: Disk, options: TurnLogOptions, start: TurnLogStart) {
     this.#disk = disk;
     this.#options = options;
-    this.#salt = options.salt;
     this.#durableGroup = start.lastGroup;
-    this.#markedGroup = 0;
     this.#durableTurn = start.lastTurn;
     this.#pending = new GroupBuffer(start.lastTurn);
     this.#policy = options.syncPolicy ?? new AdaptiveSyncPolicy();
@@ -90,37 +92,19 @@ export class TurnLog {
     this.#snapshotBytes = start.snapshotBytes;
     this.#work = new DiskWork(disk, options.archive, () => this.#writer.lastGroup);
     this.#letGo = start.letGo;
-    this.#room = new LogRoom((hasRoom) => options.onReserved?.(hasRoom));
     this.answers = new AnswerFiles(disk, this.#work, options);
-    this.blocks = new OutboxBlocks(
-      disk,
-      this.#work,
-      {
-        directory: options.directory,
-        salt: this.#salt,
-        onFailed: (error) => this.#fail(error),
-        onLacking: (error) => this.#room.report("block", error),
-      },
-      start.blocks,
-    );
-    this.#segments = new Segments(
-      disk,
-      this.#work,
-      options.directory,
-      start.current,
-      start.closed,
-      start.free,
-      {
-        segmentBytes: options.segmentBytes ?? defaultSegmentBytes,
-        sliceBytes: options.sliceBytes ?? defaultSliceBytes,
-        onFailed: (error) => this.#fail(error),
-        onLacking: (error) => this.#room.report("segment", error),
-      },
-      options.archive,
-    );
-    this.#writer = new GroupWriter(disk, this.#salt, start.epoch, this.#segments, start.lastGroup, this.counters);
+    const reporting = (part: Lacking): LackReports => ({
+      onFailed: (error) => this.#fail(error),
+      onLacking: (error) => this.#report(part, error),
+    });
+    const { directory, salt, archive, sliceBytes = defaultSliceBytes } = options;
+    const { segmentBytes } = this;
+    this.blocks = new OutboxBlocks(disk, this.#work, { directory, salt, ...reporting("block") }, start.blocks);
+    const reserve = { directory, segmentBytes, sliceBytes, ...reporting("segment") };
+    this.#segments = new Segments(disk, this.#work, reserve, start, archive);
+    this.#writer = new GroupWriter(disk, salt, start.epoch, this.#segments, start.lastGroup, this.counters);
     this.tryReserve();
-    options.archive?.onOpen();
+    archive?.onOpen();
   }
 
   /** How far the archive is that reads this log; undefined if there is none. */
@@ -159,25 +143,37 @@ export class TurnLog {
   /** Whether to flush although more turns are about to be appended. Asked after each append. */
   shouldBeginGroup(): boolean {
     if (this.#flight !== null) return false;
-    return this.#halves.shouldBegin(this.#pending.lastTurn - this.#durableTurn, this.#disk);
+    return this.#timing.shouldBegin(this.#pending.lastTurn - this.#durableTurn, this.#disk);
   }
 
   /**
-   * False while the log lacks something that it needs to grow, such as space. The driver must then hold new inputs
-   * back, and call tryReserve now and then.
+   * False while the log lacks something that it needs to grow, such as space. The driver must then refuse new
+   * requests, and call tryReserve now and then.
    */
   get reserved(): boolean {
-    return this.#room.error === null;
+    return this.#lacking.size === 0;
   }
 
   /** The code of the error that made `reserved` false, such as ENOSPC. */
   get reserveErrorCode(): string | null {
-    return this.#room.error?.code ?? null;
+    return this.#firstLack?.code ?? null;
   }
 
   /** What is lacking, in words; null when nothing is. */
   get lack(): string | null {
-    return this.#room.error === null ? null : lackInWords(this.#room.error);
+    return this.reserved ? null : lackInWords(this.#firstLack!);
+  }
+
+  get #firstLack(): DiskError | undefined {
+    return this.#lacking.values().next().value;
+  }
+
+  /** `error`: why this part lacks something; null if it has what it needs. */
+  #report(part: Lacking, error: DiskError | null): void {
+    const was = this.reserved;
+    if (error !== null) this.#lacking.set(part, error);
+    else if (!was) this.#lacking.delete(part);
+    if (this.reserved !== was) this.#options.onReserved?.(!was);
   }
 
   /**
@@ -262,7 +258,7 @@ export class TurnLog {
   tryReserve(): void {
     if (this.#failure !== null || this.#closed) return;
     this.#lookForSpare();
-    if (this.#room.lacks("group")) this.#startGroups(false, true);
+    if (this.#lacking.has("group")) this.#startGroups(false, true);
     this.blocks.trySyncing();
     this.#segments.prepareNext();
   }
@@ -276,8 +272,8 @@ export class TurnLog {
     try {
       const spareBytes = this.#disk.spareBytes(directory);
       this.#mayLoseRoom = spareBytes < Infinity;
-      const least = this.segmentBytes * (this.#room.lacks("spare") ? spareSegmentsAgain : spareSegments);
-      this.#room.report("spare", spareBytes < least ? new DiskError("ENOSPC", "write", directory) : null);
+      const least = this.segmentBytes * (this.#lacking.has("spare") ? spareSegmentsAgain : spareSegments);
+      this.#report("spare", spareBytes < least ? new DiskError("ENOSPC", "write", directory) : null);
     } catch (error) {
       // A disk that cannot report its free space may still have enough.
       if (!(error instanceof DiskError)) throw error;
@@ -294,7 +290,7 @@ export class TurnLog {
     const firstGroup = this.#writer.lastGroup + 1;
     const writer = new SnapshotWriter(this.#disk, this.#work, {
       directory: this.#options.directory,
-      salt: this.#salt,
+      salt: this.#options.salt,
       sequence: ++this.#snapshotSequence,
       position: { atTurn, group: firstGroup, skip: this.#pending.entries },
       // The snapshot may also show the effects of turns in the pending group.
@@ -345,7 +341,7 @@ export class TurnLog {
    * recursion.
    */
   #startGroups(mayBlock: boolean, again = false): void {
-    if (this.#room.lacks("group") && !again) return;
+    if (this.#lacking.has("group") && !again) return;
     while (this.#flight === null && this.#pending.entries > 0 && this.#failure === null && !this.#closed) {
       const bytes = this.#pending.frameBytes;
       const flight = this.#writeGroup();
@@ -380,9 +376,9 @@ export class TurnLog {
   #writeGroup(): Flight | null {
     try {
       this.#flight = this.#writer.writeGroup(this.#pending, this.#durableGroup);
-      this.#room.report("group", null);
+      this.#report("group", null);
     } catch (error) {
-      if (error instanceof DiskError && mayPass(error) && this.counters.syncs > 0) this.#room.report("group", error);
+      if (error instanceof DiskError && mayPass(error) && this.counters.syncs > 0) this.#report("group", error);
       else this.#fail(error);
     }
     return this.#flight;
@@ -404,7 +400,7 @@ export class TurnLog {
     const tookMs = this.#disk.nowMs() - flight.startedMs;
     this.syncTimes.add(tookMs);
     this.#policy.observe(tookMs, idleMs);
-    const isNextDue = this.#halves.observe(
+    const isNextDue = this.#timing.observe(
       flight.lastTurn - this.#durableTurn,
       this.#pending.lastTurn - flight.lastTurn,
       tookMs,

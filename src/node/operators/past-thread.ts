@@ -7,8 +7,7 @@ import { performance } from "node:perf_hooks";
 import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { listLogFiles } from "../../log/disk/file-names.ts";
-import { SnapshotReader } from "../../log/reading/snapshot-reader.ts";
+import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
 import { demandDirectory, readDirectory, whileRunning, type DirectoryState } from "../../observe/log/read-directory.ts";
 import { turnsInWords } from "../../observe/log/read-turns.ts";
 import { searchState } from "../../observe/state/search-state.ts";
@@ -70,8 +69,7 @@ function stateAt(turn: number | undefined): DirectoryState {
 function turnsUpTo(upTo: number): TurnsFound {
   const disk = new NodeDisk();
   const { manifest } = demandDirectory(disk, directory);
-  const newest = listLogFiles(disk, directory).snapshots.at(-1);
-  const snapshotTurn = newest && new SnapshotReader(disk, directory, newest.number, manifest.salt).atTurn;
+  const snapshotTurn = newestSnapshot(disk, directory, manifest.salt)?.atTurn;
   // Reading a large state for nothing would take long.
   if (snapshotTurn !== undefined && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
   const read = turnsInWords(disk, directory, manifest, Math.max(1, upTo - mostTurns + 1));

@@ -56,7 +56,7 @@ export async function openStorage(
     });
   const hasArchive = archived.archive !== undefined || archived.keepArchive !== undefined;
   const archive = hasArchive
-    ? (await import("../../archive/archiving.ts")).Archiving.of(archived, [identityName], onNote)
+    ? new (await import("../../archive/archiving.ts")).Archiving(archived, [identityName], onNote)
     : undefined;
   if (log !== undefined)
     return openDatabase(

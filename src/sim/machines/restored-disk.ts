@@ -2,7 +2,7 @@
  * What `maceken backup` and `maceken restore` do, on simulated disks: the node goes on from older data as a new
  * incarnation, so its peers learn that it has lost what came after.
  */
-import { DataDirectory, readManifest } from "../../log/disk/data-directory.ts";
+import { readManifest, writeManifest } from "../../log/disk/data-directory.ts";
 import type { MemoryDisk } from "./memory-disk.ts";
 
 /** Where each simulated node has its data directory. */
@@ -13,7 +13,6 @@ export function restoredDisk(backup: MemoryDisk, incarnation: string): MemoryDis
   const disk = backup.crash(() => true);
   const manifest = disk.kind(dataPath) === null ? null : readManifest(disk, dataPath);
   // A node that was not born yet has nothing to go on from.
-  if (manifest?.born === true)
-    new DataDirectory(disk, dataPath, manifest, false).replace({ ...manifest, restoredAs: incarnation });
+  if (manifest?.born === true) writeManifest(disk, dataPath, { ...manifest, restoredAs: incarnation });
   return disk;
 }
