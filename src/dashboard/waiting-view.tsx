@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
-import { letterText } from "../observe/words/letter-text.ts";
+import { letterText } from "../observe/words/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";

@@ -7,9 +7,10 @@ import { type Claimed, noteSetBack } from "./claim.ts";
 import type { BothClocks } from "./both-clocks.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseThread } from "./ports.ts";
-import { runningName } from "./running-note.ts";
 import { DatabaseSession } from "./session.ts";
 import { isCareful } from "./tables.ts";
+import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
+import type { FileIds } from "./commit-plan.ts";
 
 /** A text, so that it also works in a bundled program. */
 const program = `
@@ -91,7 +92,10 @@ const askMs = 10_000;
 const mostWaitMs = 500;
 const pauseMs = 5_000;
 
-/** As tables.ts says, a name without content. Only the owner may write. */
+/** The name of the crash note. It has no content: what it says is in the place of the id. Earlier versions see an empty file. */
+const runningName = "maceken.running";
+
+/** Only the owner may write. */
 const keepRunning = `INSERT INTO maceken_files (node, name, file) SELECT $1, '${runningName}', $3 FROM maceken_nodes WHERE node = $1 AND owner = $2
   ON CONFLICT (node, name) DO UPDATE SET file = excluded.file`;
 
@@ -207,5 +211,32 @@ export class BeatThread {
       })
       .catch(() => {})
       .finally(() => (this.#isLooking = false));
+  }
+}
+
+/**
+ * The crash note of a node whose log is in PostgreSQL: beside the names of its files, because the next process may be
+ * on another machine. The thread of the beats writes it, and this one waits for it, for a millisecond or so.
+ */
+export class RunningNote implements CrashNote {
+  readonly isSlow = true;
+  readonly found: Ending | undefined;
+  readonly #beats: BeatThread;
+
+  constructor(beats: BeatThread, files: FileIds) {
+    this.#beats = beats;
+    const text = files.get(runningName) ?? "";
+    this.found = text === "" ? undefined : (JSON.parse(text) as Ending);
+    // The present process may write nothing more.
+    if (this.found !== undefined) this.write(undefined);
+  }
+
+  prepare(): Promise<void> {
+    return this.#beats.prepareToKeep();
+  }
+
+  write(running: Ending | undefined): void {
+    if (running === undefined) this.#beats.keep("", false);
+    else this.#beats.keep(JSON.stringify(running), true);
   }
 }

@@ -9,7 +9,7 @@ import type { CrashNote } from "../kernel/contract/crash-note.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { pathIn } from "../log/disk/disk.ts";
 import { type FileStore, MirroredDisk } from "../log/disk/mirrored-disk.ts";
-import { BeatThread } from "./beat-thread.ts";
+import { BeatThread, RunningNote } from "./beat-thread.ts";
 import {
   acceptLoss,
   type Claimed,
@@ -27,7 +27,6 @@ import { Lease } from "./lease.ts";
 import { type LogUrl, parseLogUrl } from "./log-url.ts";
 import type { DatabaseSession } from "./session.ts";
 import { PostgresStore } from "./postgres-store.ts";
-import { RunningNote } from "./running-note.ts";
 import { workingDirectory } from "./working-directory.ts";
 
 /** After this time without an answer from the database, requests are refused. */

@@ -11,7 +11,7 @@ export const tablesFormat = 1;
  * how far the log has come (`seq`), and that the owner lives though it writes nothing (`beat`; -1 after a clean
  * stop). `lost` is a commit that an owner remembers and the database does not. The pages of this table are mostly empty,
  * so that updates stay in them. `maceken_pieces` has the content of files, which `maceken_files` names; one name has no content, but says what a process in a
- * crash loop is running (running-note.ts). Names compare by their bytes.
+ * crash loop is running (beat-thread.ts). Names compare by their bytes.
  *
  * The content is compressed if the server has LZ4: a log has much that repeats itself, and a commit waits until all of it is on two disks. The other
  * method of PostgreSQL takes longer than it saves.

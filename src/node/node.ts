@@ -13,13 +13,10 @@ import { isWorthwhile, type CrashNote } from "../kernel/contract/crash-note.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import type { KernelOptions } from "../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
-import { TcpTransport } from "../transport/tcp-transport.ts";
 import type { HostPort } from "../transport/transport.ts";
-import type { Wire } from "../transport/wire.ts";
-import { watchAbsentPeers } from "./watching/absent-peers.ts";
+import { watchAbsentPeers, ConnectionNotes } from "./watching/peer-notes.ts";
 import { callsArriveAt } from "./effects/asking-effects.ts";
 import type { CheckedOptions } from "./running/checked-options.ts";
-import { ConnectionNotes } from "./watching/peer-notes.ts";
 import { CrashNoteFile } from "./process/crash-note-file.ts";
 import { circleNotes, effectNotes } from "./effects/effect-notes.ts";
 import { EffectWatch } from "./effects/effect-watch.ts";
@@ -32,7 +29,7 @@ import { MemoryWatch } from "./watching/memory-watch.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
 import type { OpenedParts } from "./running/opened-parts.ts";
-import { openWire } from "./running/open-peers.ts";
+import { openWire, transportTo } from "./running/open-peers.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
 import { randomName } from "./process/random-name.ts";
 import { RunningNode } from "./running/running-node.ts";
@@ -222,33 +219,6 @@ export async function start<S>(options: CheckedOptions, opened: OpenedParts): Pr
   const result = maceNode<S>(node, key, tracer);
   running.set(result, node);
   return result;
-}
-
-/** Peers, as the driver hears of them. */
-function transportTo(driver: Driver, wire: Wire, notes: ConnectionNotes): TcpTransport {
-  const transport = new TcpTransport(wire, {
-    opened: (connection, peer, proved) =>
-      driver.step({ kind: "opened", connection, key: proved, ...(peer === undefined ? {} : { peer }) }),
-    frames: (connection, frames) => driver.frames(connection, frames),
-    drained: (connection) => driver.step({ kind: "drained", connection }),
-    closed: (connection) => driver.step({ kind: "closed", connection }),
-    refused: (connection, reason) =>
-      notes.stranger({
-        level: "warn",
-        code: "MK_FRAME_MALFORMED",
-        message: `a connection sent ${reason} and was closed`,
-        fields: { address: transport.remoteOf(connection) },
-      }),
-    turnedAway: (reason, address) =>
-      notes.stranger({
-        level: "warn",
-        code: "MK_FRAME_MALFORMED",
-        message: `a connection ${reason}`,
-        fields: { address },
-      }),
-    dialFailed: (peer, reason) => driver.step({ kind: "dialFailed", peer, reason }),
-  });
-  return transport;
 }
 
 /** The old process keeps the ports that both have, until this one has begun. */

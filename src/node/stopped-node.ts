@@ -121,7 +121,7 @@ async function ownDirectory(path: string): Promise<OwnedPlace> {
   const lock = new RenewableLock(directory);
   const release = (): Promise<void> => lock.release().finally(end);
   try {
-    await lock.take(0, () => {});
+    await lock.take();
   } catch (error) {
     end();
     throw error;

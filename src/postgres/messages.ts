@@ -6,7 +6,7 @@ import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import type { DatabaseEffects, StoredMessage } from "../library/database/database-messages.ts";
-import { findChangedNumber } from "../node/http/json-numbers.ts";
+import { findChangedNumber } from "../node/http/json-arguments.ts";
 import { effect, hookEffect } from "../service/effect.ts";
 import type { EffectContext } from "../service/turn-context.ts";
 import { judge, outage, surviveLostConnections, type PostgresPool } from "./pool.ts";

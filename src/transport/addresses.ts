@@ -1,6 +1,7 @@
-/** Reads and writes `HOST:PORT`, also `[::1]:80`. */
+/** Addresses as people write them: `HOST:PORT`, also `[::1]:80`, and for a peer `HOST:PORT`, `#KEY` or both. */
 import { MaceKenError } from "../base/error.ts";
 import type { HostPort } from "./transport.ts";
+import { isFingerprint } from "./identity-node.ts";
 
 /** Errors: MK_USAGE, which names `what`. */
 export function parseHostPort(text: string, what: string): HostPort {
@@ -24,4 +25,25 @@ export function showHostPort({ host, port }: HostPort): string {
 /** Whether the host can be reached only from this machine. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127(?:\.\d{1,3}){3}$/.test(host);
+}
+
+interface PeerAddress {
+  /** Undefined if the peer connects to this node. */
+  readonly address: HostPort | undefined;
+  /** The fingerprint of the peer's key. If undefined, it is learned at the first connection to the peer's address. */
+  readonly key: string | undefined;
+}
+
+/** `label` says in error messages where the text comes from. Errors: MK_USAGE. */
+export function parsePeerAddress(text: string | null, label: string): PeerAddress {
+  if (text === null || text === "") return { address: undefined, key: undefined };
+  const [where = "", key, ...more] = text.split("#");
+  if (more.length > 0 || (key !== undefined && !isFingerprint(key))) {
+    throw new MaceKenError(
+      "MK_USAGE",
+      `${label} ${JSON.stringify(text)}: the part after '#' is not the fingerprint of a key`,
+      { remedy: "Copy what `maceken key DIR` prints for that node: 43 letters, digits, '-' and '_'." },
+    );
+  }
+  return { address: where === "" ? undefined : parseHostPort(where, label), key };
 }

@@ -6,6 +6,7 @@ import { isIP } from "node:net";
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import type { HostPort } from "./transport.ts";
+import { showHostPort } from "./addresses.ts";
 
 /** Errors for an address that this machine does not have, such as `::1` without IPv6. */
 const notHere: ReadonlySet<string> = new Set(["EADDRNOTAVAIL", "EAFNOSUPPORT"]);
@@ -68,7 +69,7 @@ function addressesOf({ host, port }: HostPort): Promise<string[]> {
 }
 
 function listenError(error: Error & { readonly code?: string | undefined }, { host, port }: HostPort): MaceKenError {
-  const where = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  const where = showHostPort({ host, port });
   const more = { cause: error, details: { host, port } };
   return error.code === "EADDRINUSE"
     ? new MaceKenError("MK_ADDRESS_IN_USE", `${where} is in use`, more)

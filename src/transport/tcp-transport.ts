@@ -1,7 +1,6 @@
 /**
- * Frames over TCP. Each dial is tried only once: the kernel decides when to reconnect, which it does at once and
- * without a growing back-off. Unknown nodes may only send small frames, and the number of connections is limited. The
- * wire (wire.ts) decides whether connections are encrypted.
+ * Frames over TCP. Each dial is tried only once: the kernel decides when to dial again. Unknown nodes may only send
+ * small frames, and the number of connections is limited. The wire (wire.ts) decides whether connections are encrypted.
  */
 import type { AddressInfo, Server, Socket } from "node:net";
 import { setTimeout } from "../base/timers-node.ts";
@@ -20,7 +19,6 @@ interface Connection {
   readonly assembler: FrameAssembler;
   /** Kept here because a closed socket no longer knows it. */
   readonly remote: string;
-  congested: boolean;
 }
 
 export class TcpTransport implements Transport {
@@ -82,12 +80,7 @@ export class TcpTransport implements Transport {
 
   #adopt(socket: Socket, peer: string | undefined, key: string): void {
     const id = ++this.#lastConnection;
-    const connection: Connection = {
-      socket,
-      assembler: new FrameAssembler(strangerFrameBytes),
-      remote: remoteOf(socket),
-      congested: false,
-    };
+    const connection = { socket, assembler: new FrameAssembler(strangerFrameBytes), remote: remoteOf(socket) };
     this.#connections.set(id, connection);
     socket.setKeepAlive(true, 30_000);
     socket.on("error", () => {});
@@ -95,7 +88,6 @@ export class TcpTransport implements Transport {
       if (this.#connections.delete(id)) this.#events.closed(id);
     });
     socket.on("drain", () => {
-      connection.congested = false;
       if (this.#connections.has(id)) this.#events.drained(id);
     });
     this.#events.opened(id, peer, key);
@@ -116,16 +108,13 @@ export class TcpTransport implements Transport {
 
   /** The address at the other end, for notes and messages. */
   remoteOf(id: number): string | undefined {
-    const connection = this.#connections.get(id);
-    return connection === undefined ? undefined : connection.remote;
+    return this.#connections.get(id)?.remote;
   }
 
   write(id: number, bytes: Uint8Array): boolean {
     const connection = this.#connections.get(id);
     if (connection === undefined || connection.socket.destroyed) return true;
-    const free = connection.socket.write(bytes);
-    if (!free) connection.congested = true;
-    return free;
+    return connection.socket.write(bytes);
   }
 
   pause(id: number): void {

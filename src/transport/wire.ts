@@ -4,13 +4,14 @@
  */
 import { connect, createServer, type LookupFunction, type Server, type Socket } from "node:net";
 import type { HostPort } from "./transport.ts";
+import { showHostPort } from "./addresses.ts";
 
 /** `key`: the fingerprint of the key that the other side has proved to hold; empty if the wire proves nothing. */
 export type Connected = (socket: Socket, key: string) => void;
 
 /** The address at the other end of a socket, as people write it: `10.0.0.7:51234`, `[::1]:51234`. */
 export function remoteOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
-  return remoteAddress.includes(":") ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
+  return showHostPort({ host: remoteAddress, port: remotePort });
 }
 
 interface Target extends HostPort {

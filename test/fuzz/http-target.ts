@@ -1,10 +1,11 @@
 /** The pure half of the HTTP edge: paths, heads and bodies as they come, read or refused with MK_HTTP_…; what was read can be answered with. */
 import assert from "node:assert/strict";
-import { parseArguments, nearestJson } from "#maceken/node/http/json-arguments.js";
+import { parseArguments } from "#maceken/node/http/json-arguments.js";
+import { nearestJson } from "#maceken/node/http/http-errors.js";
 import { decodeArgumentValues, parseSession, sessionHeader, valueMediaType } from "#maceken/node/http/http-protocol.js";
 import { answerFormat, bodyFormat, requestKeyOf, pathOf, targetOf } from "#maceken/node/http/http-request.js";
-import { findLoss } from "#maceken/node/http/json-answer.js";
 import type { Draw } from "../lib/random.ts";
+import { findLoss } from "#maceken/node/http/http-answer.js";
 import { corpusArguments } from "./corpus.ts";
 import { mutated, randomBytes } from "./mutations.ts";
 import { takes, type FuzzTarget, type Tally } from "./target.ts";
@@ -90,7 +91,7 @@ export class HttpTarget implements FuzzTarget {
             ...(this.#random(2) === 0 ? { "idempotency-key": this.#text(keys) } : {}),
             ...(this.#random(3) === 0 ? { [sessionHeader]: this.#text(sessions) } : {}),
           };
-          requestKeyOf({ headers }, () => this.#random(9) === 0);
+          requestKeyOf(headers, () => this.#random(9) === 0);
         });
         return;
       case 3:

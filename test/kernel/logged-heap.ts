@@ -5,7 +5,7 @@ import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog } from "../lib/open-log.ts";
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";

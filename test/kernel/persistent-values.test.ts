@@ -9,7 +9,7 @@ import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { app, persistent, ref, Service, type Messages, type Ref } from "#maceken/index.js";
-import { findLoss } from "#maceken/node/http/json-answer.js";
+import { findLoss } from "#maceken/node/http/http-answer.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 import { appOf } from "../lib/services.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
-import { openTurnLog, type OpenedLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog, type OpenedLog } from "../lib/open-log.ts";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { directory, smallSegments } from "./harness.ts";
 

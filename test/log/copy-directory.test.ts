@@ -11,7 +11,7 @@ import { openDataDirectory, readManifest } from "#maceken/log/disk/data-director
 import { DiskError } from "#maceken/log/disk/disk.js";
 import type { Manifest } from "#maceken/log/disk/manifest.js";
 import { frameHeaderBytes } from "#maceken/log/format/group-format.js";
-import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog } from "../lib/open-log.ts";
 import { readSegment } from "#maceken/log/format/scan.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf, directory, effort, generator, readAll, smallSegments, TestNode, testSeed } from "./harness.ts";

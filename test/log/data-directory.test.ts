@@ -13,9 +13,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { openDataDirectory, readManifest } from "#maceken/log/disk/data-directory.js";
+import { openDataDirectory, readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog } from "../lib/open-log.ts";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { codeOf } from "./harness.ts";
 
@@ -112,7 +112,7 @@ test("F12: a directory says in which incarnation it goes on after a restore; the
   memory.makeDirectory("/node");
   const restored = openDataDirectory(memory, { path: "/node", name: "bank", salt: () => salt });
   const manifest = { ...restored.manifest, restoredAs: "bank ü-2" };
-  restored.replace(manifest);
+  writeManifest(memory, "/node", manifest);
   memory.close(memory.create("/node/maceken.unfinished"));
   assert.deepEqual(openDataDirectory(memory, { path: "/node", name: "bank", salt: () => 1 }).manifest, manifest);
   assert.deepEqual(memory.list("/node"), ["maceken.manifest"]);

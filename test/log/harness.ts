@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
-import { openTurnLog, type OpenedLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog, type OpenedLog } from "../lib/open-log.ts";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
 

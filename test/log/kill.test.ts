@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog } from "../lib/open-log.ts";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { effort, generator, testSeed } from "./harness.ts";
 

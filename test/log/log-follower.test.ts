@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { LogFollower } from "#maceken/log/reading/log-follower.js";
-import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog } from "../lib/open-log.ts";
 
 it("reads what has been appended since the last call, whatever its size", async () => {
   const directory = mkdtempSync(join(tmpdir(), "maceken-follower-"));

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
-import { openTurnLog, type OpenedLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog, type OpenedLog } from "../lib/open-log.ts";
 import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { directory, smallSegments } from "./harness.ts";

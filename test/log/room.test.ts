@@ -8,7 +8,7 @@ import { test } from "node:test";
 import type { MaceKenError } from "#maceken/base/error.js";
 import { SpaceWatch } from "#maceken/driver/space-watch.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
-import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog } from "../lib/open-log.ts";
 import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/writing/sync-policy.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";

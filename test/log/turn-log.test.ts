@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { alwaysAsynchronous, alwaysBlocking } from "#maceken/log/writing/sync-policy.js";
 import { directory, readAll, smallSegments, TestNode, encodeTurn } from "./harness.ts";
-import { openTurnLog } from "#maceken/log/reading/recover.js";
+import { openTurnLog } from "../lib/open-log.ts";
 
 function newDisk(): MemoryDisk {
   const disk = new MemoryDisk();

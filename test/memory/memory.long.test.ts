@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isTooHeavy } from "#maceken/node/http/json-weight.js";
+import { isTooHeavy } from "#maceken/node/http/json-arguments.js";
 import { ofTheDay } from "../lib/of-the-day.ts";
 import { grow, growths } from "./growth.ts";
 

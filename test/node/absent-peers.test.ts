@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
-import { watchAbsentPeers } from "#maceken/node/watching/absent-peers.js";
+import { watchAbsentPeers } from "#maceken/node/watching/peer-notes.js";
 import { Folder } from "../cli/harness.ts";
 
 test("a peer without an address that has not connected after a minute is named, one that has is not", () => {

@@ -11,7 +11,7 @@ import { app, ref, Rejection, Service, startNode, type MaceNode, type Messages, 
 import { accessOn, refusalOf } from "#maceken/node/http/admin-access.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/attention.js";
-import { FailingHandlers } from "#maceken/node/watching/failing-handlers.js";
+import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { TestWorld } from "../lib/test-world.ts";
 

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { findChangedNumber } from "#maceken/node/http/json-numbers.js";
+import { findChangedNumber } from "#maceken/node/http/json-arguments.js";
 import { json, post, startEdge } from "./http-harness.ts";
 
 const isTaken = (number: string): boolean => findChangedNumber(`[${number}]`) === undefined;

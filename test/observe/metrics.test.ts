@@ -8,8 +8,7 @@ import { newKernel } from "../../scripts/reference/metrics-page.ts";
 import { Histograms } from "#maceken/base/histogram.js";
 import { nameOfKey } from "#maceken/base/service-key.js";
 import { app, Service } from "#maceken/index.js";
-import { metricsOf, metricsText } from "#maceken/observe/state/metrics.js";
-import { programMetrics } from "#maceken/observe/state/program-metrics.js";
+import { metricsOf, metricsText, programMetrics } from "#maceken/observe/state/metrics.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 
 const sample = /^maceken_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;

@@ -113,7 +113,7 @@ test("a reader far behind gets nothing more until it has caught up, and then the
 });
 
 test("F40: a process goes on, in bounded memory, while nobody reads its stderr or after its reader is gone", async () => {
-  const module = fileURLToPath(import.meta.resolve("#maceken/observe/words/note-output.js"));
+  const module = fileURLToPath(import.meta.resolve("#maceken/observe/words/notes.js"));
   const program = `
     import { notesToStderr } from ${JSON.stringify(module)};
     const note = notesToStderr(false);

@@ -9,7 +9,7 @@ import type {
   DeadLetterReports,
   DeadRequest,
 } from "../../node/operators/dead-letters.ts";
-import { letterText } from "../../observe/words/letter-text.ts";
+import { letterText } from "../../observe/words/phrase.ts";
 import { printView } from "../../observe/words/print-view.ts";
 import { ask, operate, type Order, whether } from "./ask.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";

@@ -48,15 +48,6 @@ export interface ExaminedLog {
   begin(): TurnLog;
 }
 
-export interface OpenedLog extends Omit<ExaminedLog, "begin"> {
-  readonly log: TurnLog;
-}
-
-export function openTurnLog(disk: Disk, options: OpenLogOptions): OpenedLog {
-  const { begin, ...found } = examineTurnLog(disk, options);
-  return { ...found, log: begin() };
-}
-
 /** Reads the log and checks it for damage. Changes nothing. */
 export function examineTurnLog(disk: Disk, options: OpenLogOptions): ExaminedLog {
   return withLogErrors(() => examine(disk, options));

@@ -60,25 +60,37 @@ const defaults = { deadlineMs: 30_000, retryDelayMs: 50, maxConnections: 256 };
  * console.log(await bank.balance("ann"));
  */
 export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
-  const target = parseTarget(url);
-  if (options.idempotencyKey !== undefined) demandKey(options.idempotencyKey);
-  const calls = new Calls(target, { ...defaults, ...options });
-  return methodProxy((method, args) => calls.call(method, args)) as Client<T>;
+  const { origin, path } = parseTarget(url);
+  const settings = { ...defaults, ...options };
+  const { headers, idempotencyKey } = settings;
+  if (idempotencyKey !== undefined) demandKey(idempotencyKey);
+  let exchange: Promise<Exchange> | undefined;
+  return methodProxy(async (method, args) => {
+    // Encode the arguments now, so that later changes by the caller do not matter.
+    const body = encodeArgumentValues(args, `${path}.${method}`);
+    exchange ??= import("./client-exchange.ts").then(({ Exchange }) => new Exchange(origin, settings));
+
+    const effects = askingEffects();
+    const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
+    const given = typeof headers === "function" ? await headers() : headers;
+    const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
+      (await exchange!).ask(`${path}/${encodeURIComponent(method)}`, body, () => ({
+        ...given,
+        ...asking,
+        ...head(),
+      }));
+    const outcome =
+      idempotencyKey === undefined
+        ? await inSession(origin.origin, ask)
+        : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
+    if (outcome.ok) return outcome.value;
+    throw outcome.error;
+  }) as Client<T>;
 }
 
-interface ServiceTarget {
-  readonly origin: URL;
-  /** Ends with the service's name. */
-  readonly path: string;
-}
-
-function parseTarget(url: string): ServiceTarget {
-  let parsed: URL | undefined;
-  try {
-    parsed = new URL(url);
-  } catch {
-    // Reported below, like other invalid addresses.
-  }
+/** The path ends with the name of the service. */
+function parseTarget(url: string): { readonly origin: URL; readonly path: string } {
+  const parsed = URL.canParse(url) ? new URL(url) : undefined;
   const path = parsed?.pathname.replace(/\/$/, "") ?? "";
   if (parsed === undefined || (parsed.protocol !== "http:" && parsed.protocol !== "https:") || path === "") {
     throw new MaceKenError("MK_ADDRESS_INVALID", `${JSON.stringify(url)} is not the address of a service`, {
@@ -94,40 +106,6 @@ function parseTarget(url: string): ServiceTarget {
  */
 const callsPerSession = 50_000;
 const sessionIdleMs = 3_600_000;
-
-class Calls {
-  readonly #target: ServiceTarget;
-  readonly #options: ClientSettings;
-  #exchange: Promise<Exchange> | undefined;
-
-  constructor(target: ServiceTarget, options: ClientSettings) {
-    this.#target = target;
-    this.#options = options;
-  }
-
-  async call(method: string, args: readonly unknown[]): Promise<unknown> {
-    const { origin, path } = this.#target;
-    // Encode the arguments now, so that later changes by the caller do not matter.
-    const body = encodeArgumentValues(args, `${path}.${method}`);
-    this.#exchange ??= import("./client-exchange.ts").then(({ Exchange }) => new Exchange(origin, this.#options));
-    const { headers, idempotencyKey } = this.#options;
-    const effects = askingEffects();
-    const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
-    const given = typeof headers === "function" ? await headers() : headers;
-    const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
-      (await this.#exchange!).ask(`${path}/${encodeURIComponent(method)}`, body, () => ({
-        ...given,
-        ...asking,
-        ...head(),
-      }));
-    const outcome =
-      idempotencyKey === undefined
-        ? await inSession(origin.origin, ask)
-        : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
-    if (outcome.ok) return outcome.value;
-    throw outcome.error;
-  }
-}
 
 /** Numbers the call, so that the node recognises it when it is sent again. */
 async function inSession(

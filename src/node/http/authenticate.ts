@@ -3,9 +3,10 @@ import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
-import { answerOf } from "./http-answer.ts";
-import type { HttpAnswer } from "./http-exchange.ts";
+import type { HttpAnswer, RequestHead } from "./http-exchange.ts";
 import { callerOf } from "./user.ts";
+import { pathOf, withoutOrigin, type Target } from "./http-request.ts";
+import { challenge } from "./http-answer.ts";
 
 type Identified =
   | { readonly caller: Caller }
@@ -43,4 +44,35 @@ function isResponse(found: unknown): found is Response {
 
 function refused(code: "MK_UNAUTHENTICATED" | "MK_HANDLER_FAILED", message: string): Identified {
   return { refusal: undefined, error: new MaceKenError(code, message) };
+}
+
+/** What belongs to the connection on which the program itself got the Response. */
+const ofConnection: ReadonlySet<string> = new Set(["connection", "content-length", "keep-alive", "transfer-encoding"]);
+
+/** A Response that the program made, or got from another server. */
+async function answerOf(response: Response): Promise<HttpAnswer> {
+  const body = Buffer.from(await response.arrayBuffer());
+  const isFetched = response.url !== "";
+  const headers = [...response.headers].filter(
+    ([name]) => !ofConnection.has(name) && !(isFetched && name === "content-encoding"),
+  );
+  if (response.status === 401 && !response.headers.has("www-authenticate")) headers.push(challenge);
+  return { status: response.status, headers: headers.flat(), body };
+}
+
+/**
+ * The Request that `authenticate` gets. Its URL names the message that will run, whatever the caller has sent: service
+ * and method are written again from what was found, and the rest of the head was checked before (server/http-head.ts).
+ * `basePath`: that of the app.
+ */
+export function webRequest(head: RequestHead, { service, method }: Target, basePath = ""): Request {
+  const { origin, isCut = false, headers } = head;
+  const url = withoutOrigin(head.url);
+  const path = pathOf(url);
+  const sent = path.slice(0, path.lastIndexOf("/", path.lastIndexOf("/") - 1));
+  // The node also takes messages without the base, and frameworks do not distinguish capital letters in theirs.
+  const isBase = (sent === "" && !isCut) || sent.toLowerCase() === basePath.toLowerCase();
+  const name = `${encodeURIComponent(service)}/${encodeURIComponent(method)}`;
+  const query = url.slice(path.length);
+  return new Request(`${origin}${isBase ? basePath : sent}/${name}${query}`, { method: head.method, headers });
 }

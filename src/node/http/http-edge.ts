@@ -19,7 +19,7 @@ import { effectsHeader, effectsIn } from "../effects/asking-effects.ts";
 import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
 import { nothingAt, type AdminPages } from "./http-admin.ts";
 import { BodyMemory } from "./http-body.ts";
-import { identify } from "./authenticate.ts";
+import { identify, webRequest } from "./authenticate.ts";
 import {
   ParsedBody,
   type HttpAnswer,
@@ -28,7 +28,7 @@ import {
   type MessageHeaders,
   type RefusedBody,
 } from "./http-exchange.ts";
-import { parseArguments, parsedArguments, parseText } from "./json-arguments.ts";
+import { parseArguments, parsedArguments, parseText, isTooHeavy, worstFactor } from "./json-arguments.ts";
 import { defaultHttpLimits, type HttpLimits } from "./http-limits.ts";
 import { ageHeader, decodeArgumentValues } from "./http-protocol.ts";
 import {
@@ -43,9 +43,8 @@ import {
   type BodyFormat,
   type RequestKey,
   type Target,
+  noKey,
 } from "./http-request.ts";
-import { isTooHeavy, worstFactor } from "./json-weight.ts";
-import { webRequest } from "./web-request.ts";
 
 export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
 
@@ -54,7 +53,7 @@ export interface EdgeOptions {
   submit(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void;
   /** Whether an Idempotency-Key is remembered in this spelling. Not needed if all spellings mean the same. */
   readonly isKeyKnown?: ((key: string) => boolean) | undefined;
-  /** The reason why requests are answered with 503 while the node starts, stops or holds them back; undefined otherwise. */
+  /** The reason why requests are answered with 503 while the node starts, stops or lacks something; undefined otherwise. */
   notReady(): string | undefined;
   /** How old the state is from which messages that only read are answered though the node is not ready; undefined if they are not. */
   ageMs?(): number | undefined;
@@ -95,8 +94,6 @@ interface Head {
   readonly effects: string | undefined;
 }
 
-const noKey: RequestKey = {};
-
 export class HttpEdge implements HttpHandler {
   readonly limits: HttpLimits;
   /** Of all bodies that are being read or handled, and of long answers. */
@@ -121,8 +118,9 @@ export class HttpEdge implements HttpHandler {
   handle(exchange: HttpExchange, mount?: Mount): void {
     const { admin } = this.#options;
     const path = pathOf(exchange.url);
-    if (mount === undefined && admin?.has(path) === true) return exchange.answer(admin.answer(path, exchange));
     const target = this.#targetOf(path);
+    if (target === undefined && mount === undefined && admin?.has(path) === true)
+      return exchange.answer(admin.answer(path, exchange));
     const format = answerFormat(exchange.headers);
     if (exchange.method !== "POST" || mount?.pass !== undefined) {
       const kind = target === undefined ? "unknown" : this.#kindOf(target);
@@ -145,7 +143,8 @@ export class HttpEdge implements HttpHandler {
       return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
     const isStrict = format === "json" && (mount !== undefined || this.#options.http !== undefined);
     const trace = this.#options.traceOf?.(exchange.headers);
-    const effects = effectsIn(exchange.headers[effectsHeader]);
+    const asking = exchange.headers[effectsHeader];
+    const effects = asking === undefined ? undefined : effectsIn(asking);
     const head: Head = { target, format, caller: undefined, isStrict, isBeside, trace, effects };
     if (this.#http.authenticate === undefined) return this.#message(exchange, head);
     const asked = askedMessage(target, this.#options.isKeyed);
@@ -179,7 +178,7 @@ export class HttpEdge implements HttpHandler {
       if (exchange.method !== "POST")
         return this.#submit(exchange, head, noKey, queriedArguments(exchange.url, this.limits.maxDepth));
       const bodyIs = bodyFormat(exchange.headers);
-      const key = requestKeyOf(exchange, head.caller === undefined ? this.#options.isKeyKnown : undefined);
+      const key = requestKeyOf(exchange.headers, head.caller === undefined ? this.#options.isKeyKnown : undefined);
       // The headers are gone when the body has been read.
       const isRepeated = key.key !== undefined || key.session !== undefined;
       if (Number(exchange.headers["content-length"]) > this.limits.maxBodyBytes)
@@ -269,29 +268,18 @@ export class HttpEdge implements HttpHandler {
   }
 
   #refuse(exchange: HttpExchange, error: unknown, format: BodyFormat, isRepeated = mayRepeat(exchange.headers)): void {
-    // Any other error is a bug in MaceKen, and must end the node and not only this request.
-    if (!(error instanceof MaceKenError)) throw error;
-    const status = error.code === "MK_TOO_LARGE" ? { status: 413 } : {};
-    exchange.answer(errorAnswer(error, { ...this.#answerOptions(format), ...status, isRepeated }));
+    exchange.answer(this.#refusal(error, format, isRepeated));
   }
 
   #refuseBody(exchange: HttpExchange, why: RefusedBody, format: BodyFormat, isRepeated: boolean): void {
-    const { maxBodyBytes } = this.limits;
-    const options = { ...this.#answerOptions(format), isRepeated };
-    if (why === "tooLarge") {
-      const error = new MaceKenError("MK_TOO_LARGE", `the body is longer than ${maxBodyBytes} bytes`, {
-        remedy: "Send a smaller body.",
-      });
-      return exchange.answer(errorAnswer(error, { ...options, status: 413 }), true);
-    }
-    const error =
-      why === "noMemory"
-        ? new MaceKenError(
-            "MK_HELD_BACK",
-            "requests in progress, and answers that clients have not read, use all the memory that is reserved for them",
-          )
-        : new MaceKenError("MK_HTTP_BAD_REQUEST", "the body did not arrive completely");
-    exchange.answer(errorAnswer(error, options), true);
+    exchange.answer(this.#refusal(bodyError(why, this.limits.maxBodyBytes), format, isRepeated), true);
+  }
+
+  #refusal(error: unknown, format: BodyFormat, isRepeated: boolean): HttpAnswer {
+    // Any other error is a bug in MaceKen, and must end the node and not only this request.
+    if (!(error instanceof MaceKenError)) throw error;
+    const status = error.code === "MK_TOO_LARGE" ? { status: 413 } : {};
+    return errorAnswer(error, { ...this.#answerOptions(format), ...status, isRepeated });
   }
 }
 
@@ -310,6 +298,18 @@ function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {
 /** The answer to a GET. Caches may otherwise keep it for as long as they like. */
 function notKept({ headers, ...answer }: HttpAnswer): HttpAnswer {
   return { ...answer, headers: [...headers, "cache-control", "no-store"] };
+}
+
+function bodyError(why: RefusedBody, maxBytes: number): MaceKenError {
+  if (why === "unreadable") return new MaceKenError("MK_HTTP_BAD_REQUEST", "the body did not arrive completely");
+  if (why === "tooLarge")
+    return new MaceKenError("MK_TOO_LARGE", `the body is longer than ${maxBytes} bytes`, {
+      remedy: "Send a smaller body.",
+    });
+  return new MaceKenError(
+    "MK_HELD_BACK",
+    "requests in progress, and answers that clients have not read, use all the memory that is reserved for them",
+  );
 }
 
 function tooHeavy(): MaceKenError {

@@ -4,7 +4,6 @@
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
-import { nearestJson } from "./json-arguments.ts";
 
 /** All other codes are 500: the request was fine, but the node or the program was not. */
 const statuses: Partial<Record<ErrorCode, number>> = {
@@ -48,4 +47,27 @@ export function errorBody(error: Rejection | MaceKenError): string {
   const details = nearestJson(error.details) as { code?: unknown } | null;
   const code = typeof details?.code === "string" ? details.code : "REJECTED";
   return JSON.stringify({ code, message: error.message, remedy: rejectionRemedy, details });
+}
+
+const mostHoles = 10_000;
+
+/**
+ * The JSON value that is nearest to `value`, or null if there is none. For the details of errors: sending an error must
+ * not fail because of its content.
+ */
+export function nearestJson(value: unknown): unknown {
+  if (value === undefined) return null;
+  try {
+    const text = JSON.stringify(value, (_, part: unknown) => {
+      if (typeof part === "bigint") return String(part);
+      // A few bytes can describe an array with millions of holes, and JSON would write out each of them.
+      if (Array.isArray(part) && part.length > Object.keys(part).length + mostHoles) return null;
+      if (part instanceof Map) return [...part];
+      if (part instanceof Set) return [...part];
+      return part instanceof Error ? { name: part.name, message: part.message } : part;
+    }) as string | undefined;
+    return text === undefined ? null : JSON.parse(text);
+  } catch {
+    return null;
+  }
 }

@@ -7,7 +7,6 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { effectsHeader } from "../effects/asking-effects.ts";
 import type { BodyLimits } from "./http-body.ts";
-import type { RequestHead } from "./web-request.ts";
 import type { MaceKenError } from "../../base/error.ts";
 
 export interface HttpAnswer {
@@ -43,6 +42,18 @@ export type MessageHeaders = Partial<
     | "traceparent"
   >
 > & { readonly [effectsHeader]?: string | string[] | undefined };
+
+/** The head of a request without faults. */
+export interface RequestHead {
+  readonly method: string;
+  /** Such as `https://shop.example:8443`. */
+  readonly origin: string;
+  /** The target as it was sent, with what a framework has removed from it. */
+  readonly url: string;
+  /** A framework may have removed the beginning of `url` as well. */
+  readonly isCut?: boolean;
+  readonly headers: [string, string][] | Headers;
+}
 
 /** Why a request is refused for its head alone (server/http-head.ts). */
 export interface HeadFault {

@@ -13,6 +13,7 @@ import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { byteOf, outcomeFrom } from "../../turn/state/outcome-bytes.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
+import { isPrintable } from "./idempotency-key.ts";
 
 export const valueMediaType = "application/vnd.maceken.value";
 
@@ -95,13 +96,4 @@ export function parseSession(text: string): ClientSession {
 function wholeNumber(text: string | undefined): number {
   const value = Number(text);
   return Number.isSafeInteger(value) && value >= 0 && String(value) === text ? value : -1;
-}
-
-/** Whether the text is printable ASCII, which includes blanks. */
-export function isPrintable(text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i);
-    if (unit < 0x20 || unit > 0x7e) return false;
-  }
-  return true;
 }

@@ -1,7 +1,7 @@
 /**
- * Reads the head of an HTTP request for a service: service and method, format, and idempotency key. Throws a
- * MaceKenError to refuse the request. Does not read the body. Uses no regular expressions, because this runs for every
- * request.
+ * Reads the head of an HTTP request for a service: service and method, host, format, and idempotency key. Throws a
+ * MaceKenError to refuse the request. Does not read the body. This runs for every request, so the usual cases need no
+ * regular expression.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { MessageHeaders } from "./http-exchange.ts";
@@ -22,6 +22,18 @@ export function withoutOrigin(url: string): string {
   if (origin === undefined) return url;
   const rest = url.slice(origin.length);
   return rest.startsWith("/") ? rest : `/${rest}`;
+}
+
+const authority = /^(?:[\w.~!$&'()*+,;=-]+|\[[\da-f:.]+\])(?::\d*)?$/i;
+
+let lastHost = "";
+
+/** Whether the text is a host, with a port or without. Most requests have the same one as the request before. */
+export function isHost(text: string): boolean {
+  if (text === lastHost) return true;
+  if (!authority.test(text) || !URL.canParse(`http://${text}`)) return false;
+  lastHost = text;
+  return true;
 }
 
 export interface Target {
@@ -116,7 +128,7 @@ export interface RequestKey {
   readonly session?: ClientSession;
 }
 
-const noKey: RequestKey = {};
+export const noKey: RequestKey = {};
 
 /** Whether the request may be the repetition of one that has run. */
 export function mayRepeat(headers: MessageHeaders): boolean {
@@ -124,15 +136,12 @@ export function mayRepeat(headers: MessageHeaders): boolean {
 }
 
 /** The key or the session of a request. For `isKnown` see `idempotencyKeyOf`. */
-export function requestKeyOf(
-  { headers }: { readonly headers: MessageHeaders },
-  isKnown?: (key: string) => boolean,
-): RequestKey {
+export function requestKeyOf(headers: MessageHeaders, isKnown?: (key: string) => boolean): RequestKey {
   const key = headers["idempotency-key"];
   const session = headers[sessionHeader] as string | undefined;
   if (key === undefined && session === undefined) return noKey;
   if (key !== undefined && session !== undefined)
     throw new MaceKenError("MK_HTTP_BAD_REQUEST", `a request has an Idempotency-Key or a ${sessionHeader}, not both`);
   if (session !== undefined) return { session: parseSession(session) };
-  return { key: idempotencyKeyOf(headers, isKnown) };
+  return { key: idempotencyKeyOf(key as string, isKnown) };
 }

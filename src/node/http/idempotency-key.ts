@@ -3,23 +3,19 @@
  * 3.3.3), as the IETF's draft for this header says. Both mean the same key. Does not remember keys.
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { MessageHeaders } from "./http-exchange.ts";
-import { isPrintable } from "./http-protocol.ts";
 
-const header = "idempotency-key";
 const longest = 255;
 const quote = 0x22;
 
 /**
- * The key of a request that has this header once (http-head.ts). Earlier versions stored keys as they were written. So if `isKnown` knows
+ * The key in this value of the header. Earlier versions stored keys as they were written. So if `isKnown` knows
  * the key in some spelling, that spelling is returned, and the one in this request is tried first. Throws
  * MK_HTTP_BAD_REQUEST.
  */
-export function idempotencyKeyOf(headers: MessageHeaders, isKnown?: (key: string) => boolean): string {
-  const sent = headers[header] as string;
+export function idempotencyKeyOf(sent: string, isKnown?: (key: string) => boolean): string {
   const key = sent.charCodeAt(0) === quote ? withoutQuotes(sent) : sent;
   if (key.length === 0 || key.length > longest || !isPrintable(key))
-    throw bad(`an Idempotency-Key has 1 to ${longest} printable ASCII characters`);
+    throw new MaceKenError("MK_HTTP_BAD_REQUEST", `an Idempotency-Key has 1 to ${longest} printable ASCII characters`);
   return isKnown === undefined ? key : ([sent, key, withQuotes(key)].find(isKnown) ?? key);
 }
 
@@ -47,6 +43,11 @@ function withQuotes(key: string): string {
   return `"${key.replace(/["\\]/g, "\\$&")}"`;
 }
 
-function bad(message: string): MaceKenError {
-  return new MaceKenError("MK_HTTP_BAD_REQUEST", message);
+/** Whether the text is printable ASCII, which includes blanks. */
+export function isPrintable(text: string): boolean {
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit < 0x20 || unit > 0x7e) return false;
+  }
+  return true;
 }

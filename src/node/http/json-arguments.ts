@@ -1,12 +1,11 @@
 /**
- * JSON in HTTP requests: reads arguments from a body, in which `__proto__` is a key like any other. Also the details of
- * errors as JSON. Answers are in json-answer.ts.
+ * Reads arguments from JSON, in which `__proto__` is a key like any other. Refuses what is nested too deep, would take
+ * too much memory, or has a number that would arrive as a different one. Answers are in http-answer.ts.
  */
 import { isUtf8 } from "node:buffer";
 import { MaceKenError } from "../../base/error.ts";
 import { copyArguments } from "../../turn/state/payload.ts";
 import { fieldText } from "../../observe/words/field-text.ts";
-import { findChangedNumber, type ChangedNumber } from "./json-numbers.ts";
 
 /**
  * Throws MK_HTTP_BAD_REQUEST if the body is not UTF-8, not JSON, nested too deep, or not an array, and
@@ -103,25 +102,149 @@ function refuseDepth(body: Buffer, maxDepth: number, what: string): void {
   }
 }
 
-const mostHoles = 10_000;
+/** What parsed JSON takes in memory, measured on a 64-bit system. */
+const objectBytes = 56;
+const listBytes = 32;
+const stringBytes = 24;
+const elementBytes = 8;
+/** The largest ratio of memory to text, which `{},` has. */
+export const worstFactor = 23;
 
 /**
- * The JSON value that is nearest to `value`, or null if there is none. For the details of errors: sending an error must
- * not fail because of its content.
+ * Whether the parsed body would take more than `mostBytes`: three bytes of text can become an object of about sixty.
+ * Never returns false for a body that does. Reads only as much of the text as necessary, because reading megabytes
+ * takes milliseconds.
  */
-export function nearestJson(value: unknown): unknown {
-  if (value === undefined) return null;
-  try {
-    const text = JSON.stringify(value, (_, part: unknown) => {
-      if (typeof part === "bigint") return String(part);
-      // A few bytes can describe an array with millions of holes, and JSON would write out each of them.
-      if (Array.isArray(part) && part.length > Object.keys(part).length + mostHoles) return null;
-      if (part instanceof Map) return [...part];
-      if (part instanceof Set) return [...part];
-      return part instanceof Error ? { name: part.name, message: part.message } : part;
-    }) as string | undefined;
-    return text === undefined ? null : JSON.parse(text);
-  } catch {
-    return null;
+export function isTooHeavy(body: Uint8Array, mostBytes: number): boolean {
+  if (body.length * worstFactor <= mostBytes) return false;
+  let weight = body.length;
+  for (let i = 0; i < body.length && weight <= mostBytes; i++) {
+    const byte = body[i];
+    if (byte === 0x22) {
+      weight += stringBytes;
+      for (i++; i < body.length && body[i] !== 0x22; i++) if (body[i] === 0x5c) i++;
+    } else if (byte === 0x7b) weight += objectBytes;
+    else if (byte === 0x5b) weight += listBytes;
+    else if (byte === 0x2c) weight += elementBytes;
   }
+  return weight > mostBytes;
+}
+
+export interface ChangedNumber {
+  /** The number as it is written in the text. */
+  readonly text: string;
+  /** The number that would arrive. */
+  readonly value: number;
+  /** The keys and indexes that lead to the number. */
+  readonly path: readonly (string | number)[];
+}
+
+/** Only numbers with 16 digits or with an exponent of three digits can change, and most texts have neither. */
+const suspicious = /[\d.]{16}|\d[eE][-+]?\d{3}/;
+
+/**
+ * The first number in valid JSON that would arrive as a different one, because a double has only about 16 digits and a
+ * largest value (RFC 8259, section 6): identifiers of 64 bits, amounts with many digits, 1e400. Undefined if there is
+ * none.
+ */
+export function findChangedNumber(json: string): ChangedNumber | undefined {
+  if (!suspicious.test(json)) return undefined;
+  /** For each array or object around the current position: the index, or the key as it is written. */
+  const path: (string | number)[] = [];
+  let isKeyNext = false;
+  for (let at = 0; at < json.length; at++) {
+    switch (json.charCodeAt(at)) {
+      case 0x5b: // [
+        path.push(0);
+        break;
+      case 0x7b: // {
+        path.push("");
+        isKeyNext = true;
+        break;
+      case 0x5d: // ]
+      case 0x7d: // }
+        path.pop();
+        isKeyNext = false;
+        break;
+      case 0x2c: {
+        // ,
+        const last = path.at(-1)!;
+        if (typeof last === "number") path[path.length - 1] = last + 1;
+        else isKeyNext = true;
+        break;
+      }
+      case 0x22: {
+        // "
+        const end = endOfString(json, at);
+        if (isKeyNext) path[path.length - 1] = json.slice(at, end + 1);
+        isKeyNext = false;
+        at = end;
+        break;
+      }
+      default: {
+        const end = endOfNumber(json, at);
+        if (end === at) break;
+        const text = json.slice(at, end);
+        if (isChanged(text)) return { text, value: Number(text), path: path.map(keyOf) };
+        at = end - 1;
+      }
+    }
+  }
+  return undefined;
+}
+
+function keyOf(step: string | number): string | number {
+  return typeof step === "string" ? (JSON.parse(step) as string) : step;
+}
+
+/** The position of the closing quote. */
+function endOfString(json: string, from: number): number {
+  for (let end = json.indexOf('"', from + 1); ; end = json.indexOf('"', end + 1)) {
+    let backslashes = 0;
+    while (json.charCodeAt(end - 1 - backslashes) === 0x5c) backslashes++;
+    if (backslashes % 2 === 0) return end;
+  }
+}
+
+/** The position behind the number; `from` itself if no number begins there (blanks, colons, words). */
+function endOfNumber(json: string, from: number): number {
+  const first = json.charCodeAt(from);
+  if (!isDigit(first) && first !== 0x2d) return from;
+  let end = from + 1;
+  while (isDigit(json.charCodeAt(end)) || ".eE+-".includes(json.charAt(end) || " ")) end++;
+  return end;
+}
+
+function isDigit(unit: number): boolean {
+  return unit >= 0x30 && unit <= 0x39;
+}
+
+/**
+ * Whether a number would change. A number that JavaScript writes back in the same way does not change, such as 0.1,
+ * although no double is exactly that. So all numbers written by JavaScript pass. Other languages write a double with 17
+ * digits or more, such as 0.10000000000000001: that is the same double, so it passes too. This second rule is not for
+ * whole numbers: they may be identifiers, in which each digit counts.
+ */
+function isChanged(text: string): boolean {
+  const value = Number(text);
+  if (!Number.isFinite(value)) return true;
+  const given = digitsOf(text);
+  if (given === digitsOf(String(value))) return false;
+  if (/^-?\d+$/.test(text)) return true;
+  const precision = given.indexOf("e");
+  return precision > 100 || value === 0 || given !== digitsOf(value.toPrecision(precision));
+}
+
+/** The number in a unique form, without its sign: digits that neither begin nor end with zero, and an exponent. */
+function digitsOf(text: string): string {
+  const [mantissa = "", exponent = "0"] = (text.startsWith("-") ? text.slice(1) : text).split(/[eE]/);
+  const [whole = "", fraction = ""] = mantissa.split(".");
+  const digits = whole + fraction;
+  let start = 0;
+  while (digits[start] === "0") start++;
+  let end = digits.length;
+  while (end > start && digits[end - 1] === "0") end--;
+  return start === end
+    ? "0e0"
+    : `${digits.slice(start, end)}e${Number(exponent) - fraction.length + digits.length - end}`;
 }

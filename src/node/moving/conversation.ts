@@ -1,8 +1,23 @@
-/** What the old and the new process of a node say to each other when one takes over from the other. */
+/**
+ * How a node moves from an old process to a new one, and what the two say to each other. Released versions speak the
+ * same messages, so these never change.
+ *
+ * 1. The new process asks for the node. On the same machine it uses the control socket (new-same-machine.ts, old-same-
+ *    machine.ts). If the log is in a database it is a standby (new-database-standby.ts) and asks through the database;
+ *    the old process then connects to it (new-database-line.ts, old-database.ts).
+ * 2. "read": the old process keeps its segments and goes on working (old-process.ts). The new one loads the log beside
+ *    it, and tries its first turn on a copy.
+ * 3. "end": the old process pauses its clients, makes everything durable, lets go of the log, and says "ended".
+ * 4. The new process takes the log and reads the last turns. If it fails now, the old one takes the log back and goes
+ *    on.
+ * 5. "begun": its first record is durable. The old process gives it the listeners and connections, or passes requests
+ *    on to the other machine, and ends when its last client has an "answer".
+ */
 import type { Outcome } from "../../base/rejection.ts";
 import { encodeAnswer } from "../../turn/state/kept-answers.ts";
 import { copiedBytes, copyValue } from "../../turn/state/payload.ts";
 import type { HttpAddresses, HttpPort } from "../server/node-http.ts";
+import type { SentError } from "../operators/control-socket.ts";
 
 export type FromNew =
   /**
@@ -19,7 +34,7 @@ export type FromNew =
 export type FromOld =
   /** The answer to the command "take over". */
   | { readonly ok: true }
-  | { readonly ok: false; readonly error: { readonly code: string; readonly message: string; readonly remedy: string } }
+  | { readonly ok: false; readonly error: SentError }
   /** The log may be read: its segments stay. `bytes`: about how long it is; `takenOver`: when processes of this node took over lately, in ms since 1970. */
   | {
       readonly say: "read";

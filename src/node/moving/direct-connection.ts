@@ -10,6 +10,7 @@ import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { openIdentity } from "../../transport/identity-node.ts";
 import type { Wire } from "../../transport/wire.ts";
+import type { HostPort } from "../../transport/transport.ts";
 
 /** This process still serves clients meanwhile. */
 const connectMs = 3_000;
@@ -103,5 +104,17 @@ function firstOf(wire: Wire, key: string, hosts: readonly string[], port: number
       socket.once("close", () => trying.delete(socket) && trying.size === 0 && end());
     }
     if (hosts.length === 0) end();
+  });
+}
+
+export function canConnect(at: HostPort): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = process.getBuiltinModule("node:net").connect(at);
+    const tell = (is: boolean): void => {
+      resolve(is);
+      socket.destroy();
+    };
+    setTimeout(() => tell(false), connectMs).unref();
+    socket.once("connect", () => tell(true)).on("error", () => tell(false));
   });
 }

@@ -1,9 +1,11 @@
 /** A connection between two processes of a node that carries messages, each a line of JSON. Knows nothing of what they mean. */
 import type { Socket } from "node:net";
+import { setTimeout } from "../../base/timers-node.ts";
 
 export class LineChannel<Sent extends object, Received extends object> {
   readonly #socket: Socket;
   #text = "";
+  readonly #waiting: (() => void)[] = [];
 
   /** The other end is trusted: it is a process of the same user, or has proved that it has the node's key. */
   constructor(socket: Socket, onMessage: (message: Received) => void) {
@@ -14,7 +16,21 @@ export class LineChannel<Sent extends object, Received extends object> {
       const lines = (this.#text + text).split("\n");
       this.#text = lines.pop()!;
       for (const line of lines) onMessage(JSON.parse(line) as Received);
+      this.#wake();
     });
+    socket.once("close", () => this.#wake());
+  }
+
+  /** Resolves when something has arrived or the channel has closed, at the latest after `mostMs`. */
+  news(mostMs?: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waiting.push(resolve);
+      if (mostMs !== undefined) setTimeout(resolve, mostMs).unref();
+    });
+  }
+
+  #wake(): void {
+    for (const goOn of this.#waiting.splice(0)) goOn();
   }
 
   get isOpen(): boolean {

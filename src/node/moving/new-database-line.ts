@@ -1,6 +1,6 @@
 /**
- * The new process of a node whose log is in a database, as it talks to the owner of the log on another machine (the other side is
- * old-database.ts). Without a direct connection, the owner stops for it, and clients are refused until this process has begun.
+ * The line on which a standby that asks for the node talks to the owner of the log (old-database.ts is the other side).
+ * Without it, the owner stops for the standby, and clients are refused until that has begun.
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";

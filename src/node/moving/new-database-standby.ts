@@ -1,6 +1,7 @@
 /**
- * A process that follows a node whose log is in a database, with the state loaded, and takes it over when its owner has stopped or is lost. A
- * other version of the app does not change the data because of a crash: it waits until the owner has stopped cleanly.
+ * The new process of a node whose log is in a database: a standby. It follows the log with the state loaded, and takes
+ * the node over when its owner has stopped or is lost. Another version of the app does not change the data because of a
+ * crash: it waits until the owner has stopped cleanly.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -113,59 +114,13 @@ export class Standby implements Predecessor {
     return manifest?.born === true && manifest.restoredAs === undefined;
   }
 
-  get takenOver(): readonly number[] {
-    return this.#options.line?.takenOver ?? [];
-  }
-
-  /** Why this process refuses requests. */
-  get lack(): string {
-    if (this.#owner === undefined) return "the node is not ready";
-    return `this process is a standby: ${this.#options.found.node} ${this.#isAbandoned ? "ran" : "runs"} as ${nameOfProcess(this.#owner)}`;
-  }
-
-  /** How old the state is that this process knows, in ms. */
-  get ageMs(): number {
-    return Math.ceil(msSince(this.#currentAt, this.#ports));
-  }
-
-  get answersReads(): boolean {
-    return this.#reads !== undefined && this.ageMs < Infinity;
-  }
-
-  answerRead(request: Parameters<StandbyReads["answer"]>[0]): Outcome<unknown> {
-    const beginMs = this.#ports.nowMs();
-    const outcome = this.#reads?.answer(request, this.#ports.wallMs());
-    this.#pauseAfter(beginMs);
-    return outcome ?? heldBackOutcome(request, this.lack);
-  }
-
-  /** Call it when the state has been made readable, and with the time at which that began. */
-  #pauseAfter(beginMs: number): void {
-    const nowMs = this.#ports.nowMs();
-    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + pauseFactor * (nowMs - beginMs));
-  }
-
-  /** Whether its state is as new as can be expected. */
-  get isClose(): boolean {
-    return this.ageMs < closeMs;
-  }
-
-  /** Answers an operator's command. */
-  async #answer(request: unknown, { executed, options }: Kernel): Promise<unknown> {
-    if ((request as { command?: unknown } | null)?.command !== "status")
-      throw new MaceKenError("MK_HELD_BACK", this.lack, { remedy: "Run the command on the machine of that process." });
-    const { name, app } = options;
-    const owner = this.#owner === undefined ? "unknown" : nameOfProcess(this.#owner);
-    const ageMs = this.ageMs < Infinity ? this.ageMs : null;
-    return { name, standbyOf: owner, version: app.version, executed, ageMs, pid: process.pid, counters: {} };
-  }
-
   /** Nobody else changes the copy of the files. */
   async read<T>(action: () => T): Promise<T> {
     return action();
   }
 
-  async take({ kernel, makeCopy, atStart, openLog, listen, onNote }: Successor): Promise<TakenNode> {
+  async take(node: Successor): Promise<TakenNode> {
+    const { kernel, makeCopy, atStart, openLog, listen } = node;
     const { found: database, followed, log } = this.#options;
     const { directory } = database;
     const { disk } = this.#ports;
@@ -184,7 +139,7 @@ export class Standby implements Predecessor {
     const caughtUp = (): void => {
       if (line?.isOpen === true && followed.prepare(log)) line.isReady(rehearsedMs, http!);
     };
-    await this.#wait(kernel, follower, { examine: () => void openLog(this.#known), line, caughtUp }, onNote)
+    await this.#wait(node, follower, line, caughtUp)
       .catch((error: unknown) => {
         throw isOutdated(error) ? this.#again() : error;
       })
@@ -198,10 +153,10 @@ export class Standby implements Predecessor {
 
   /** Resolves when the log belongs to this process. */
   async #wait(
-    kernel: Kernel,
+    { kernel, openLog, onNote }: Successor,
     follower: KernelFollower,
-    { examine, line, caughtUp }: { examine(): void; caughtUp(): void; readonly line: OwnerLine | undefined },
-    onNote: (note: Note) => void,
+    line: OwnerLine | undefined,
+    caughtUp: () => void,
   ): Promise<void> {
     const { found, followed, log, waitMs, collectGarbage } = this.#options;
     const untilMs = this.#ports.nowMs() + waitMs;
@@ -230,14 +185,14 @@ export class Standby implements Predecessor {
         const open = follower.segment ?? 0;
         if (open > this.#known.open) {
           this.#known.open = open;
-          examine();
+          openLog(this.#known);
         }
         if (sweeping === undefined) caughtUp();
       }
       // Another standby may have upgraded the data.
       demandVersion(follower.loader.state, kernel.options.app, kernel.options.takesBack === true);
       const isOther = this.#changesVersion(kernel, follower);
-      if (seen !== undefined) this.#tell(seen, kernel, isOther, onNote);
+      if (seen !== undefined) this.#noteOwner(seen, kernel, isOther, onNote);
       if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
         await sweeping;
         if (await followed.claim(seen, log)) return;
@@ -305,7 +260,7 @@ export class Standby implements Predecessor {
     return free === "stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks;
   }
 
-  #tell(seen: OwnerSeen, { executed, options }: Kernel, isOther: boolean, onNote: (note: Note) => void): void {
+  #noteOwner(seen: OwnerSeen, { executed, options }: Kernel, isOther: boolean, onNote: (note: Note) => void): void {
     const { node } = this.#options.found;
     const { version } = options.app;
     if (seen.hasStirred && (this.#owner !== seen.owner || this.#isAbandoned)) {
@@ -330,6 +285,8 @@ export class Standby implements Predecessor {
     }
   }
 
+  // ---- when the log belongs to this process
+
   /** The other process keeps its ports. */
   addressOf(): undefined {}
 
@@ -345,6 +302,55 @@ export class Standby implements Predecessor {
   async close(): Promise<void> {
     this.#options.line?.close();
     this.#options.followed.close();
+  }
+
+  get takenOver(): readonly number[] {
+    return this.#options.line?.takenOver ?? [];
+  }
+
+  // ---- what clients and operators get while it waits
+
+  /** Why this process refuses requests. */
+  get lack(): string {
+    if (this.#owner === undefined) return "the node is not ready";
+    return `this process is a standby: ${this.#options.found.node} ${this.#isAbandoned ? "ran" : "runs"} as ${nameOfProcess(this.#owner)}`;
+  }
+
+  /** How old the state is that this process knows, in ms. */
+  get ageMs(): number {
+    return Math.ceil(msSince(this.#currentAt, this.#ports));
+  }
+
+  get answersReads(): boolean {
+    return this.#reads !== undefined && this.ageMs < Infinity;
+  }
+
+  answerRead(request: Parameters<StandbyReads["answer"]>[0]): Outcome<unknown> {
+    const beginMs = this.#ports.nowMs();
+    const outcome = this.#reads?.answer(request, this.#ports.wallMs());
+    this.#pauseAfter(beginMs);
+    return outcome ?? heldBackOutcome(request, this.lack);
+  }
+
+  /** Call it when the state has been made readable, and with the time at which that began. */
+  #pauseAfter(beginMs: number): void {
+    const nowMs = this.#ports.nowMs();
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + pauseFactor * (nowMs - beginMs));
+  }
+
+  /** Whether its state is as new as can be expected. */
+  get isClose(): boolean {
+    return this.ageMs < closeMs;
+  }
+
+  /** Answers an operator's command. */
+  async #answer(request: unknown, { executed, options }: Kernel): Promise<unknown> {
+    if ((request as { command?: unknown } | null)?.command !== "status")
+      throw new MaceKenError("MK_HELD_BACK", this.lack, { remedy: "Run the command on the machine of that process." });
+    const { name, app } = options;
+    const owner = this.#owner === undefined ? "unknown" : nameOfProcess(this.#owner);
+    const ageMs = this.ageMs < Infinity ? this.ageMs : null;
+    return { name, standbyOf: owner, version: app.version, executed, ageMs, pid: process.pid, counters: {} };
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * What the start of a node needs of the process that has the node: on this machine it is asked to end (new-same-machine.ts), on another one a
- * standby waits for that (new-database-standby.ts).
+ * The new process of a node that another process still has: what its start (node.ts) needs, whichever way the node
+ * comes. conversation.ts has the steps in order.
  */
 import type { Outcome } from "../../base/rejection.ts";
 import type { FoundLog } from "../../driver/node-log.ts";

@@ -1,11 +1,11 @@
 /**
- * The new process of a node that takes over from a running one (old-same-machine.ts is the other side). It loads the data beside the old
- * process, tries the checks and the upgrade on a copy, and only then asks the old one to end. So the node answers nothing only while the last turns
- * are read and the first one is made durable.
+ * The new process, on the machine of the old one (old-same-machine.ts is the other side). It loads the data beside the
+ * old process, tries the checks and the upgrade on a copy, and only then asks the old one to end. So the node answers
+ * nothing only while the last turns are read and the first one is made durable.
  */
+import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import { assert } from "../../base/assert.ts";
-import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, delay, setTimeout, wallMs } from "../../base/timers-node.ts";
@@ -19,12 +19,14 @@ import { KnownSegments } from "../../log/format/scan.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import { connectWithHandles, HandleChannel } from "./handle-channel.ts";
 import type { SocketHandle } from "../server/paused-connections.ts";
-import { controlLine, controlPaths, untilReached } from "../operators/control-socket.ts";
+import { controlLine, controlPaths, untilReached, errorOfNode } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 import { answerMessage, type FromNew, type FromOld } from "./conversation.ts";
 import { collectGarbage } from "../watching/memory-watch.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 import type { RenewableLock } from "../process/renewable-lock.ts";
+import { waitUntil } from "../process/node-time.ts";
+import type { HostPort } from "../../transport/transport.ts";
 
 /** The old process has released the lock when it says so; this is for what the system may need. */
 const lockWaitMs = 5_000;
@@ -39,7 +41,6 @@ const readableMs = 60_000;
 const answerMs = 15_000;
 /** If it writes faster than this one reads, the rest is read while clients wait. */
 const mostRounds = 50;
-const betweenLooksMs = 5;
 /** How long to wait for the lock of a process that has ended. */
 const endedMs = 1_000;
 
@@ -51,7 +52,6 @@ export class TakeOver implements Predecessor {
   readonly #directory: string;
   readonly #channel: HandleChannel<FromNew, FromOld>;
   readonly #heard: FromOld[] = [];
-  #wake: () => void = () => {};
   readonly #lock: RenewableLock;
   #old: Read | undefined;
   /** Of the old process; undefined if it is in another container. */
@@ -84,12 +84,7 @@ export class TakeOver implements Predecessor {
     for (const path of controlPaths(directory)) {
       const socket = await connectWithHandles(path);
       if (socket === undefined) continue;
-      const old = new TakeOver(
-        directory,
-        lock,
-        new HandleChannel(socket, (message, handle) => old.#hear(message, handle)),
-      );
-      old.#channel.onClose(() => old.#wake());
+      const old = new TakeOver(directory, lock, socket);
       socket.write(controlLine(directory, { command: "take over" }));
       // Needed while the node answers nothing.
       await import("../server/node-http.ts");
@@ -104,10 +99,10 @@ export class TakeOver implements Predecessor {
     return undefined;
   }
 
-  private constructor(directory: string, lock: RenewableLock, channel: HandleChannel<FromNew, FromOld>) {
+  private constructor(directory: string, lock: RenewableLock, socket: Socket) {
     this.#directory = directory;
     this.#lock = lock;
-    this.#channel = channel;
+    this.#channel = new HandleChannel(socket, (message, handle) => this.#hear(message, handle));
   }
 
   #hear(message: FromOld, handle: SocketHandle | undefined): void {
@@ -120,7 +115,6 @@ export class TakeOver implements Predecessor {
     }
     if ("say" in message && message.say === "listener") this.#listeners.push([message.port, handle!]);
     else this.#heard.push(message);
-    this.#wake();
   }
 
   async #next<K extends "read" | "ended" | "listen">(say: K, mostMs: number): Promise<Extract<FromOld, { say: K }>> {
@@ -131,23 +125,17 @@ export class TakeOver implements Predecessor {
         if (!this.#channel.isOpen) throw new StartAgain({ takeOver: false, waitForDirectoryMs: endedMs });
         const leftMs = untilMs - performance.now();
         if (leftMs <= 0) throw failed("the process that runs the node does not answer");
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve;
-          setTimeout(resolve, leftMs).unref();
-        });
+        await this.#channel.news(leftMs);
       } else if ("say" in message) {
         if (message.say === say) return message as Extract<FromOld, { say: K }>;
         if (message.say === "busy") throw failed(message.why);
       } else if (!message.ok) {
-        const { code, message: text, remedy } = message.error;
         // 0.1.0 does not know the command.
-        if (code === "MK_USAGE")
+        if (message.error.code === "MK_USAGE")
           throw new MaceKenError("MK_TAKE_OVER_FAILED", "the process that runs the node is too old to hand it over", {
             remedy: "Start with `--wait` instead of `--take-over`, and then stop the old process.",
           });
-        throw new MaceKenError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : "MK_TAKE_OVER_FAILED", text, {
-          remedy,
-        });
+        throw errorOfNode(message.error, "MK_TAKE_OVER_FAILED");
       }
     }
   }
@@ -188,14 +176,13 @@ export class TakeOver implements Predecessor {
     this.#channel.send({ say: "end", rehearsedMs });
     const { turn } = await this.#next("ended", answerMs);
     this.#hasEnded = true;
-    await this.#lock.take(lockWaitMs, () => {});
+    await this.#lock.take(lockWaitMs);
     const found = openLog(known);
     assert(found.lastTurn === turn, "the log ends with the last turn of the old process");
     return { found, effects: follower.finish(found, atStart()) };
   }
 
-  /** The address that the old process has for this port, if the new one wants the same. */
-  addressOf(port: HttpPort, wanted: { readonly host: string; readonly port: number }): HttpAddresses[HttpPort] {
+  addressOf(port: HttpPort, wanted: HostPort): HttpAddresses[HttpPort] {
     const has = this.#old!.http[port];
     return has !== undefined && (wanted.port === 0 || wanted.port === has.port) ? has : undefined;
   }
@@ -234,18 +221,14 @@ export class TakeOver implements Predecessor {
     await closed;
   }
 
-  /** For a request that came to the old process, where its client still waits. */
   answer(request: number, outcome: Outcome<unknown>): void {
     this.#channel.send(answerMessage(request, outcome));
   }
 
-  /** If the node has not begun here, the old process goes on. */
   async close(): Promise<void> {
     const goesOn = this.#hasEnded && this.#channel.isOpen;
     this.#channel.close();
-    const untilMs = performance.now() + lockWaitMs;
-    while (goesOn && performance.now() < untilMs && (await lockOwner(this.#directory)) === undefined)
-      await delay(betweenLooksMs);
+    if (goesOn) await waitUntil(async () => (await lockOwner(this.#directory)) !== undefined, lockWaitMs);
   }
 }
 

@@ -1,12 +1,12 @@
 /**
- * The new process of a node whose log is in a database, on another machine. It has asked for the node through the database, and this one
- * has connected to it. Clients cannot be given to another machine, so this process passes their requests on until the load balancer has left it.
+ * The old process of a node whose log is in a database (new-database-line.ts is the other side). A standby has asked
+ * for the node through the database, and this process connects to it. Clients cannot be given to another machine, so
+ * this process passes their requests on until the load balancer has left it.
  */
 import type { Socket } from "node:net";
-import { delay, setTimeout } from "../../base/timers-node.ts";
+import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
-import type { HostPort } from "../../transport/transport.ts";
-import { connectDirectly } from "./direct-connection.ts";
+import { connectDirectly, canConnect } from "./direct-connection.ts";
 import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
 import { isLoopback, showHostPort } from "../../transport/addresses.ts";
 import { LineChannel } from "./line-channel.ts";
@@ -14,8 +14,6 @@ import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import type { FromNew, FromOld } from "./conversation.ts";
 
-/** This process still serves clients meanwhile. */
-const connectMs = 3_000;
 /** Load balancers look every few seconds, and leave a process that has refused two or three times. */
 const forwardingMs = 30_000;
 const lastRequestsMs = 5_000;
@@ -70,7 +68,7 @@ class NewProcessElsewhere implements NewProcess {
     if (ours === undefined) return undefined;
     const { services } = this.#seenFromHere(http);
     if (services === undefined) return "it answers no HTTP requests from here";
-    return (await isOpen(services)) ? undefined : `${showHostPort(services)} cannot be reached from here`;
+    return (await canConnect(services)) ? undefined : `${showHostPort(services)} cannot be reached from here`;
   }
 
   /** An address that is only valid on the other machine is left out: here it may be this process's own. */
@@ -88,16 +86,4 @@ class NewProcessElsewhere implements NewProcess {
     await delay(forwardingMs, undefined, { ref: false });
     await http.close(lastRequestsMs);
   }
-}
-
-function isOpen(at: HostPort): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = process.getBuiltinModule("node:net").connect(at);
-    const tell = (is: boolean): void => {
-      resolve(is);
-      socket.destroy();
-    };
-    setTimeout(() => tell(false), connectMs).unref();
-    socket.once("connect", () => tell(true)).on("error", () => tell(false));
-  });
 }

@@ -1,19 +1,11 @@
 /**
- * The old process of a node, while a new one takes over. It goes on with its work until the new process is ready. Then it ends as for a
- * stop, but keeps its memory and its clients: if the new process fails before its first record is durable, this one goes on. How the two reach each other
- * is in old-same-machine.ts and old-database.ts; the other side is in new-same-machine.ts and new-database-line.ts.
+ * The old process of a node, whichever way a new one takes over. It goes on with its work until the new process is
+ * ready. Then it ends as for a stop, but keeps its memory and its clients: if the new process fails before its first
+ * record is durable, this one goes on. conversation.ts has the steps in order.
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
-import {
-  clearInterval,
-  clearTimeout,
-  delay,
-  setImmediate,
-  setInterval,
-  setTimeout,
-  wallMs,
-} from "../../base/timers-node.ts";
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import type { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
@@ -22,6 +14,7 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
+import { waitUntil } from "../process/node-time.ts";
 
 const mostInAMinute = 10;
 const minuteMs = 60_000;
@@ -227,8 +220,7 @@ export class HandOver {
     this.#node.moved();
     this.#decided();
     const given = this.#other.give(await this.#node.http.loaded, successor);
-    const untilMs = performance.now() + longestAnswerMs;
-    while (driver.unanswered > 0 && this.#channel.isOpen && performance.now() < untilMs) await delay(5);
+    await waitUntil(() => driver.unanswered === 0 || !this.#channel.isOpen, longestAnswerMs);
     await given;
     await this.#node.leave();
   }

@@ -1,6 +1,6 @@
 /**
- * The new process of a node on the machine of the old one: it reads the data directory, and gets the listeners and the connections of
- * the old one through the control socket.
+ * The old process, when the new one is on its machine (new-same-machine.ts is the other side). That one reads the data
+ * directory, and gets the listeners and connections of this one through the control socket.
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
@@ -24,34 +24,25 @@ export function beginHandOver(node: OldNode): Conversation {
   if (!node.isFollowable)
     throw new MaceKenError("MK_TAKE_OVER_FAILED", "this node does not keep its log in its data directory");
   reserve(node);
-  return new Conversation(null, (socket) => void new HandOver(node, (hear) => new NewProcessHere(node, socket, hear)));
+  return new Conversation((socket) => void new HandOver(node, (hear) => new NewProcessHere(node, socket, hear)));
 }
 
 class NewProcessHere implements NewProcess {
   readonly channel: HandleChannel<FromOld, FromNew>;
   readonly #node: OldNode;
   #onTheirWay = 0;
-  /** Wait until a connection has arrived. */
-  readonly #waiting: (() => void)[] = [];
 
   constructor(node: OldNode, socket: Socket, hear: (message: FromNew) => void) {
     this.#node = node;
     this.channel = new HandleChannel(socket, (message) => {
-      if (message.say !== "received") return hear(message);
-      this.#onTheirWay--;
-      this.#wake();
+      if (message.say === "received") this.#onTheirWay--;
+      else hear(message);
     });
-    this.channel.onClose(() => this.#wake());
-  }
-
-  #wake(): void {
-    for (const goOn of this.#waiting.splice(0)) goOn();
   }
 
   /** Resolves when at most this many connections are on their way, or when the other process is gone. */
   async #atMost(connections: number): Promise<void> {
-    while (this.#onTheirWay > connections && this.channel.isOpen)
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    while (this.#onTheirWay > connections && this.channel.isOpen) await this.channel.news();
   }
 
   async prepare(): Promise<void> {

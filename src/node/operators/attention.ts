@@ -14,10 +14,9 @@ import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import type { Attention } from "./dashboard-data.ts";
-import type { FailingHandlers } from "../watching/failing-handlers.ts";
+import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { inSlices } from "./slices.ts";
-import type { TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 
 export interface Watched {
   readonly kernel: Kernel;
@@ -129,8 +128,6 @@ export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number)
   ];
 }
 
-const kept = "Messages are kept, and delivered when it is back.";
-
 /** Those that have failed, and those for which something waits. Others may come and go. */
 async function awayPeers(kernel: Kernel): Promise<Attention[]> {
   const found: Attention[] = [];
@@ -143,31 +140,21 @@ async function awayPeers(kernel: Kernel): Promise<Attention[]> {
     if (reach.state === "away" && waiting === 0 && !isListed) return;
     if (found.length === mostOfKind) return void more++;
     const messages = waiting === 0 ? "" : `; ${waiting} ${waiting === 1 ? "message waits" : "messages wait"} for it`;
-    if (reach.state === "refused")
-      found.push({
-        level: "bad",
-        what: `${peer} is refused`,
-        why: `${reach.code}${messages}`,
-        remedy: `"maceken explain ${reach.code}" says what to do.`,
-        see: "peers",
-      });
-    else if (reach.state === "unreachable")
-      found.push({
-        level: "bad",
-        what: `${peer} is away`,
-        why: `it cannot be reached: ${reach.reason}${messages}`,
-        remedy: `Start ${peer} if it does not run; otherwise check its address and the network. ${kept}`,
-        sinceMs: reach.sinceMs,
-        see: "peers",
-      });
-    else
-      found.push({
-        level: "bad",
-        what: `${peer} is away`,
-        why: `it has to connect and has not${messages}`,
-        remedy: `Start ${peer} if it does not run; otherwise check that it has this node's address. ${kept}`,
-        see: "peers",
-      });
+    if (reach.state === "refused") {
+      const remedy = `"maceken explain ${reach.code}" says what to do.`;
+      found.push({ level: "bad", what: `${peer} is refused`, why: `${reach.code}${messages}`, remedy, see: "peers" });
+      return;
+    }
+    const isDialled = reach.state === "unreachable";
+    const check = isDialled ? "its address and the network" : "that it has this node's address";
+    found.push({
+      level: "bad",
+      what: `${peer} is away`,
+      why: `${isDialled ? `it cannot be reached: ${reach.reason}` : "it has to connect and has not"}${messages}`,
+      remedy: `Start ${peer} if it does not run; otherwise check ${check}. Messages are kept, and delivered when it is back.`,
+      ...(isDialled ? { sinceMs: reach.sinceMs } : {}),
+      see: "peers",
+    });
   };
   await inSlices(peerNames(kernel), look);
   for (const { peer } of kernel.outboxes.crowded) {

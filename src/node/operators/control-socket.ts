@@ -15,7 +15,7 @@ import { setImmediate, delay } from "../../base/timers-node.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
-import { controlFileName } from "../process/control-file.ts";
+import { controlFileName } from "../process/renewable-lock.ts";
 import { randomName } from "../process/random-name.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 
@@ -23,13 +23,11 @@ export interface ControlSocket {
   close(): Promise<void>;
 }
 
-/** What `handle` returns if the connection serves another purpose from then on: `value` is the last answer. */
+/** What `handle` returns if the connection serves another purpose from then on. The request is answered with null. */
 export class Conversation {
-  readonly value: unknown;
   readonly begin: (socket: Socket) => void;
 
-  constructor(value: unknown, begin: (socket: Socket) => void) {
-    this.value = value;
+  constructor(begin: (socket: Socket) => void) {
     this.begin = begin;
   }
 }
@@ -60,19 +58,15 @@ export async function startControlSocket(
 ): Promise<ControlSocket> {
   const note = join(directory, controlFileName);
   const sockets = new Set<Socket>();
-  let server: Server;
+  let server: Server | undefined;
   try {
     const real = realpathSync(directory);
     const opened = await listenSomewhere(real, (socket) => serve(socket, real, handle, sockets));
     server = opened.server;
-    try {
-      writeFileSync(`${note}.tmp`, `${opened.path}\n`, { mode: 0o600 });
-      renameSync(`${note}.tmp`, note);
-    } catch (error) {
-      server.close();
-      throw error;
-    }
+    writeFileSync(`${note}.tmp`, `${opened.path}\n`, { mode: 0o600 });
+    renameSync(`${note}.tmp`, note);
   } catch (error) {
+    server?.close();
     throw new MaceKenError("MK_LISTEN_FAILED", `the control socket cannot be opened: ${(error as Error).message}`, {
       cause: error,
       remedy: "Make the temporary directory writable, or set TMPDIR to one that is.",
@@ -184,17 +178,26 @@ function callAt(path: string, directory: string, request: unknown, waitMs: numbe
 }
 
 function settle(text: string, resolve: (value: unknown) => void, reject: (error: unknown) => void): void {
-  const answer = JSON.parse(text) as {
-    ok: boolean;
-    elsewhere?: boolean;
-    value?: unknown;
-    error?: { code: string; message: string; remedy?: string; details?: unknown };
-  };
+  const answer = JSON.parse(text) as { ok: boolean; elsewhere?: boolean; value?: unknown; error?: SentError };
   if (answer.elsewhere === true) return resolve(undefined);
   if (answer.ok) return resolve(answer.value ?? null);
-  const { code, message, remedy, details } = answer.error!;
-  const known = Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : "MK_HANDLER_FAILED";
-  reject(new MaceKenError(known, message, { details, ...(remedy === undefined ? {} : { remedy }) }));
+  reject(errorOfNode(answer.error!, "MK_HANDLER_FAILED"));
+}
+
+/** An error as it travels between processes. */
+export interface SentError {
+  readonly code: string;
+  readonly message: string;
+  readonly remedy: string;
+  readonly details?: unknown;
+}
+
+/** `otherwise`: for a code that only another version knows. */
+export function errorOfNode({ code, message, remedy, details }: SentError, otherwise: ErrorCode): MaceKenError {
+  return new MaceKenError(Object.hasOwn(errorCodes, code) ? (code as ErrorCode) : otherwise, message, {
+    details,
+    remedy,
+  });
 }
 
 /** The error for a process that exists but does not answer, with advice for the operator. */
@@ -244,14 +247,8 @@ function serve(
       waiting = waiting.subarray(end + 1);
       // Answer in the order of the requests.
       last = last.then(async () => {
-        let conversation: Conversation | undefined;
-        const answered = await answer(line, directory, async (request) => {
-          const value = await handle(request);
-          if (!(value instanceof Conversation)) return value;
-          conversation = value;
-          return value.value;
-        });
-        socket.write(`${answered}\n`);
+        const { text, conversation } = await answer(line, directory, handle);
+        socket.write(`${text}\n`);
         if (conversation === undefined) return;
         sockets.delete(socket);
         socket.removeAllListeners("data").setTimeout(0);
@@ -262,11 +259,16 @@ function serve(
   });
 }
 
+interface Answered {
+  readonly text: string;
+  readonly conversation?: Conversation;
+}
+
 async function answer(
   line: string,
   directory: string,
   handle: (request: unknown) => Promise<unknown>,
-): Promise<string> {
+): Promise<Answered> {
   let asked: { directory?: unknown; request?: unknown } | null;
   try {
     asked = JSON.parse(line) as { directory?: unknown; request?: unknown } | null;
@@ -274,7 +276,7 @@ async function answer(
     return failure(new MaceKenError("MK_USAGE", "the request is not JSON"));
   }
   // A copy of a data directory names the socket of the original node, which must not answer for the copy.
-  if (asked?.directory !== directory) return JSON.stringify({ ok: false, elsewhere: true });
+  if (asked?.directory !== directory) return { text: JSON.stringify({ ok: false, elsewhere: true }) };
   let value: unknown;
   try {
     value = (await handle(asked.request)) ?? null;
@@ -283,8 +285,9 @@ async function answer(
     if (!(error instanceof MaceKenError)) throw error;
     return failure(error);
   }
+  if (value instanceof Conversation) return { text: JSON.stringify({ ok: true, value: null }), conversation: value };
   try {
-    return JSON.stringify({ ok: true, value });
+    return { text: JSON.stringify({ ok: true, value }) };
   } catch {
     return failure(
       new MaceKenError("MK_TOO_LARGE", "the answer is longer than a text can be", {
@@ -294,8 +297,8 @@ async function answer(
   }
 }
 
-function failure({ code, message, remedy, details }: MaceKenError): string {
-  return JSON.stringify({ ok: false, error: { code, message, remedy, details: details ?? null } });
+function failure({ code, message, remedy, details }: MaceKenError): Answered {
+  return { text: JSON.stringify({ ok: false, error: { code, message, remedy, details: details ?? null } }) };
 }
 
 /**
@@ -343,12 +346,8 @@ function listen(path: string, connected: (socket: Socket) => void): Promise<Serv
  * own socket there.
  */
 function socketPath(temporary: string, directory: string): string {
-  const name = process
-    .getBuiltinModule("node:crypto")
-    .createHash("sha256")
-    .update(directory)
-    .digest("hex")
-    .slice(0, 24);
+  const { createHash } = process.getBuiltinModule("node:crypto");
+  const name = createHash("sha256").update(directory).digest("hex").slice(0, 24);
   if (process.platform === "win32") return `\\\\.\\pipe\\maceken-control-${name}`;
   const folder = join(temporary, `maceken-${process.getuid?.() ?? "user"}`);
   // Check the length before anything is created there.

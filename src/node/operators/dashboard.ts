@@ -7,7 +7,7 @@ import type { Histogram, Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
-import { livePeerReport } from "../../observe/state/peers.ts";
+import { peerReport } from "../../observe/state/peers.ts";
 import { attentionOf, peerNames, type Watched } from "./attention.ts";
 import type { DashboardRequest, Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
 import { partOfList, type ListCommand } from "./live-lists.ts";
@@ -158,6 +158,6 @@ async function findPeers(kernel: Kernel, text: string, skip: number): Promise<Pe
     found.push({ name, trouble, waiting: kernel.channels.get(name)?.outbox.length ?? 0 });
   });
   found.sort((a, b) => a.trouble - b.trouble || b.waiting - a.waiting || (a.name < b.name ? -1 : 1));
-  const peers = found.slice(skip, skip + peersAtOnce).map(({ name }) => livePeerReport(kernel, name));
+  const peers = found.slice(skip, skip + peersAtOnce).map(({ name }) => peerReport(kernel, name, true));
   return { peers, count: found.length, skip };
 }

@@ -7,7 +7,7 @@ import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { canRetry } from "../../kernel/operations.ts";
-import { sayAll } from "../../observe/state/patch-words.ts";
+import { sayAll } from "../../observe/words/print-view.ts";
 import { payloadInWords } from "../../observe/state/payload-words.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/words/view.ts";
 import { isHeldLetter } from "../../turn/failures/held-calls.ts";

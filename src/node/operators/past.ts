@@ -7,6 +7,7 @@ import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import type { ControlRequest } from "./control-commands.ts";
+import type { SentError } from "./control-socket.ts";
 
 /** `turn`: the state after this turn, or the last durable one. */
 export type PastQuestion =
@@ -17,7 +18,7 @@ export type PastQuestion =
 interface Answered {
   readonly number: number;
   readonly json?: string;
-  readonly error?: { readonly code: string; readonly message: string; readonly remedy: string };
+  readonly error?: SentError;
 }
 
 const idleMs = 60_000;

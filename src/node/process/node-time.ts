@@ -6,7 +6,7 @@
 import { performance } from "node:perf_hooks";
 import { readFileSync } from "node:fs";
 import { uptime } from "node:os";
-import { clearTimeout, setImmediate, setTimeout, wallMs } from "../../base/timers-node.ts";
+import { clearTimeout, setImmediate, setTimeout, wallMs, delay } from "../../base/timers-node.ts";
 import type { MachineTime } from "../../driver/machine-clock.ts";
 import type { Scheduled, Scheduler } from "../../driver/ports.ts";
 
@@ -40,3 +40,9 @@ export const nodeScheduler: Scheduler = {
   nextRound: (action) => void setImmediate(action),
   pause: (delayMs, action) => void setTimeout(action, delayMs),
 };
+
+/** Waits until `isDone`, but at most for `mostMs`. */
+export async function waitUntil(isDone: () => boolean | Promise<boolean>, mostMs: number, everyMs = 5): Promise<void> {
+  const untilMs = performance.now() + mostMs;
+  while (!(await isDone()) && performance.now() < untilMs) await delay(everyMs);
+}

@@ -8,27 +8,11 @@ import { delay } from "../../base/timers-node.ts";
 import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 
+/** Where the process that has the lock says how commands reach it (operators/control-socket.ts). */
+export const controlFileName = "maceken.control";
+
 const firstPauseMs = 20;
 const longestPauseMs = 250;
-
-/** Errors: MK_DIRECTORY_LOCKED if the directory is still in use after `waitMs`. */
-async function lockWhenFree(directory: string, waitMs: number, onNote: (note: Note) => void): Promise<DirectoryLock> {
-  const untilMs = performance.now() + waitMs;
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
-    try {
-      return await lockDirectory(directory, "node");
-    } catch (error) {
-      const leftMs = untilMs - performance.now();
-      if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED" || leftMs <= 0) throw error;
-      if (pauseMs === firstPauseMs)
-        onNote({
-          level: "info",
-          message: `${error.message}: the start waits for it to end, at most ${Math.ceil(waitMs / 1000)} seconds`,
-        });
-      await delay(Math.min(pauseMs, leftMs));
-    }
-  }
-}
 
 /** The lock of a directory that is taken when the node can have it, and again after a release. */
 export class RenewableLock implements DirectoryLock {
@@ -40,8 +24,23 @@ export class RenewableLock implements DirectoryLock {
   }
 
   /** Errors: MK_DIRECTORY_LOCKED if the directory is still in use after `waitMs`. */
-  async take(waitMs: number, onNote: (note: Note) => void): Promise<void> {
-    this.#lock = await lockWhenFree(this.#directory, waitMs, onNote);
+  async take(waitMs = 0, onNote?: (note: Note) => void): Promise<void> {
+    const untilMs = performance.now() + waitMs;
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
+      try {
+        this.#lock = await lockDirectory(this.#directory, "node");
+        return;
+      } catch (error) {
+        const leftMs = untilMs - performance.now();
+        if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED" || leftMs <= 0) throw error;
+        if (pauseMs === firstPauseMs)
+          onNote?.({
+            level: "info",
+            message: `${error.message}: the start waits for it to end, at most ${Math.ceil(waitMs / 1000)} seconds`,
+          });
+        await delay(Math.min(pauseMs, leftMs));
+      }
+    }
   }
 
   get gap(): string | undefined {

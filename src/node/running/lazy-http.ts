@@ -5,8 +5,7 @@
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import type { DriverFigures } from "../../observe/state/metrics.ts";
-import type { ProgramMetric } from "../../observe/state/program-metrics.ts";
+import type { DriverFigures, ProgramMetric } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
@@ -17,7 +16,7 @@ import type { Target } from "../http/http-request.ts";
 import { loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
-export interface LateHttpOptions
+export interface LazyHttpOptions
   extends Omit<NodeHttpOptions, "metrics" | "ask" | "kindOf" | "missing" | "http" | "isKeyed"> {
   readonly app: AppDefinition;
   readonly kernel: Kernel;
@@ -27,12 +26,12 @@ export interface LateHttpOptions
 }
 
 export class LazyHttp {
-  readonly #options: LateHttpOptions;
+  readonly #options: LazyHttpOptions;
   #loaded: Promise<NodeHttp> | undefined;
   #dashboard: Dashboard | undefined;
   #isClosed = false;
 
-  constructor(options: LateHttpOptions) {
+  constructor(options: LazyHttpOptions) {
     this.#options = options;
   }
 
@@ -47,10 +46,9 @@ export class LazyHttp {
 
   async #load(): Promise<NodeHttp> {
     const { app, kernel, figures, dashboard, ...options } = this.#options;
-    const [{ NodeHttp }, { metricsOf }, { programMetrics }] = await Promise.all([
+    const [{ NodeHttp }, { metricsOf, programMetrics }] = await Promise.all([
       import("../server/node-http.ts"),
       import("../../observe/state/metrics.ts"),
-      import("../../observe/state/program-metrics.ts"),
     ]);
     const note = rareNotes(options.onNote ?? (() => {}));
     const loadDashboard =

@@ -11,7 +11,7 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import { controlFileName } from "../process/control-file.ts";
+import { controlFileName } from "../process/renewable-lock.ts";
 import { crashNoteName } from "../process/crash-note-file.ts";
 import { nodeScheduler } from "../process/node-time.ts";
 import { randomUint32 } from "../process/random-name.ts";

@@ -1,9 +1,12 @@
-/** The key of a node that starts, and how it connects with its peers. */
+/** The key of a node that starts, and its connections with peers. */
 import { join } from "node:path";
 import type { FoundLog } from "../../driver/node-log.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import { plainWire, type Wire } from "../../transport/wire.ts";
 import type { NodeStorage } from "./storage.ts";
+import { Driver } from "../../driver/driver.ts";
+import { TcpTransport } from "../../transport/tcp-transport.ts";
+import { ConnectionNotes } from "../watching/peer-notes.ts";
 
 /**
  * The node's key, and the wire on which the node proves that it has this key. A node without peers needs neither TLS
@@ -26,4 +29,31 @@ export async function openWire(
   if (plain || !needed) return { key: identity.fingerprint, wire: plainWire };
   const { tlsWire } = await import("../../transport/tls-wire-node.ts");
   return { key: identity.fingerprint, wire: tlsWire(identity) };
+}
+
+/** Peers, as the driver hears of them. */
+export function transportTo(driver: Driver, wire: Wire, notes: ConnectionNotes): TcpTransport {
+  const transport = new TcpTransport(wire, {
+    opened: (connection, peer, proved) =>
+      driver.step({ kind: "opened", connection, key: proved, ...(peer === undefined ? {} : { peer }) }),
+    frames: (connection, frames) => driver.frames(connection, frames),
+    drained: (connection) => driver.step({ kind: "drained", connection }),
+    closed: (connection) => driver.step({ kind: "closed", connection }),
+    refused: (connection, reason) =>
+      notes.stranger({
+        level: "warn",
+        code: "MK_FRAME_MALFORMED",
+        message: `a connection sent ${reason} and was closed`,
+        fields: { address: transport.remoteOf(connection) },
+      }),
+    turnedAway: (reason, address) =>
+      notes.stranger({
+        level: "warn",
+        code: "MK_FRAME_MALFORMED",
+        message: `a connection ${reason}`,
+        fields: { address },
+      }),
+    dialFailed: (peer, reason) => driver.step({ kind: "dialFailed", peer, reason }),
+  });
+  return transport;
 }

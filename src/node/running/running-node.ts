@@ -6,7 +6,6 @@ import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { setTimeout } from "../../base/timers-node.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { heldBackOutcome, quotedKeys } from "../../kernel/requests/client-requests.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
@@ -18,14 +17,17 @@ import type { CheckedOptions } from "./checked-options.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
-import { openControl, type Commands } from "./open-control.ts";
 import type { OpenedParts } from "./opened-parts.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { NodeStorage } from "./storage.ts";
 import type { Tracer } from "../watching/tracer.ts";
 import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
+import { loadedSoon } from "./loaded-soon.ts";
+import { waitUntil } from "../process/node-time.ts";
 
 const hasMoved = "another process has taken over the node";
+
+type Commands = (request: unknown) => Promise<unknown>;
 
 export interface NodeParts {
   readonly options: CheckedOptions;
@@ -238,13 +240,13 @@ export class RunningNode {
   async stop(): Promise<void> {
     const { kernel, driver } = this;
     // The other process still answers clients that are connected here.
-    if (this.#phase === "moved") await settle(() => driver.unanswered === 0, 8_000);
+    if (this.#phase === "moved") await waitUntil(() => driver.unanswered === 0, 8_000, 2);
     this.#phase = "stopping";
     kernel.stop();
     await this.http.close(1_000);
     driver.end();
     // Then their outputs have been released.
-    await settle(() => kernel.durable >= kernel.executed, 2_000);
+    await waitUntil(() => kernel.durable >= kernel.executed, 2_000, 2);
     driver.stop();
     await this.#parts.opened.close();
   }
@@ -268,8 +270,33 @@ export class RunningNode {
   }
 }
 
-/** Waits until `isDone`, but at most `mostMs`. */
-async function settle(isDone: () => boolean, mostMs: number): Promise<void> {
-  const until = performance.now() + mostMs;
-  while (!isDone() && performance.now() < until) await new Promise((next) => setTimeout(next, 2));
+/** Returns what closes the socket. The start does not wait for it, and a failure is only noted: a node without it is better than none. */
+export async function openControl(node: RunningNode): Promise<() => Promise<void>> {
+  try {
+    // Files are read for this, which fails where there are no descriptors left.
+    const [{ startControlSocket }, handle] = await Promise.all([
+      import("../operators/control-socket.ts"),
+      node.commands(),
+    ]);
+    const handOver = loadedSoon(
+      () => import("../moving/old-same-machine.ts"),
+      () => node.isReady,
+    );
+    const control = await startControlSocket(node.directory, async (request) =>
+      (request as { command?: unknown } | null)?.command === "take over"
+        ? (await handOver()).beginHandOver(node)
+        : handle(request),
+    );
+    return () => control.close();
+  } catch (error) {
+    const { code, message, remedy } = error as NodeJS.ErrnoException & { readonly remedy?: string };
+    if (code === undefined) throw error;
+    node.options.onNote({
+      level: "warn",
+      code,
+      message: `an operator's commands cannot reach this node while it runs: ${message}`,
+      fields: { remedy },
+    });
+    return async () => {};
+  }
 }

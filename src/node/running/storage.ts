@@ -46,27 +46,17 @@ export interface StorageOptions extends ArchiveOptions {
 }
 
 /** Errors: MK_USAGE, MK_DIRECTORY_UNUSABLE, MK_DIRECTORY_LOCKED, and those of a log in a database. */
-export async function openStorage(
-  { name, data, log, waitMs, takeOver, standbyReads, signal, hasSeenOwner, ...archived }: StorageOptions,
-  onNote: (note: Note) => void,
-): Promise<NodeStorage> {
+export async function openStorage(options: StorageOptions, onNote: (note: Note) => void): Promise<NodeStorage> {
+  const { data, log, waitMs, takeOver } = options;
   if ((data === undefined) === (log === undefined))
     throw new MaceKenError("MK_USAGE", "a node needs either a data directory or a log in a database", {
       remedy: "Give one of them: --data DIR or --log postgres://HOST/DATABASE; `data` or `log` for startNode.",
     });
-  const hasArchive = archived.archive !== undefined || archived.keepArchive !== undefined;
+  const hasArchive = options.archive !== undefined || options.keepArchive !== undefined;
   const archive = hasArchive
-    ? new (await import("../../archive/archiving.ts")).Archiving(archived, [identityName], onNote)
+    ? new (await import("../../archive/archiving.ts")).Archiving(options, [identityName], onNote)
     : undefined;
-  if (log !== undefined)
-    return openDatabase(
-      log,
-      name,
-      waitMs,
-      { asks: takeOver, reads: standbyReads, signal, hasSeenOwner },
-      archive,
-      onNote,
-    );
+  if (log !== undefined) return openDatabase(log, options, archive, onNote);
   const directory = resolve(data!);
   const disk = new NodeDisk();
   ensureDirectory(disk, directory);
@@ -74,7 +64,7 @@ export async function openStorage(
   const old = takeOver
     ? await (await import("../moving/new-same-machine.ts")).TakeOver.begin(directory, lock, onNote)
     : undefined;
-  if (old === undefined) await lock.take(waitMs ?? 0, onNote);
+  if (old === undefined) await lock.take(waitMs, onNote);
   const release = async (): Promise<void> => {
     await archive?.stop();
     await lock.release();
@@ -85,9 +75,7 @@ export async function openStorage(
 /** The node may be with another process. Then this one is its standby. */
 async function openDatabase(
   url: string,
-  name: string,
-  waitMs: number | undefined,
-  how: Pick<StandbyOptions, "asks" | "reads" | "signal" | "hasSeenOwner">,
+  { name, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner }: StorageOptions,
   archive: Archiving | undefined,
   onNote: (note: Note) => void,
 ): Promise<NodeStorage> {
@@ -99,7 +87,7 @@ async function openDatabase(
   const { lock, found } = await lockWorkingDirectory(await findDatabase(url, name, waitMs ?? 0));
   const { directory } = found;
   const log = new OwnedLog(found, onNote);
-  const line = how.asks ? new (await import("../moving/new-database-line.ts")).OwnerLine(directory, onNote) : undefined;
+  const line = asks ? new (await import("../moving/new-database-line.ts")).OwnerLine(directory, onNote) : undefined;
   const release = async (): Promise<void> => {
     await archive?.stop();
     await log.release(line?.isWanted);
@@ -110,8 +98,8 @@ async function openDatabase(
     (await import("../operators/control-socket.ts")).startControlSocket(directory, answer);
   try {
     const followed = new FollowedLog(found);
-    const options = { found, followed, log, waitMs: waitMs ?? Infinity, startControl, collectGarbage, line, ...how };
-    const standby = new Standby(options);
+    const how = { asks, reads, signal, hasSeenOwner, waitMs: waitMs ?? Infinity };
+    const standby = new Standby({ found, followed, log, startControl, collectGarbage, line, ...how });
     const old = (await standby.begin()) ? standby : undefined;
     return {
       directory,
@@ -139,15 +127,11 @@ export async function lockWorkingDirectory(
     const directory = workingDirectory(found.id, number);
     const lock = new RenewableLock(directory);
     try {
-      await lock.take(0, () => {});
+      await lock.take();
       return { lock, found: { ...found, directory } };
     } catch (error) {
-      if (
-        !(error instanceof MaceKenError) ||
-        error.code !== "MK_DIRECTORY_LOCKED" ||
-        number + 1 === mostWorkingDirectories
-      )
-        throw error;
+      const isLocked = error instanceof MaceKenError && error.code === "MK_DIRECTORY_LOCKED";
+      if (!isLocked || number + 1 === mostWorkingDirectories) throw error;
     }
   }
 }

@@ -2,8 +2,13 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
 import type { BodyLimits } from "../http/http-body.ts";
-import { ParsedBody, type HttpAnswer, type HttpExchange, type RefusedBody } from "../http/http-exchange.ts";
-import type { RequestHead } from "../http/web-request.ts";
+import {
+  ParsedBody,
+  type HttpAnswer,
+  type HttpExchange,
+  type RefusedBody,
+  type RequestHead,
+} from "../http/http-exchange.ts";
 
 export class FetchExchange implements HttpExchange {
   readonly context = presentContext();

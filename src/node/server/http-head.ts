@@ -5,6 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { HeadFault } from "../http/http-exchange.ts";
+import { isHost } from "../http/http-request.ts";
 
 /** What this needs of a request. `originalUrl`: with the part that a framework has removed. */
 export type CheckedHead = Pick<IncomingMessage, "method" | "url" | "headers" | "rawHeaders" | "httpVersion"> & {
@@ -25,16 +26,6 @@ const asks = "100-continue";
 const absolute = /^(https?):\/\/([^/?]*)/i;
 /** A fragment, a backslash, which some read as a slash, and steps between folders. */
 const unclear = /#|^[^?]*(?:\\|\/(?:\.|%2e){1,2}(?:[/?]|$))/i;
-const authority = /^(?:[\w.~!$&'()*+,;=-]+|\[[\da-f:.]+\])(?::\d*)?$/i;
-
-/** Whether the text is a host, with a port or without. Most requests have the same one as the request before. */
-export function isHost(text: string): boolean {
-  if (text === lastHost) return true;
-  if (!authority.test(text) || !URL.canParse(`http://${text}`)) return false;
-  lastHost = text;
-  return true;
-}
-let lastHost = "";
 
 /** Undefined for a head that everybody understands alike. */
 export function faultOf(request: CheckedHead): HeadFault | undefined {

@@ -2,11 +2,11 @@
  * A server of `node:http` for a node: addresses, connections, time limits, and requests that are not valid HTTP. What the
  * requests mean is decided by its handler (http-edge.ts, http-admin.ts). Limits are in http-limits.ts.
  */
+import type { IncomingMessage, ServerResponse, Server } from "node:http";
+import { type ListenOptions, Server as NetServer, type AddressInfo, type Socket } from "node:net";
 import { performance } from "node:perf_hooks";
-import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import { Server as NetServer, type AddressInfo, type Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
-import { clearTimeout, delay, setImmediate, setTimeout } from "../../base/timers-node.ts";
+import { clearTimeout, setImmediate, setTimeout } from "../../base/timers-node.ts";
 import { listenAtAll } from "../../transport/listen.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { answerTo, answerToConnect, lateCode, type ClientError } from "./broken-request.ts";
@@ -16,49 +16,15 @@ import type { HttpHandler } from "../http/http-exchange.ts";
 import { faultOf } from "./http-head.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { handleOf, type SocketHandle, PausedConnections } from "./paused-connections.ts";
-import { relay } from "./http-relay.ts";
 import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 import { PlainConnections } from "./plain-connection.ts";
+import { waitUntil } from "../process/node-time.ts";
 
 export interface HttpServerOptions {
-  readonly host: string;
-  /** 0 takes a free port. */
-  readonly port: number;
-  /**
-   * Called for each address of the host that could not be bound because another process uses it, if another address
-   * could be bound.
-   */
-  onRefused?(error: MaceKenError): void;
   readonly limits: HttpLimits;
   /** For long answers, until their clients have read them. */
   readonly memory: BodyMemory;
-}
-
-export interface HttpServer {
-  readonly address: { readonly host: string; readonly port: number };
-  /**
-   * Accepts no new connections and answers new requests with 503. Resolves when the answers in progress are sent, at
-   * the latest after `graceMs`.
-   */
-  close(graceMs: number): Promise<void>;
-  /** Requests and connections wait until `resume` or `give`. Call it again when more requests may have been answered. */
-  pause(): void;
-  resume(): void;
-  /** For another process, which then accepts connections beside this one. */
-  readonly listeners: readonly SocketHandle[];
-  /**
-   * Stops listening and gives the connections to another process. What has begun to arrive here is answered at `successor`. Resolves when nobody is
-   * connected to this server any more.
-   */
-  give(successor: HostPort, send: SendConnection): Promise<void>;
-  /** Accepts a connection that another process has given. */
-  accept(listener: number, connection: SocketHandle): void;
-  /**
-   * Goes on after `pause`, and passes all requests on to `successor` on another machine. Each connection is closed after its next answer, so that the
-   * client opens the next one where the node is.
-   */
-  forward(successor: HostPort): void;
 }
 
 /** `listener`: the number of the listener to which the connection belongs. Resolves when this process may close its own copy. */
@@ -66,32 +32,26 @@ export type SendConnection = (listener: number, connection: SocketHandle) => Pro
 
 const allMethods = "GET, HEAD, OPTIONS, POST";
 const closeListener = NetServer.prototype.close;
-const lookAgainMs = 5;
 const errorLingerMs = 500;
 /** Looking for idle connections takes a tenth of a millisecond, and connections can arrive faster than that. */
 const makeRoomEveryMs = 50;
 
-/** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
-export async function startHttpServer(handler: HttpHandler, options: HttpServerOptions): Promise<HttpServer> {
-  const ingress = new Ingress(handler, options);
-  await ingress.listen();
-  return ingress;
-}
-
-/** The same with listeners that another process has given. */
-export async function continueHttpServer(
+/**
+ * Port 0 takes a free one. `onRefused` is called for each address of the host that another process uses, if another
+ * address could be bound. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
+ */
+export async function startHttpServer(
   handler: HttpHandler,
-  options: Pick<HttpServerOptions, "limits" | "memory">,
-  listeners: readonly SocketHandle[],
+  options: HttpServerOptions & HostPort & { onRefused?(error: MaceKenError): void },
 ): Promise<HttpServer> {
-  const ingress = new Ingress(handler, { ...options, host: "", port: 0 });
-  for (const listener of listeners) await ingress.listenWith(listener);
-  return ingress;
+  const server = new HttpServer(handler, options);
+  const { refused } = await listenAtAll(options, (at) => server.listen({ ...at, exclusive: true }));
+  for (const error of refused) options.onRefused?.(error);
+  return server;
 }
 
-class Ingress implements HttpServer {
+export class HttpServer {
   readonly #handler: HttpHandler;
-  readonly #options: HttpServerOptions;
   readonly #limits: HttpLimits;
   readonly #exchanges: ExchangeOptions & { isClosing: boolean };
   readonly #servers: Server[] = [];
@@ -109,31 +69,17 @@ class Ingress implements HttpServer {
 
   constructor(handler: HttpHandler, options: HttpServerOptions) {
     this.#handler = handler;
-    this.#options = options;
     this.#limits = options.limits;
     this.#exchanges = { memory: options.memory, unfetchedMs: options.limits.unfetchedMs, isClosing: false };
   }
 
-  get address(): { host: string; port: number } {
+  get address(): HostPort {
     const { address, port } = this.#servers[0]!.address() as AddressInfo;
     return { host: address, port };
   }
 
-  async listen(): Promise<void> {
-    const { host, port, onRefused } = this.#options;
-    const { refused } = await listenAtAll({ host, port }, (at) => this.#listenAt(at));
-    for (const error of refused) onRefused?.(error);
-  }
-
-  #listenAt({ host, port }: HostPort): Promise<number> {
-    return this.#listen({ host, port, exclusive: true });
-  }
-
-  async listenWith(listener: SocketHandle): Promise<void> {
-    await this.#listen(listener);
-  }
-
-  #listen(where: object): Promise<number> {
+  /** Listens at one more address, or with a listener that another process has given. Resolves with the port. */
+  listen(where: ListenOptions | SocketHandle): Promise<number> {
     const server = this.#makeServer();
     const plain = new PlainConnections(server, {
       handler: this.#handler,
@@ -214,6 +160,10 @@ class Ingress implements HttpServer {
       if (plain.get(socket)?.isIdle ?? this.#latest.get(socket)?.writableFinished === true) socket.destroy();
   }
 
+  /**
+   * Accepts no new connections and answers new requests with 503. Resolves when the answers in progress are sent, at
+   * the latest after `graceMs`.
+   */
   close(graceMs: number): Promise<void> {
     this.#exchanges.isClosing = true;
     for (const plain of this.#plain) plain.close();
@@ -221,6 +171,7 @@ class Ingress implements HttpServer {
     return this.#closing;
   }
 
+  /** Requests and connections wait until `resume` or `give`. Call it again when more requests may have been answered. */
   pause(): void {
     if (this.#successor === undefined) {
       let tell: (at: HostPort | undefined) => void = () => {};
@@ -237,10 +188,15 @@ class Ingress implements HttpServer {
     for (const paused of this.#paused) paused.resume();
   }
 
+  /** For another process, which then accepts connections beside this one. */
   get listeners(): SocketHandle[] {
     return this.#servers.map((server) => handleOf(server)!);
   }
 
+  /**
+   * Stops listening and gives the connections to another process. What has begun to arrive here is answered at `successor`. Resolves when nobody is
+   * connected to this server any more.
+   */
   async give(successor: HostPort, send: SendConnection): Promise<void> {
     this.#exchanges.isClosing = true;
     const giveConnections = async (): Promise<void> => {
@@ -252,15 +208,19 @@ class Ingress implements HttpServer {
     for (const server of this.#servers) closeListener.call(server);
     await giveConnections();
     // The others are closed after their answers.
-    const untilMs = performance.now() + this.#limits.requestTimeoutMs;
-    while (this.#paused.some(({ count }) => count > 0) && performance.now() < untilMs) await delay(lookAgainMs);
+    await waitUntil(() => this.#paused.every(({ count }) => count === 0), this.#limits.requestTimeoutMs);
   }
 
+  /** Accepts a connection that another process has given. */
   accept(listener: number, connection: SocketHandle): void {
     const handle = handleOf(this.#servers[listener] ?? this.#servers[0]!);
     handle!.onconnection!(0, connection);
   }
 
+  /**
+   * Goes on after `pause`, and passes all requests on to `successor` on another machine. Each connection is closed after its next answer, so that the
+   * client opens the next one where the node is.
+   */
   forward(successor: HostPort): void {
     this.pause();
     this.#isForwarding = this.#exchanges.isClosing = true;
@@ -360,4 +320,31 @@ function closeServer(server: Server, graceMs: number): Promise<void> {
     });
     server.closeIdleConnections();
   });
+}
+
+/** Headers that are about one connection only. */
+const ofConnection: ReadonlySet<string> = new Set(["connection", "keep-alive", "expect"]);
+
+/**
+ * Passes a request on to the process that has taken over. The connection is closed after the answer, so that the
+ * client's next request goes to the other process by itself.
+ */
+export function relay(request: IncomingMessage, response: ServerResponse, { host, port }: HostPort): void {
+  const { method, url: path, rawHeaders, headers: known } = request;
+  // Only HTTP/1.0 does without, and the other process gets HTTP/1.1.
+  const headers = [...withoutConnection(rawHeaders), ...(known.host === undefined ? ["host", "localhost"] : [])];
+  const asked = process
+    .getBuiltinModule("node:http")
+    .request({ host, port, method, path, headers, setHost: false, agent: false }, (answer) => {
+      response.writeHead(answer.statusCode!, [...withoutConnection(answer.rawHeaders), "connection", "close"]);
+      answer.pipe(response);
+    });
+  asked.on("error", () => response.destroy());
+  request.pipe(asked);
+}
+
+function withoutConnection(raw: readonly string[]): string[] {
+  const kept: string[] = [];
+  for (let i = 0; i < raw.length; i += 2) if (!ofConnection.has(raw[i]!.toLowerCase())) kept.push(raw[i]!, raw[i + 1]!);
+  return kept;
 }

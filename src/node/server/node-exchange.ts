@@ -12,9 +12,9 @@ import {
   type HttpExchange,
   type RefusedBody,
   type HeadFault,
+  type RequestHead,
 } from "../http/http-exchange.ts";
 import { faultOf, hostOf, originOf } from "./http-head.ts";
-import type { RequestHead } from "../http/web-request.ts";
 
 /** Longer texts are sent as bytes: Node joins a text with the head, and a string can have at most 2^29 characters. */
 const longestText = 2 ** 28;

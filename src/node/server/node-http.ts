@@ -11,7 +11,7 @@ import type { AdminAccess } from "../http/admin-access.ts";
 import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
 import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
-import { continueHttpServer, startHttpServer, type HttpServer, type SendConnection } from "./http-server.ts";
+import { startHttpServer, type SendConnection, HttpServer } from "./http-server.ts";
 import type { SocketHandle } from "./paused-connections.ts";
 import { NodeExchange } from "./node-exchange.ts";
 
@@ -57,8 +57,9 @@ export class NodeHttp {
 
   /** Listens with what another process has given. */
   async continue(to: HttpPort, listeners: readonly SocketHandle[]): Promise<void> {
-    const { limits, memory } = this.#edge;
-    this.#servers.set(to, await continueHttpServer(this.#handler(to), { limits, memory }, listeners));
+    const server = new HttpServer(this.#handler(to), this.#edge);
+    for (const listener of listeners) await server.listen(listener);
+    this.#servers.set(to, server);
   }
 
   accept(to: HttpPort, listener: number, connection: SocketHandle): void {

@@ -9,11 +9,17 @@ import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } fro
 import type { Socket } from "node:net";
 import { clearInterval, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
 import type { BodyLimits, ConnectionShare } from "../http/http-body.ts";
-import type { HttpAnswer, HttpExchange, HttpHandler, MessageHeaders, RefusedBody } from "../http/http-exchange.ts";
+import type {
+  HttpAnswer,
+  HttpExchange,
+  HttpHandler,
+  MessageHeaders,
+  RefusedBody,
+  RequestHead,
+} from "../http/http-exchange.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { longBodyBytes, NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 import { readPlainRequest, type PlainRequest } from "./plain-request.ts";
-import type { RequestHead } from "../http/web-request.ts";
 
 const requestBegins = channel("http.server.request.start");
 

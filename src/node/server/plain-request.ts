@@ -4,7 +4,7 @@
  */
 import { effectsHeader } from "../effects/asking-effects.ts";
 import type { MessageHeaders } from "../http/http-exchange.ts";
-import { isHost } from "./http-head.ts";
+import { isHost } from "../http/http-request.ts";
 
 export interface PlainRequest {
   readonly url: string;

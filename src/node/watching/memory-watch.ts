@@ -17,8 +17,6 @@ const collectAfterMs = 5_000;
 const pauseFactor = 100;
 const mebibyte = 1024 * 1024;
 
-type Collect = () => void;
-
 export class MemoryWatch {
   /** The reason why there is no memory for more requests; undefined while there is enough. */
   #lack: string | undefined;
@@ -90,7 +88,7 @@ export class MemoryWatch {
   #collectLater(afterMs: number): void {
     this.#collecting = setTimeout(() => {
       const begun = performance.now();
-      collector()();
+      collectGarbage();
       this.#collectLater(Math.max(collectAfterMs, (performance.now() - begun) * pauseFactor));
     }, afterMs).unref();
   }
@@ -102,16 +100,14 @@ export class MemoryWatch {
   }
 }
 
+/** The engine's own function for garbage collection, which it provides only with a flag. */
+let collect: (() => void) | undefined;
+
 /** Collects all garbage now, so that the engine does not do it at a worse moment. */
 export function collectGarbage(): void {
-  void collector()();
-}
-
-let collect: Collect | undefined;
-
-/** The engine's own function for garbage collection, which it provides only with a flag. */
-function collector(): Collect {
-  if (collect !== undefined) return collect;
-  process.getBuiltinModule("node:v8").setFlagsFromString("--expose-gc");
-  return (collect = process.getBuiltinModule("node:vm").runInNewContext("gc") as Collect);
+  if (collect === undefined) {
+    process.getBuiltinModule("node:v8").setFlagsFromString("--expose-gc");
+    collect = process.getBuiltinModule("node:vm").runInNewContext("gc") as () => void;
+  }
+  collect();
 }

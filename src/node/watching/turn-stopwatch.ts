@@ -1,17 +1,18 @@
 /**
- * Measures how long turns take: warns of slow ones with the name of their handler (MK_TURN_SLOW), and tells the
- * watchdog when a turn begins and ends. Reads the clock only once per turn: a turn counts from the end of the previous
- * one or from the beginning of the step. Ends no turn itself: watchdog.ts does, from its own thread. Carries no
- * invariant.
+ * Measures how long turns take and counts those that fail: warns of slow ones with the name of their handler
+ * (MK_TURN_SLOW), and tells the watchdog when a turn begins and ends. Reads the clock only once per turn: a turn counts
+ * from the end of the previous one or from the beginning of the step. Ends no turn itself: watchdog.ts does, from its
+ * own thread. Carries no invariant.
  */
 import { performance } from "node:perf_hooks";
 import { Histograms, type Histogram } from "../../base/histogram.ts";
 import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
-import { FailingHandlers } from "./failing-handlers.ts";
+import type { TurnWatch } from "../../turn/running/active-turn.ts";
 import type { Watchdog } from "./watchdog.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
+import { messageOf } from "../../base/error.ts";
 
 const pauseMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */
@@ -140,4 +141,38 @@ export class TurnStopwatch implements TurnWatch {
 
 function nameOf(service: string, method: string): string {
   return service === "" ? method : `${service}.${method}`;
+}
+
+interface FailingHandler {
+  /** Such as `bank.transfer`; the last one of its group. */
+  readonly handler: string;
+  readonly count: number;
+  /** When the first and the last of these failures were, in ms since 1970. */
+  readonly sinceMs: number;
+  readonly lastMs: number;
+  /** The last error, for people. */
+  readonly error: string;
+}
+
+/** A handler that has not failed for so long counts as repaired. */
+const forgottenAfterMs = 10 * 60_000;
+
+/** Which handlers have thrown lately, and how often: for the dashboard. */
+export class FailingHandlers {
+  readonly #all = new Map<string, FailingHandler>();
+
+  /** `group`: what it is counted under, of which there are as many as the program has handlers. */
+  add(handler: string, error: unknown, nowMs: number = wallMs(), group: string = handler): void {
+    const known = this.#all.get(group);
+    const isOver = known === undefined || known.lastMs < nowMs - forgottenAfterMs;
+    const [count, sinceMs] = isOver ? [1, nowMs] : [known.count + 1, known.sinceMs];
+    this.#all.set(group, { handler, count, sinceMs, lastMs: nowMs, error: messageOf(error) });
+  }
+
+  /** Those that failed last come first. */
+  lately(nowMs: number): FailingHandler[] {
+    return [...this.#all.values()]
+      .filter(({ lastMs }) => lastMs >= nowMs - forgottenAfterMs)
+      .sort((a, b) => b.lastMs - a.lastMs);
+  }
 }

@@ -46,11 +46,11 @@ const describeName = "maceken.busy";
  * native code: SIGKILL follows after a time in which the main thread gets a processor on a busy machine, too.
  */
 const program = `
-const { workerData: { shared, code, remedy, json, tickMs, interruptedMs, exitCode, headBytes, describeName } } = require("node:worker_threads");
+const { workerData: { shared, code, remedy, json } } = require("node:worker_threads");
 const { writeSync } = require("node:fs");
 const { Session, url } = require("node:inspector");
-const head = new Int32Array(shared, 0, headBytes / 4);
-const letters = new Uint16Array(shared, headBytes);
+const head = new Int32Array(shared, 0, ${headBytes} / 4);
+const letters = new Uint16Array(shared, ${headBytes});
 let turn = -1;
 let ticks = 0;
 const timer = setInterval(() => {
@@ -62,10 +62,10 @@ const timer = setInterval(() => {
     return;
   }
   const most = Atomics.load(head, ${limitMs});
-  // A debugger that holds the turn at a breakpoint is no endless loop.
-  if (++ticks * tickMs < most || url() !== undefined) return;
+  // A debugger that stops the turn at a breakpoint is no endless loop.
+  if (++ticks * ${tickMs} < most || url() !== undefined) return;
   const name = inTurn ? String.fromCharCode(...letters.subarray(0, Atomics.load(head, ${nameLength}))).replace(/[\\u0000-\\u001f\\u007f-\\u009f]+/g, " ") : undefined;
-  const ms = ticks * tickMs;
+  const ms = ticks * ${tickMs};
   const tell = (handler, stack) => {
     clearInterval(timer);
     const message = handler + " ran for " + ms + " ms, longer than maxTurnMs (" + most + "): the process ends, and " + (inTurn ? "the turn leaves no trace" : "the effect is tried again");
@@ -77,7 +77,7 @@ const timer = setInterval(() => {
     tell(name);
     process.kill(process.pid, "SIGKILL");
   };
-  const late = inTurn ? setTimeout(kill, interruptedMs) : undefined;
+  const late = inTurn ? setTimeout(kill, ${interruptedMs}) : undefined;
   ticks = 0;
   // Bun and Deno cannot interrupt the main thread, so there the signal ends the process.
   const session = new Session();
@@ -86,16 +86,16 @@ const timer = setInterval(() => {
   } catch {
     return;
   }
-  session.post("Runtime.evaluate", { expression: "globalThis[Symbol.for('" + describeName + "')]()", returnByValue: true }, (error, answer) => {
+  session.post("Runtime.evaluate", { expression: "globalThis[Symbol.for('${describeName}')]()", returnByValue: true }, (error, answer) => {
     const { effect, stack } = (answer && answer.result && answer.result.value) || {};
     clearTimeout(late);
     // It has come to an end just now, or it is no effect: then it is none of our business.
     if (inTurn ? now !== Atomics.load(head, ${turns}) || Atomics.load(head, ${running}) === 0 : effect === undefined) return session.disconnect();
     tell(name || effect, stack);
-    setTimeout(() => process.kill(process.pid, "SIGKILL"), interruptedMs);
-    session.post("Runtime.evaluate", { expression: "try { process.getBuiltinModule('node:fs').closeSync(2); } catch {} process.reallyExit(" + exitCode + ")" });
+    setTimeout(() => process.kill(process.pid, "SIGKILL"), ${interruptedMs});
+    session.post("Runtime.evaluate", { expression: "try { process.getBuiltinModule('node:fs').closeSync(2); } catch {} process.reallyExit(${turnTooLongExitCode})" });
   });
-}, tickMs);
+}, ${tickMs});
 `;
 
 const shared = new SharedArrayBuffer(headBytes + 2 * maxNameLength);
@@ -248,22 +248,8 @@ export class Watchdog {
 
 function makeThread(): Worker {
   (globalThis as Record<symbol, unknown>)[Symbol.for(describeName)] = describe;
-  const made = new Worker(program, {
-    eval: true,
-    execArgv: [],
-    env: {},
-    workerData: {
-      shared,
-      code,
-      remedy: errorCodes[code].remedy,
-      json,
-      tickMs,
-      interruptedMs,
-      exitCode: turnTooLongExitCode,
-      headBytes,
-      describeName,
-    },
-  });
+  const workerData = { shared, code, remedy: errorCodes[code].remedy, json };
+  const made = new Worker(program, { eval: true, execArgv: [], env: {}, workerData });
   made.unref();
   return made;
 }

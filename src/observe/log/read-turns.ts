@@ -4,12 +4,11 @@
  */
 import type { Disk } from "../../log/disk/disk.ts";
 import { Kernel } from "../../kernel/kernel.ts";
-import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { LogFollower } from "../../log/reading/log-follower.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { TurnWords, type TurnInWords } from "./turn-words.ts";
-import { AppDefinition } from "../../service/app.ts";
+import { kernelWithoutApp } from "./read-directory.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
@@ -34,14 +33,7 @@ export function turnsInWords(
   first: number,
   { mostAlike, tried }: TurnsAsked = {},
 ): TurnsRead {
-  const kernel = new Kernel({
-    name: manifest.name,
-    app: new AppDefinition({ version: 1 }),
-    peering: noPeers,
-    random: () => 0,
-    newIncarnation: () => "",
-    durable: true,
-  });
+  const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);
   const log = new LogFollower(disk, directory, manifest.salt);
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);

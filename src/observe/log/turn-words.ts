@@ -27,7 +27,8 @@ import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
-import { PatchWords, say, sayAll, type Change, type ChangedObjects } from "../state/patch-words.ts";
+import { PatchWords, type Change, type ChangedObjects } from "../state/patch-words.ts";
+import { say, sayAll } from "../words/print-view.ts";
 import { outcomeText, payloadInWords, requestText, type PayloadInWords } from "../state/payload-words.ts";
 import { rhythmOf } from "../state/timers.ts";
 import { viewOf } from "../words/view.ts";
@@ -135,6 +136,9 @@ export class TurnWords extends PatchWords implements LogWatch {
   }
 }
 
+/** Describes an entry that came into one of the system's tables, or left it. */
+type TableWords = (what: "new" | "gone", key: unknown, value: any) => void;
+
 /** Describes the changes that one turn made in the system's tables. */
 class SystemWords {
   readonly kept: Kept[] = [];
@@ -145,7 +149,7 @@ class SystemWords {
   readonly #state: NodeState;
   readonly #now: number;
 
-  readonly #tables: ReadonlyMap<object, (what: "new" | "gone", key: unknown, value: any) => void>;
+  readonly #tables: ReadonlyMap<object, TableWords>;
 
   constructor(paths: PatchWords["paths"], state: NodeState, now: number) {
     this.#paths = paths;
@@ -179,19 +183,9 @@ class SystemWords {
     return true;
   }
 
-  #tablesOf({
-    services,
-    keyed = new Map(),
-    timers,
-    calls,
-    local,
-    deferred,
-    effects,
-    keys,
-    sessions,
-    dead,
-  }: NodeState): ReadonlyMap<object, (what: "new" | "gone", key: unknown, value: any) => void> {
-    return new Map<object, (what: "new" | "gone", key: unknown, value: any) => void>([
+  #tablesOf(state: NodeState): ReadonlyMap<object, TableWords> {
+    const { services, keyed = new Map(), timers, calls, local, deferred, effects, keys, sessions, dead } = state;
+    return new Map<object, TableWords>([
       [
         services,
         (what, key) =>

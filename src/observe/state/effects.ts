@@ -9,6 +9,7 @@ import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { LostCall } from "../../turn/running/turn-input.ts";
 import { sayAll } from "./patch-words.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
+import { sayAll } from "../words/print-view.ts";
 
 export interface EffectReport {
   readonly id: number;

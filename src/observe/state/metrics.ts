@@ -1,13 +1,18 @@
 /**
  * The node's metrics in Prometheus' text format (version 0.0.4). Written without a library: it takes a dozen lines, and
- * the format has not changed in ten years (docs/internals/edge.md). Changes nothing, and nothing depends
- * on it.
+ * the format has not changed in ten years. Changes nothing, and nothing depends on it.
  */
 import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
-import type { ProgramMetric } from "./program-metrics.ts";
+import { messageOf } from "../../base/error.ts";
+import { keyOfName, nameOfKey } from "../../base/service-key.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { MetricValue } from "../../service/metric-options.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { programStack } from "../words/program-frames.ts";
 
 /** Figures that the driver has and the kernel does not. */
 export interface DriverFigures {
@@ -42,6 +47,8 @@ export function metricsOf(
 
 type Sample = readonly [labels: string, value: number];
 
+type Metric = (name: string, help: string, samples: number | readonly Sample[]) => void;
+
 export function metricsText(kernel: Kernel, driver: DriverFigures): string {
   let text = "";
   const metric = (type: "counter" | "gauge", name: string, help: string, samples: number | readonly Sample[]): void => {
@@ -50,86 +57,78 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
     for (const [labels, value] of typeof samples === "number" ? [["", samples] as const] : samples)
       text += `${full}${labels} ${value}\n`;
   };
+  const counter: Metric = (...all) => metric("counter", ...all);
+  const gauge: Metric = (...all) => metric("gauge", ...all);
   const { counters } = kernel;
-  metric("gauge", "info", "The node, by name.", [[`{name=${quoted(kernel.options.name)}}`, 1]]);
+  gauge("info", "The node, by name.", [[`{name=${quoted(kernel.options.name)}}`, 1]]);
   if (driver.standbyAgeMs !== undefined) {
-    metric("gauge", "standby_age_seconds", "How old the state is that this standby knows.", driver.standbyAgeMs / 1000);
+    gauge("standby_age_seconds", "How old the state is that this standby knows.", driver.standbyAgeMs / 1000);
     return text;
   }
-  metric("gauge", "turn_executed", "The last turn executed.", kernel.executed);
-  metric(
-    "gauge",
+  gauge("turn_executed", "The last turn executed.", kernel.executed);
+  gauge(
     "turn_durable",
     "The last turn that is durable. If it is far behind maceken_turn_executed, the disk is slow.",
     kernel.durable,
   );
-  metric("counter", "turns", "Turns tried since the process started.", counters.turns);
-  metric("counter", "records", "Turns that wrote a record.", counters.records);
-  metric("counter", "failures", "Turns whose handler threw.", counters.failures);
-  metric("counter", "slow_turns", "Turns longer than slowTurnMs, 100 ms by default.", driver.slowTurns ?? 0);
-  metric(
-    "counter",
+  counter("turns", "Turns tried since the process started.", counters.turns);
+  counter("records", "Turns that wrote a record.", counters.records);
+  counter("failures", "Turns whose handler threw.", counters.failures);
+  counter("slow_turns", "Turns longer than slowTurnMs, 100 ms by default.", driver.slowTurns ?? 0);
+  counter(
     "parked",
     "Messages that became dead letters: they failed at every try, or ended the process again and again.",
     counters.parked,
   );
-  metric("counter", "messages_sent", "Messages to peers.", counters.sent);
-  metric("counter", "messages_received", "Messages from peers.", counters.received);
-  metric(
-    "counter",
+  counter("messages_sent", "Messages to peers.", counters.sent);
+  counter("messages_received", "Messages from peers.", counters.received);
+  counter(
     "untracked_writes",
     "Objects that were changed in a way that MaceKen cannot see, as found by the audit.",
     counters.untrackedWrites,
   );
-  metric("counter", "messages_duplicate", "Messages from peers that had been received before.", counters.duplicates);
-  metric("counter", "messages_retransmitted", "Messages to peers that were sent again.", counters.retransmitted);
-  metric("gauge", "requests_unanswered", "Requests from clients that have no answer yet.", driver.unanswered);
-  metric(
-    "gauge",
+  counter("messages_duplicate", "Messages from peers that had been received before.", counters.duplicates);
+  counter("messages_retransmitted", "Messages to peers that were sent again.", counters.retransmitted);
+  gauge("requests_unanswered", "Requests from clients that have no answer yet.", driver.unanswered);
+  gauge(
     "held_back",
     "1 while requests from clients are refused: all of them, or those that send to a peer for which too many messages wait.",
     driver.isHeldBack || kernel.outboxes.crowded.size > 0 ? 1 : 0,
   );
-  metric(
-    "gauge",
+  gauge(
     "dead_letters",
     "Messages that failed at every try and wait for an operator to retry or drop them.",
     kernel.hasState ? kernel.state.dead.size : 0,
   );
-  metric(
-    "gauge",
+  gauge(
     "suspended_calls",
     "Calls that are suspended at an await.",
     kernel.hasState ? (kernel.state.suspended?.size ?? 0) : 0,
   );
-  metric(
-    "gauge",
+  gauge(
     "peer_connected",
     "1 while the peer is connected, or both nodes are idle because there is nothing to send.",
     perPeer(kernel, (channel) => Number(["connected", "resting"].includes(kernel.peers.reachOf(channel.peer).state))),
   );
   const paused = (driver.pausedEffects ?? []).map((name) => [`{effect=${quoted(name)}}`, 1] as const);
-  metric("gauge", "effects_paused", "1 while an operator has paused the effect.", paused);
-  metric("gauge", "timers", "Durable timers that are set.", kernel.queue.timerCount);
-  metric(
-    "gauge",
+  gauge("effects_paused", "1 while an operator has paused the effect.", paused);
+  gauge("timers", "Durable timers that are set.", kernel.queue.timerCount);
+  gauge(
     "outbox_messages",
     "Messages that the peer has not acknowledged.",
     perPeer(kernel, (channel) => channel.outbox.length),
   );
-  metric(
-    "gauge",
+  gauge(
     "outbox_bytes",
     "Bytes of the messages that the peer has not acknowledged.",
     perPeer(kernel, (channel) => channel.outbox.payloadBytes),
   );
-  metric(
-    "gauge",
+  gauge(
     "inbox_messages",
     "Messages received and not yet run.",
     perPeer(kernel, (channel) => channel.inbox.length),
   );
-  if (driver.log) logMetrics(metric, driver.log);
+  if (driver.log) logMetrics(counter, gauge, driver.log);
   text += histogramText("turn_seconds", "How long turns took, by handler.", byLabel("handler", driver.turnTimes));
   text += histogramText("effect_seconds", "How long tries of outside effects took.", [
     ...byLabel("effect", driver.effectTimes?.ok, ',outcome="ok"'),
@@ -139,8 +138,8 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
     text += histogramText("log_sync_seconds", "How long syncs of the log took.", [["", driver.log.syncTimes]]);
   const memory = memoryOfProcess();
   if (memory !== undefined) {
-    metric("gauge", "js_heap_bytes", "JavaScript heap in use.", memory.heapUsed);
-    metric("gauge", "resident_bytes", "Memory of the process.", memory.rss);
+    gauge("js_heap_bytes", "JavaScript heap in use.", memory.heapUsed);
+    gauge("resident_bytes", "Memory of the process.", memory.rss);
   }
   return text + (driver.program ?? []).map(programText).join("");
 }
@@ -170,12 +169,8 @@ function histogramText(
 function programText([name, value]: ProgramMetric): string {
   const type = `# TYPE ${name} ${name.endsWith("_total") ? "counter" : "gauge"}\n`;
   if (typeof value === "number") return `${type}${name} ${value}\n`;
-  return (
-    type +
-    Object.entries(value)
-      .map(([kind, each]) => `${name}{kind=${quoted(kind)}} ${each}\n`)
-      .join("")
-  );
+  const samples = Object.entries(value).map(([kind, each]) => `${name}{kind=${quoted(kind)}} ${each}\n`);
+  return type + samples.join("");
 }
 
 /**
@@ -189,22 +184,18 @@ function memoryOfProcess(): NodeJS.MemoryUsage | undefined {
   }
 }
 
-function logMetrics(
-  metric: (type: "counter" | "gauge", name: string, help: string, value: number) => void,
-  log: TurnLog,
-): void {
+function logMetrics(counter: Metric, gauge: Metric, log: TurnLog): void {
   const { counters } = log;
-  metric("counter", "log_groups", "Groups written to the log.", counters.groups);
-  metric("counter", "log_syncs", "Syncs of the log.", counters.syncs);
-  metric("counter", "log_bytes", "Bytes written to the log.", counters.bytesWritten);
-  metric("counter", "log_snapshots", "Snapshots taken.", counters.snapshots);
-  metric("gauge", "log_live_bytes", "Bytes that a recovery would read.", log.liveBytes);
-  metric("gauge", "log_reserved", "1 while there is space for the log to grow.", log.reserved ? 1 : 0);
+  counter("log_groups", "Groups written to the log.", counters.groups);
+  counter("log_syncs", "Syncs of the log.", counters.syncs);
+  counter("log_bytes", "Bytes written to the log.", counters.bytesWritten);
+  counter("log_snapshots", "Snapshots taken.", counters.snapshots);
+  gauge("log_live_bytes", "Bytes that a recovery would read.", log.liveBytes);
+  gauge("log_reserved", "1 while there is space for the log to grow.", log.reserved ? 1 : 0);
   const { archive } = log;
   if (archive === undefined) return;
-  metric("gauge", "archive_turn", "The last turn in the archive.", archive.turn);
-  metric(
-    "gauge",
+  gauge("archive_turn", "The last turn in the archive.", archive.turn);
+  gauge(
     "archive_behind_seconds",
     "How long the oldest turn has waited that is not in the archive; 0 if it has all.",
     archive.waitingSinceMs === null ? 0 : Math.max(0, wallMs() - archive.waitingSinceMs) / 1000,
@@ -236,4 +227,51 @@ function perPeer(kernel: Kernel, valueOf: (channel: Channel) => number): Sample[
 
 function quoted(label: string): string {
   return `"${label.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n")}"`;
+}
+
+export type ProgramMetric = readonly [name: string, value: MetricValue];
+
+/**
+ * The metrics of the program (service/metric-options.ts), read from the state between two turns. One that throws, or
+ * gives no number, is left out and noted. A write would throw.
+ */
+export function programMetrics(app: AppDefinition, state: NodeState, onNote: (note: Note) => void): ProgramMetric[] {
+  const all = Object.entries(app.metricReaders);
+  if (all.length === 0) return [];
+  const services = state.keyed === undefined ? Object.fromEntries(state.services) : byKey(state.keyed);
+  return all.flatMap(([name, read]): ProgramMetric[] => {
+    try {
+      const value = read(services);
+      if (!(typeof value === "object" && value !== null ? Object.values(value) : [value]).every(isNumber))
+        throw new Error("it returned no number");
+      return [[name, value]];
+    } catch (error) {
+      const stack = programStack(error);
+      onNote({
+        level: "error",
+        message: `the metric ${name} cannot be read: ${messageOf(error)}`,
+        ...(stack === undefined ? {} : { fields: { stack } }),
+      });
+      return [];
+    }
+  });
+}
+
+function isNumber(value: unknown): boolean {
+  return typeof value === "number";
+}
+
+/** A node may have a million of them, so an object with all is only made if somebody lists them. */
+function byKey(keyed: ReadonlyMap<string, object>): object {
+  const find = (key: string | symbol): object | undefined =>
+    typeof key === "string" ? keyed.get(nameOfKey(key) ?? "") : undefined;
+  return new Proxy({} as Record<string, object>, {
+    get: (_, key) => find(key),
+    has: (_, key) => find(key) !== undefined,
+    ownKeys: () => Array.from(keyed.keys(), (name) => keyOfName(name)!),
+    getOwnPropertyDescriptor: (_, key) => {
+      const value = find(key);
+      return value && { value, configurable: true, enumerable: true };
+    },
+  });
 }

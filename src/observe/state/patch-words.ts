@@ -10,7 +10,7 @@ import { idOf, unnumbered } from "../../heap/objects/mark.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { eachChild, GraphPaths, stepText } from "./graph-paths.ts";
 import { long, phrase, Phrase, type Long } from "../words/phrase.ts";
-import { printView } from "../words/print-view.ts";
+import { printView, say, sayAll, brief } from "../words/print-view.ts";
 import { classNameOf, fieldsOf, isArrayKey, keyText, viewOf, type View } from "../words/view.ts";
 
 export interface Change {
@@ -49,7 +49,6 @@ type TellChange = () => Change;
 
 type Entry = { readonly kind: KeyedOperation; readonly key: unknown; readonly had: boolean; readonly before: unknown };
 
-const brief = { depth: 2, items: 4, stringUnits: 60, total: 40 };
 /** At most this many changes of one object in one turn are listed one by one. */
 const mostOfOne = 50;
 const mostOfKind = 3;
@@ -369,21 +368,6 @@ function said(value: unknown): Long {
   return long(say(value));
 }
 
-/** A value on one line, shortened. */
-export function say(value: unknown): string {
-  return printView(viewOf(value, brief), "", Number.POSITIVE_INFINITY);
-}
-
 function sayKey(key: unknown): string {
   return typeof key === "object" && key !== null ? say(key) : keyText(key);
-}
-
-export function sayAll(values: readonly unknown[]): string {
-  const most = 4;
-  return values.length <= most
-    ? values.map(say).join(", ")
-    : `${values
-        .slice(0, most - 1)
-        .map(say)
-        .join(", ")}, … ${values.length - most + 1} more`;
 }

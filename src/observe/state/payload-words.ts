@@ -4,8 +4,9 @@
  */
 import { messageOf } from "../../base/error.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
-import { say, sayAll } from "./patch-words.ts";
+import { say, sayAll } from "../words/print-view.ts";
 import { viewOf, type View } from "../words/view.ts";
+import type { RequestMessage } from "../../turn/state/node-state.ts";
 
 export interface PayloadInWords {
   readonly kind: Payload["kind"] | "unreadable";
@@ -41,15 +42,7 @@ export function payloadInWords(bytes: Uint8Array): PayloadInWords {
   }
 }
 
-export function requestText({
-  service,
-  method,
-  args,
-}: {
-  readonly service: string;
-  readonly method: string;
-  readonly args: readonly unknown[];
-}): string {
+export function requestText({ service, method, args }: Pick<RequestMessage, "service" | "method" | "args">): string {
   return `${service}.${method}(${sayAll(args)})`;
 }
 

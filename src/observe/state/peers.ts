@@ -1,7 +1,6 @@
 /** Describes a node's peers for operators: what waits for each, and whether it can be reached. */
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { Reach } from "../../kernel/peers/peers.ts";
-import type { Channel } from "../../protocol/channel.ts";
 
 export interface PeerReport {
   readonly name: string;
@@ -27,55 +26,26 @@ export interface PeerReport {
 
 /** Peers with a channel and, if the node is running, those that it should connect to but has not reached yet. */
 export function peerReports(kernel: Kernel, isRunning: boolean): PeerReport[] {
-  const {
-    channels,
-    options: { peering },
-  } = kernel;
-  const reports = Array.from(channels.all(), (channel) => peerReport(kernel, channel, isRunning));
-  if (isRunning)
-    for (const peer of peering.dials)
-      if (channels.get(peer) === undefined) reports.push(peerReport(kernel, nothingYet(peer), true));
-  return reports;
+  const { channels, options } = kernel;
+  const names = Array.from(channels.all(), ({ peer }) => peer);
+  if (isRunning) for (const peer of options.peering.dials) if (channels.get(peer) === undefined) names.push(peer);
+  return names.map((name) => peerReport(kernel, name, isRunning));
 }
 
-/** One peer of a running node, known to it or only listed. */
-export function livePeerReport(kernel: Kernel, peer: string): PeerReport {
-  return peerReport(kernel, kernel.channels.get(peer) ?? nothingYet(peer), true);
-}
-
-type Marks = Pick<Channel, "peer" | "incarnation" | "key" | "sent" | "acknowledged" | "received" | "consumed"> & {
-  readonly outbox: { readonly length: number; readonly payloadBytes: number };
-};
-
-function nothingYet(peer: string): Marks {
+/** One peer, known to the node or only listed. */
+export function peerReport(kernel: Kernel, name: string, isRunning: boolean): PeerReport {
+  const channel = kernel.channels.get(name);
+  const reach = isRunning ? kernel.peers.reachOf(name) : undefined;
   return {
-    peer,
-    incarnation: "",
-    key: "",
-    sent: 0,
-    acknowledged: 0,
-    received: 0,
-    consumed: 0,
-    outbox: { length: 0, payloadBytes: 0 },
-  };
-}
-
-function peerReport(
-  kernel: Kernel,
-  { peer, incarnation, key, sent, acknowledged, received, consumed, outbox }: Marks,
-  isRunning: boolean,
-): PeerReport {
-  const reach = isRunning ? kernel.peers.reachOf(peer) : undefined;
-  return {
-    name: peer,
-    incarnation,
-    key,
-    sent,
-    acknowledged,
-    outboxMessages: outbox.length,
-    outboxBytes: outbox.payloadBytes,
-    received,
-    consumed,
+    name,
+    incarnation: channel?.incarnation ?? "",
+    key: channel?.key ?? "",
+    sent: channel?.sent ?? 0,
+    acknowledged: channel?.acknowledged ?? 0,
+    outboxMessages: channel?.outbox.length ?? 0,
+    outboxBytes: channel?.outbox.payloadBytes ?? 0,
+    received: channel?.received ?? 0,
+    consumed: channel?.consumed ?? 0,
     state: reach?.state ?? "unknown",
     ...(reach?.state === "refused" ? { reason: reach.code } : {}),
     ...(reach?.state === "unreachable" ? { since: new Date(reach.sinceMs).toISOString(), reason: reach.reason } : {}),

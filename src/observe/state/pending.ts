@@ -3,21 +3,27 @@
  * messages, running effects, dead letters. The lists are bounded, and come as data and as text for people.
  */
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { say, sayAll } from "./patch-words.ts";
+import { say, sayAll } from "../words/print-view.ts";
 import { suspendedCallReports, suspendedCallText } from "./suspended.ts";
 import { rhythmOf, soonestTimers, type TimerReport } from "./timers.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
+import { requestText } from "./payload-words.ts";
 
-/** Each list has the first few; `count` says how many there are. */
+/** The first few entries of a list, and how many there are. */
+export interface FirstOf<T = string> {
+  readonly count: number;
+  readonly first: readonly T[];
+}
+
 export interface PendingReport {
-  readonly timers: { readonly count: number; readonly first: readonly TimerReport[] };
+  readonly timers: FirstOf<TimerReport>;
   /** Handlers and callers that wait for a reply: `bank.onMoved, for north/depot.move`. */
-  readonly waiting: { readonly count: number; readonly first: readonly string[] };
+  readonly waiting: FirstOf;
   /** Suspended calls, each as `suspendedCallText` (suspended.ts) describes it. Absent when there are none. */
-  readonly suspended?: { readonly count: number; readonly first: readonly string[] };
-  readonly toItself: { readonly count: number; readonly first: readonly string[] };
-  readonly deferred: { readonly count: number; readonly first: readonly string[] };
-  readonly effects: { readonly count: number; readonly first: readonly string[] };
+  readonly suspended?: FirstOf;
+  readonly toItself: FirstOf;
+  readonly deferred: FirstOf;
+  readonly effects: FirstOf;
   readonly deadLetters: number;
 }
 
@@ -33,26 +39,20 @@ export function pendingOf(state: NodeState, most: number): PendingReport {
         service === null ? `a caller, for ${what}` : `${serviceName(service, state)}.${method}, for ${what}`,
     ),
     toItself: some(state.local, most, (message) =>
-      "request" in message
-        ? `${message.request.service}.${message.request.method}(${sayAll(message.request.args)})`
-        : `outcome of call ${message.call}: ${say(message.outcome)}`,
+      "request" in message ? requestText(message.request) : `outcome of call ${message.call}: ${say(message.outcome)}`,
     ),
-    deferred: some(state.deferred, most, ({ service, method, args }) => `${service}.${method}(${sayAll(args)})`),
+    deferred: some(state.deferred, most, requestText),
     effects: some(state.effects, most, ({ name, args }) => `${name}(${sayAll(args)})`),
     deadLetters: state.dead.size,
   };
 }
 
-function suspendedOf(state: NodeState, most: number): { readonly count: number; readonly first: readonly string[] } {
+function suspendedOf(state: NodeState, most: number): FirstOf {
   const { calls, count } = suspendedCallReports(state, 0, most);
   return { count, first: calls.map((call) => suspendedCallText(call).trimEnd().replaceAll("\n", "\n  ")) };
 }
 
-function some<T>(
-  table: ReadonlyMap<unknown, T>,
-  most: number,
-  tell: (entry: T) => string,
-): { readonly count: number; readonly first: readonly string[] } {
+function some<T>(table: ReadonlyMap<unknown, T>, most: number, tell: (entry: T) => string): FirstOf {
   const first: string[] = [];
   for (const entry of table.values()) {
     if (first.length >= most) break;

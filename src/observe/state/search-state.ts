@@ -6,7 +6,7 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
-import { say } from "./patch-words.ts";
+import { say } from "../words/print-view.ts";
 import { keyText, containerParts, type Parts } from "../words/view.ts";
 
 export interface FoundPlace {

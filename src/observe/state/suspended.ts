@@ -8,7 +8,7 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
-import { say } from "./patch-words.ts";
+import { say } from "../words/print-view.ts";
 
 export interface SuspendedFunctionReport {
   /** `Bank.transfer` */

@@ -2,7 +2,7 @@
 import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
-import { sayAll } from "./patch-words.ts";
+import { sayAll } from "../words/print-view.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
 
 export interface TimerReport {

@@ -1,8 +1,9 @@
 /**
  * Prints notes for people, one line each: `12:34:56.789 warn  MK_… service: message key=value`, or as JSON lines. It
- * never waits: if the reader is slow or gone, notes are dropped, but turns go on (fault 40). Notes do not wait until
+ * never waits: if the reader is slow or gone, notes are dropped, but turns go on. Notes do not wait until
  * their turn is durable, and nothing depends on them.
  */
+import { styleText } from "node:util";
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { programFrames } from "./program-frames.ts";
@@ -106,4 +107,31 @@ function plain(value: unknown): unknown {
   } catch {
     return "…";
   }
+}
+
+const colours = { info: "cyan", warn: "yellow", error: "red" } as const;
+
+/** In colour on a terminal. The stream is only created for the first note, because most starts have none. */
+export function notesToStderr(json: boolean): (note: Note) => void {
+  let printer: ((note: Note) => void) | undefined;
+  return (note) => (printer ??= makePrinter(json))(note);
+}
+
+function makePrinter(json: boolean): (note: Note) => void {
+  const { stderr } = process;
+  // If stderr is closed, notes are lost, but the node continues.
+  stderr.on("error", () => {});
+  const coloured = !json && stderr.isTTY && stderr.hasColors();
+  return notePrinter(stderr, {
+    json,
+    ...(coloured ? { paint: (level, text) => styleText(colours[level], text) } : {}),
+  });
+}
+
+/** For a node inside of another program: only what somebody should look at. */
+export function warningsToStderr(): (note: Note) => void {
+  const print = notesToStderr(false);
+  return (note) => {
+    if (note.level !== "info") print(note);
+  };
 }

@@ -2,6 +2,7 @@
  * A line of words and values that can be shortened. The long values then share the space that the words leave, so that
  * none of them hides another.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 
 /** Part of a phrase that may be cut. */
 export interface Long {
@@ -62,4 +63,19 @@ function flatText(text: string): string {
 
 function cut(text: string, width: number): string {
   return text.length > width ? `${text.slice(0, width - 1)}…` : text;
+}
+
+const leastArguments = 12;
+
+/**
+ * The message of a dead letter: `orders.ship("order-17", { boxes: 3 })`. The arguments are shortened so that the text
+ * has at most `width` characters; the name remains whole. `args`: undefined if they are not known.
+ */
+export function letterText(
+  { what, args }: { readonly what: string; readonly args?: string | undefined },
+  width: number,
+): string {
+  const name = visibleLine(what);
+  if (args === undefined) return name;
+  return phrase`${name}(${long(visibleLine(args))})`.within(Math.max(width, name.length + 2 + leastArguments));
 }

@@ -3,7 +3,7 @@
  * is printed as `-> its path`. A container that does not fit on one line shows its size, if it was measured.
  */
 import { readableBytes } from "./readable-bytes.ts";
-import type { ContainerView, Sized, View } from "./view.ts";
+import { type ContainerView, type Sized, type View, viewOf, type ViewBounds } from "./view.ts";
 
 const lineWidth = 100;
 const identifier = /^#?[A-Za-z_$][\w$]*$/;
@@ -95,4 +95,19 @@ function labelOf(view: ContainerView): string {
     default:
       return view.class === undefined ? "" : view.class === "null prototype" ? "[null prototype] " : `${view.class} `;
   }
+}
+
+/** For values within a line. */
+export const brief: ViewBounds = { depth: 2, items: 4, stringUnits: 60, total: 40 };
+
+/** A value on one line, shortened. */
+export function say(value: unknown): string {
+  return printView(viewOf(value, brief), "", Number.POSITIVE_INFINITY);
+}
+
+export function sayAll(values: readonly unknown[]): string {
+  const most = 4;
+  if (values.length <= most) return values.map(say).join(", ");
+  const first = values.slice(0, most - 1);
+  return `${first.map(say).join(", ")}, … ${values.length - first.length} more`;
 }

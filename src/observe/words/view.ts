@@ -75,7 +75,7 @@ const hexBytes = 32;
 
 /**
  * `path` is where the value is, for references within the picture. Every container shown is added to `parts`, so that
- * its size can be filled in later (sizes.ts).
+ * its size can be filled in later (state/inspect.ts).
  */
 export function viewOf(
   value: unknown,
