@@ -443,7 +443,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "recovery-trusts-the-cache",
-    file: "log/reading/fresh-segment.js",
+    file: "log/writing/fresh-segment.js",
     invariant: "K8",
     find: "if (tail !== undefined && chain.lastGroup > chain.durableGroup) {",
     replace: "if (tail === null) {",
@@ -539,7 +539,7 @@ const log: readonly Mutant[] = [
   },
   {
     name: "epoch-stays",
-    file: "log/reading/fresh-segment.js",
+    file: "log/writing/fresh-segment.js",
     invariant: "K8",
     find: "const use = Math.max(0, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0) + 1;",
     replace: "const use = Math.max(1, segments.at(-1)?.number ?? 0, files.free.at(-1)?.number ?? 0);",

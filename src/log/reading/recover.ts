@@ -12,7 +12,7 @@
  */
 import { pathIn, type Disk } from "../disk/disk.ts";
 import { Chain, type ChainAnchor } from "../format/chain.ts";
-import { beginSegment } from "./fresh-segment.ts";
+import { beginSegment } from "../writing/fresh-segment.ts";
 import { listLogFiles, type LogFiles } from "../disk/file-names.ts";
 import { damaged, withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
 import { blockSizes } from "../writing/outbox-blocks.ts";

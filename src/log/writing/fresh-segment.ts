@@ -11,8 +11,8 @@ import { alignFrame, frameHeaderBytes, getU32, sealFrame } from "../format/group
 import { damaged, isExhaustion } from "../disk/log-error.ts";
 import type { ScannedSegment } from "../format/scan.ts";
 import type { Frame } from "../format/segment-walk.ts";
-import type { ClosedSegment, CurrentSegment, BegunSegment } from "../writing/segments.ts";
-import { defaultFirstSegmentBytes, defaultSegmentBytes, type TurnLogOptions } from "../writing/turn-log-options.ts";
+import type { ClosedSegment, CurrentSegment, BegunSegment } from "./segments.ts";
+import { defaultFirstSegmentBytes, defaultSegmentBytes, type TurnLogOptions } from "./turn-log-options.ts";
 
 /** `superfluous`: files that no recovery reads; they are removed. */
 export function beginSegment(
