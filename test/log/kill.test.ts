@@ -21,17 +21,17 @@ const options = { segmentBytes: 65536, firstSegmentBytes: 16384, sliceBytes: 819
 
 const child = `
   const { NodeDisk } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/disk/disk-node.js"))});
-  const { openTurnLog } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/reading/recover.js"))});
+  const { examineTurnLog } = await import(${JSON.stringify(import.meta.resolve("#maceken/log/reading/recover.js"))});
   const { writeSync } = await import("node:fs");
   let turn = 0, snapshots = 0;
-  const opened = openTurnLog(new NodeDisk(), {
+  const opened = examineTurnLog(new NodeDisk(), {
     directory: process.argv[1], ...${JSON.stringify(options)},
     onDurable(last) { writeSync(1, last + "\\n"); setImmediate(fill); },
     onFailed(error) { throw error; },
   });
   turn = opened.lastTurn;
   for (const _ of opened.records);
-  const { log } = opened;
+  const log = opened.begin();
   function fill() {
     while (turn < log.durableTurn + 20) log.append(Uint8Array.of(turn + 1 & 255, 1, 2, 3, 4, 5, 6, 7, 8), ++turn);
     log.flush();
