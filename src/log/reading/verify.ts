@@ -9,7 +9,6 @@ import { Chain } from "../format/chain.ts";
 import { blockName, listLogFiles } from "../disk/file-names.ts";
 import { frameMagic, getU32 } from "../format/group-format.ts";
 import { withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
-import { readPiece } from "../writing/outbox-blocks.ts";
 import { readPiece } from "../format/piece-file.ts";
 import { anchorOf } from "./recover.ts";
 import { demandSegmentLayout, readSegment } from "../format/scan.ts";
