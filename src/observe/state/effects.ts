@@ -7,7 +7,6 @@ import { triesOf } from "../../turn/failures/failed-effects.ts";
 import { effectOf } from "../../turn/failures/held-calls.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { LostCall } from "../../turn/running/turn-input.ts";
-import { sayAll } from "./patch-words.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
 import { sayAll } from "../words/print-view.ts";
 
