@@ -17,19 +17,8 @@ import { StandInRecord } from "./classes/class-registry.ts";
 import type { ConstructedFields } from "./classes/constructed-fields.ts";
 import type { Content } from "./classes/encoded-values.ts";
 import { noteUnusual } from "./classes/unusual-objects.ts";
-import { entryFlag } from "./images/heap-snapshot.ts";
 import type { Heap } from "./heap.ts";
-import type { Constant } from "./objects/constant-definition.ts";
-import { mark } from "./objects/mark.ts";
-import { nativeSetPrototypeOf, restoreKeys, setOwn } from "./objects/own-properties.ts";
-import {
-  isFixed,
-  type Kind,
-  readShapeDefinition,
-  type Shape,
-  shapeNumbersMax,
-  type ShapeTable,
-} from "./objects/shapes.ts";
+import { entryFlag } from "./images/heap-snapshot.ts";
 import {
   keyedTarget,
   type KeyedTarget,
@@ -47,6 +36,17 @@ import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loading/l
 import { type LoaderWatch, watched } from "./loading/loader-watch.ts";
 import { OutdatedObjects, restoreIntegrity } from "./loading/outdated-objects.ts";
 import { allLoaded, type LoadedPart, replaceReferences } from "./loading/replace-references.ts";
+import type { Constant } from "./objects/constant-definition.ts";
+import { mark } from "./objects/mark.ts";
+import { nativeSetPrototypeOf, restoreKeys, setOwn } from "./objects/own-properties.ts";
+import {
+  isFixed,
+  type Kind,
+  readShapeDefinition,
+  type Shape,
+  shapeNumbersMax,
+  type ShapeTable,
+} from "./objects/shapes.ts";
 
 type Properties = Record<string, unknown>;
 type Type = abstract new (...args: never[]) => object;

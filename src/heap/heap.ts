@@ -16,16 +16,16 @@ import { classCount, classOfInstance, takeNewClasses } from "./classes/class-reg
 import { registerConstructors } from "./classes/constructor-functions.ts";
 import { EncodedValues } from "./classes/encoded-values.ts";
 import { noteCount } from "./classes/unusual-objects.ts";
-import { HeldConstants, markConstants, markPrototypes } from "./objects/held-constants.ts";
-import { shapeIn } from "./objects/mark.ts";
-import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
-import { demandNothingShared, restoreShared } from "./objects/shared-objects.ts";
 import { HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
 import type { SnapshottedHeap } from "./images/heap-snapshot.ts";
 import { Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
 import { PatchWriter } from "./images/patch-writer.ts";
 import type { UnwrittenParts } from "./images/unwritten-parts.ts";
+import { HeldConstants, markConstants, markPrototypes } from "./objects/held-constants.ts";
+import { shapeIn } from "./objects/mark.ts";
+import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
+import { demandNothingShared, restoreShared } from "./objects/shared-objects.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.

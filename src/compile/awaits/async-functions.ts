@@ -16,7 +16,7 @@ import { lowerFunction } from "./await-statements.ts";
 import { outputOf, type OutputPiece } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
 import { renderFunction } from "./untouched-text.ts";
-import { Variables } from "./variables.ts";
+import { assignedBy, Variables } from "./variables.ts";
 
 /**
  * Part of every function's hash, so that a stored frame never continues in steps with another layout. Raise it when
@@ -319,12 +319,7 @@ function afterParameters(code: string, fn: Node): number {
 function changingNames(program: Node): Set<string> {
   const names = new Set<string>();
   const visit = (node: Node): void => {
-    const target: Node | undefined =
-      node.type === "AssignmentExpression"
-        ? node["left"]
-        : node.type === "UpdateExpression"
-          ? node["argument"]
-          : undefined;
+    const target = assignedBy(node);
     if (target !== undefined) for (const name of namesIn(target)) names.add(name["name"]);
     forEachChild(node, visit);
   };

@@ -3,7 +3,7 @@
  * prefix with which no name in the text starts. Variables that were in different blocks and are now in one function get
  * a number at the end.
  */
-import type { Variable } from "./variables.ts";
+import type { Variable } from "../text/scopes.ts";
 
 /**
  * Where compiled code finds the run time (async-contract.ts). It always uses this global name, because it must work

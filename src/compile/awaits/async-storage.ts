@@ -3,11 +3,10 @@
  * an object that inner functions share, or where it was written, if its statement stays whole. Also decides which
  * functions are created again instead of being stored.
  */
-import { isFunction, type Node } from "../text/ast.ts";
+import { isFunction, isLoop, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
-import type { Scope, Variable, Variables } from "./variables.ts";
-
-const loops = new Set(["ForStatement", "ForInStatement", "ForOfStatement", "WhileStatement", "DoWhileStatement"]);
+import type { Scope, Variable } from "../text/scopes.ts";
+import type { Variables } from "./variables.ts";
 
 /** Whether the node is an async function and not a generator. Such a function gets its own steps. */
 export function isDurable(node: Node): boolean {
@@ -84,7 +83,7 @@ export class Storage {
   /** Whether the step may enter the scope several times, because the scope is in a loop that is cut at its awaits. */
   isPerTurn({ node, owner }: Scope): boolean {
     for (let at: Node | undefined = node; at !== undefined && at !== owner; at = this.variables.parents.get(at))
-      if (loops.has(at.type) && this.isBroken(at)) return true;
+      if (isLoop(at) && this.isBroken(at)) return true;
     return false;
   }
 

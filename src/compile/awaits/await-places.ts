@@ -6,10 +6,10 @@
 import type { AwaitPlace } from "../../base/frame-class.ts";
 import { bare, forEachChild, isFunction, type Node } from "../text/ast.ts";
 import { contentHash } from "../text/content-hash.ts";
+import { Scope, Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
 import { isDurable, type Storage } from "./async-storage.ts";
 import type { Slot } from "./step-text.ts";
-import { Scope, Variable } from "./variables.ts";
 
 /** Something that is open where the function waits, and that the frame may have a part of. */
 interface OpenBlock {

@@ -5,12 +5,12 @@
  */
 import { bare, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
+import { type Scope, Variable } from "../text/scopes.ts";
 import { runtime } from "./async-names.ts";
 import { lower } from "./await-expressions.ts";
 import type { Label, Piece, Slot } from "./step-text.ts";
 import { type Finally, type StepWriter, use } from "./step-writer.ts";
 import { render } from "./untouched-text.ts";
-import { type Scope, Variable } from "./variables.ts";
 
 export function lowerFunction(writer: StepWriter): void {
   const { node } = writer;
@@ -26,7 +26,7 @@ export function lowerFunction(writer: StepWriter): void {
 function bindParameters(writer: StepWriter, parameters: readonly Node[]): void {
   const { value } = writer.unit.names;
   const given = writer.unit.storage.variables.scopes.get(writer.node)!.variables.get("arguments");
-  if (given?.kind === "arguments") assignVariable(writer, given, [`Array.from(${value})`]);
+  if (given?.kind === "implicit") assignVariable(writer, given, [`Array.from(${value})`]);
   if (parameters.every(({ type }) => type === "Identifier")) {
     parameters.forEach((parameter, index) => assignPattern(writer, parameter, [`${value}[${index}]`]));
     return;

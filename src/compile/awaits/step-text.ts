@@ -3,7 +3,7 @@
  * own variables and labels. Instructions are pieces together with what control flow does there. Makes no decisions.
  */
 import type { Node, TextRange } from "../text/ast.ts";
-import type { Scope, Variable } from "./variables.ts";
+import type { Scope, Variable } from "../text/scopes.ts";
 
 /** A value that the step keeps for itself: `role` says which of those that it has for `node`. */
 export interface Temporary {

@@ -5,11 +5,11 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Node } from "../text/ast.ts";
+import type { Scope, Variable } from "../text/scopes.ts";
 import type { AsyncNames } from "./async-names.ts";
 import type { Storage } from "./async-storage.ts";
 import type { AwaitPlaces } from "./await-places.ts";
 import { type Instruction, Label, type Piece, Slot } from "./step-text.ts";
-import type { Scope, Variable } from "./variables.ts";
 
 /** The data that an outermost async function shares with all functions inside it. */
 export interface AsyncUnit {

@@ -5,11 +5,11 @@
  */
 import { bare, forEachChild, isFunction, namesIn, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
+import { Scope } from "../text/scopes.ts";
 import { runtime } from "./async-names.ts";
 import { isDurable } from "./async-storage.ts";
 import type { Piece } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
-import { Scope } from "./variables.ts";
 
 interface Replacement {
   readonly start: number;

@@ -7,7 +7,7 @@
 import { bare, isFunction, type Node } from "../text/ast.ts";
 import type { EditsMark } from "../text/edits.ts";
 import type { FlatText } from "../text/flat-text.ts";
-import { freeNames, localNames } from "../text/free-names.ts";
+import { freeNames, localNames } from "../text/scopes.ts";
 import type { ModuleState } from "../writes/module-state.ts";
 import { bareVariables, constructorOf, type FieldStatement } from "./constructor-fields.ts";
 import type { ConstructorWrites } from "./constructor-writes.ts";

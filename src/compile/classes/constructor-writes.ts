@@ -4,7 +4,7 @@
  * field is new. For all others, the heap can only say that they lack the field. Private fields count, too.
  */
 import { bare, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
-import { freeNames, localNames } from "../text/free-names.ts";
+import { freeNames, localNames } from "../text/scopes.ts";
 import { constructorOf } from "./constructor-fields.ts";
 import { operandsOf } from "./uniform-values.ts";
 

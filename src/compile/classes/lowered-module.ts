@@ -3,7 +3,7 @@
  * what its helpers do. Everything is found out when it is first asked for, because few modules need it.
  */
 import { bare, expressionsOf, forEachChild, isFunction, namesIn, type Node } from "../text/ast.ts";
-import { localNames } from "../text/free-names.ts";
+import { localNames } from "../text/scopes.ts";
 
 /** Modules of the usual compilers' helpers, whose functions cannot be looked into from here. */
 const helperPackages = /^(?:tslib|@swc\/helpers|@babel\/runtime|@oxc-project\/runtime)(?:$|\/)/;

@@ -3,7 +3,8 @@
  * variables of the module, objects that these hold, or static fields. Such changes are not part of a node's state, so
  * the runtime warns if a turn makes one. Does not decide how anything is compiled.
  */
-import { bare, forEachChild, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
+import { bare, isClass, isFunction, namesIn, type Node } from "../text/ast.ts";
+import { type Scope, Scopes } from "../text/scopes.ts";
 
 /** A place that changes something at module scope. */
 export interface ModuleWrite {
@@ -66,7 +67,7 @@ function objectsIn(program: Node): Map<string, string> {
     if (declaration.type === "VariableDeclaration") {
       for (const { id, init } of declaration["declarations"] as { id: Node; init: Node | null }[])
         if ((declaration["kind"] !== "const" && isEmpty(init)) || mayBeObject(init))
-          for (const { name } of namesIn(id) as unknown as { name: string }[]) found.set(name, name);
+          for (const { name } of namesIn(id)) found.set(name, name);
     } else if (statement.type === "ExpressionStatement") {
       // `exports.Open = new Status()`, as `tsc` writes it for CommonJS.
       const { type, left, right } = statement["expression"] as Node;
@@ -79,8 +80,7 @@ function objectsIn(program: Node): Map<string, string> {
 
 /** What a node is inside of. */
 interface Place {
-  /** Names of the module that mean something else here. */
-  readonly hidden: ReadonlySet<string>;
+  readonly scope: Scope | undefined;
   readonly isInFunction: boolean;
   /** Whether `this` is a class. */
   readonly isStatic: boolean;
@@ -88,103 +88,68 @@ interface Place {
   readonly missing: string | undefined;
 }
 
+/** `outer`: the place of `parent`. */
+function placeOf(child: Node, parent: Node, scope: Scope | undefined, outer: Place): Place {
+  let place = scope === outer.scope ? outer : { ...outer, scope };
+  const isStatic = parent["static"] === true;
+  if (parent.type === "IfStatement" && child === parent["consequent"])
+    place = { ...place, missing: missingIn(parent["test"]) ?? place.missing };
+  // An initialiser runs whenever an object is made.
+  if (parent.type === "PropertyDefinition" && child === parent["value"])
+    place = { ...place, isInFunction: place.isInFunction || !isStatic, isStatic };
+  if (!isFunction(child)) return place;
+  const isMethod = parent.type === "MethodDefinition" && child === parent["value"];
+  const keepsThis = child.type === "ArrowFunctionExpression";
+  return { scope, isInFunction: true, isStatic: isMethod ? isStatic : keepsThis && place.isStatic, missing: undefined };
+}
+
 class ScopeReader implements ModuleScope {
   readonly constants: Map<string, string>;
   readonly writes = new Map<Node, ModuleWrite[]>();
   readonly #code: string;
+  readonly #scopes = new Scopes();
+  /** The module's own variables, and what it imports. */
   readonly #variables = new Set<string>();
-  readonly #assigned = new Set<string>();
 
   constructor(program: Node, code: string) {
     this.#code = code;
-    for (const statement of program["body"] as Node[]) {
-      for (const { local } of (statement.type === "ImportDeclaration" ? statement["specifiers"] : []) as Node[])
-        this.#variables.add(local.name);
-      const declaration: Node = statement["declaration"] ?? statement;
-      if (declaration.type !== "VariableDeclaration") continue;
-      for (const { id } of declaration["declarations"] as { id: Node }[])
-        for (const { name } of namesIn(id) as unknown as { name: string }[]) this.#variables.add(name);
-    }
-    this.#visit(program, { hidden: new Set(), isInFunction: false, isStatic: false, missing: undefined });
     this.constants = objectsIn(program);
-    for (const name of this.#assigned) this.constants.delete(name);
+    for (const statement of program["body"] as Node[]) {
+      const declaration: Node = statement["declaration"] ?? statement;
+      if (declaration.type === "ImportDeclaration")
+        for (const { local } of declaration["specifiers"] as Node[]) this.#variables.add(local.name);
+      else if (declaration.type === "VariableDeclaration")
+        for (const { name } of namesIn(declaration)) this.#variables.add(name);
+    }
+    this.#visit(program, { scope: undefined, isInFunction: false, isStatic: false, missing: undefined });
   }
 
   #visit(node: Node, place: Place): void {
-    const inner = this.#placeIn(node, place);
     switch (node.type) {
       case "AssignmentExpression":
-        this.#assignment(node, inner);
+        this.#assignment(node, place);
         break;
       case "UpdateExpression":
-        this.#target(node, bare(node["argument"]), inner);
+        this.#target(node, bare(node["argument"]), place);
         break;
       case "UnaryExpression":
-        if (node["operator"] === "delete") this.#member(bare(node["argument"]), inner);
+        if (node["operator"] === "delete") this.#member(bare(node["argument"]), place);
         break;
       case "ForInStatement":
       case "ForOfStatement":
-        if (node["left"].type !== "VariableDeclaration") this.#target(node["right"], bare(node["left"]), inner);
+        if (node["left"].type !== "VariableDeclaration") this.#target(node["right"], bare(node["left"]), place);
         break;
       case "CallExpression": {
         const callee = bare(node["callee"]);
         if (callee.type === "MemberExpression" && !callee["computed"] && changers.has(callee["property"].name))
-          this.#object(callee["object"], inner);
-        break;
+          this.#object(callee["object"], place);
       }
-      case "IfStatement": {
-        const missing = missingIn(node["test"]);
-        this.#visit(node["test"], inner);
-        this.#visit(node["consequent"], missing === undefined ? inner : { ...inner, missing });
-        if (node["alternate"] !== null) this.#visit(node["alternate"], inner);
-        return;
-      }
-      case "PropertyDefinition":
-        // An initialiser runs whenever an object is made.
-        if (node["computed"]) this.#visit(node["key"], inner);
-        if (node["value"] !== null)
-          this.#visit(node["value"], {
-            ...inner,
-            isInFunction: inner.isInFunction || node["static"] !== true,
-            isStatic: node["static"] === true,
-          });
-        return;
-      case "MethodDefinition":
-        if (node["computed"]) this.#visit(node["key"], inner);
-        this.#visitFunction(node["value"], inner, node["static"] === true);
-        return;
     }
-    if (isFunction(node))
-      return this.#visitFunction(node, inner, node.type === "ArrowFunctionExpression" && inner.isStatic);
-    forEachChild(node, (child) => this.#visit(child, inner));
+    this.#scopes.enter(node, place.scope, (child, scope) => this.#visit(child, placeOf(child, node, scope, place)));
   }
 
-  #visitFunction(node: Node, place: Place, isStatic: boolean): void {
-    const names = new Set(place.hidden);
-    if (node.type === "FunctionExpression" && node["id"] !== null) names.add(node["id"].name);
-    for (const parameter of node["params"] as Node[]) for (const { name } of namesIn(parameter)) names.add(name);
-    addVars(node["body"], names);
-    const inner = { hidden: names, isInFunction: true, isStatic, missing: undefined };
-    for (const parameter of node["params"] as Node[]) this.#visit(parameter, inner);
-    this.#visit(node["body"], inner);
-  }
-
-  /** The place of a node's children: a block may declare names of its own. */
-  #placeIn(node: Node, place: Place): Place {
-    if (node.type === "Program") return place;
-    const names: Node[] = [];
-    const statements: unknown = node.type === "SwitchStatement" ? undefined : node["body"];
-    if (Array.isArray(statements) && !isClass(node) && node.type !== "ClassBody")
-      for (const statement of statements as Node[]) names.push(...lexicalNames(statement));
-    if (node.type === "SwitchStatement")
-      for (const { consequent } of node["cases"] as Node[])
-        for (const statement of consequent as Node[]) names.push(...lexicalNames(statement));
-    if (node.type === "CatchClause" && node["param"] !== null) names.push(...namesIn(node["param"]));
-    const head: Node | null | undefined = node.type === "ForStatement" ? node["init"] : node["left"];
-    if (node.type.startsWith("For") && head?.type === "VariableDeclaration") names.push(...namesIn(head));
-    if (isClass(node) && node["id"] !== null && node.type === "ClassExpression") names.push(node["id"]);
-    const hiding = names.map(({ name }) => name as string).filter((name) => this.#variables.has(name));
-    return hiding.length === 0 ? place : { ...place, hidden: new Set([...place.hidden, ...hiding]) };
+  #isOfModule(name: string, { scope }: Place): boolean {
+    return this.#variables.has(name) && this.#scopes.find(name, scope) === undefined;
   }
 
   #assignment(node: Node, place: Place): void {
@@ -197,9 +162,9 @@ class ScopeReader implements ModuleScope {
   /** `target` gets another value. `node` is the expression to which a check can be added. */
   #target(node: Node, target: Node, place: Place, isMaking = false): void {
     if (target.type === "MemberExpression") return isMaking ? undefined : this.#member(target, place);
-    for (const { name } of namesIn(target) as unknown as { name: string }[]) {
-      if (!this.#variables.has(name) || place.hidden.has(name) || place.missing === name) continue;
-      this.#assigned.add(name);
+    for (const { name } of namesIn(target)) {
+      if (!this.#isOfModule(name, place) || place.missing === name) continue;
+      this.constants.delete(name);
       if (place.isInFunction && !saysSo.test(name)) this.#write(node, { name, object: undefined, isStatic: false });
     }
   }
@@ -227,7 +192,7 @@ class ScopeReader implements ModuleScope {
     const object = bare(node);
     if (object.type !== "Identifier" || !place.isInFunction) return;
     const name: string = object["name"];
-    if (this.#variables.has(name) && !place.hidden.has(name) && !saysSo.test(name))
+    if (this.#isOfModule(name, place) && !saysSo.test(name))
       this.#write(object, { name, object: name, isStatic: false });
   }
 }
@@ -242,18 +207,6 @@ function isMaybeClass(object: Node, { isStatic }: Place): boolean {
     !object["computed"] &&
     object["property"].name === "constructor"
   );
-}
-
-function lexicalNames(statement: Node): Node[] {
-  if (statement.type === "FunctionDeclaration" || statement.type === "ClassDeclaration") return [statement["id"]];
-  return statement.type === "VariableDeclaration" && statement["kind"] !== "var" ? namesIn(statement) : [];
-}
-
-function addVars(node: Node, names: Set<string>): void {
-  if (isFunction(node) || isClass(node)) return;
-  if (node.type === "VariableDeclaration" && node["kind"] === "var")
-    for (const { name } of namesIn(node)) names.add(name);
-  forEachChild(node, (child) => addVars(child, names));
 }
 
 /** The name in `!name`, `name === undefined` and `name == null`. */

@@ -5,7 +5,7 @@
  * stays as it is.
  */
 import { bare, called, expressionsOf, forEachChild, isClass, isFunction, type Node, rootOf } from "../text/ast.ts";
-import { localNames } from "../text/free-names.ts";
+import { localNames } from "../text/scopes.ts";
 import type { ModuleState } from "../writes/module-state.ts";
 import { constructorOf, directEntry, fieldStatement, type FieldStatement } from "./constructor-fields.ts";
 import type { LoweredModule } from "./lowered-module.ts";

@@ -5,8 +5,8 @@
  */
 import { bare, expressionsOf, forEachChild, isFunction, type Node, rootOf } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
-import { freeNames, localNames } from "../text/free-names.ts";
 import { isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import { freeNames, localNames } from "../text/scopes.ts";
 import { constructorOf, fieldStatement } from "./constructor-fields.ts";
 import type { LoweredModule } from "./lowered-module.ts";
 import type { SideTable, SideTables } from "./side-tables.ts";

@@ -1,6 +1,5 @@
 /**
- * The few things that the barrier needs to know about syntax trees (ESTree, as oxc-parser makes it): nodes, children,
- * parentheses. Changes nothing.
+ * Questions about syntax trees (ESTree, as oxc-parser makes it) that several parts of the compiler ask. Changes nothing.
  */
 import { visitorKeys } from "oxc-parser";
 
@@ -18,16 +17,25 @@ export interface Node extends TextRange {
 
 const noKeys: readonly string[] = [];
 
-export function forEachChild(node: Node, visit: (child: Node) => void): void {
+/** `except`: the field of a child that is left out. */
+export function forEachChild(node: Node, visit: (child: Node) => void, except?: string): void {
   for (const key of visitorKeys[node.type] ?? noKeys) {
     const child = node[key];
-    if (child === null || child === undefined) continue;
+    if (child === null || child === undefined || key === except) continue;
     if (Array.isArray(child)) {
       for (const element of child) if (element !== null) visit(element);
     } else {
       visit(child);
     }
   }
+}
+
+export function someChild(node: Node, test: (child: Node) => boolean): boolean {
+  let found = false;
+  forEachChild(node, (child) => {
+    found ||= test(child);
+  });
+  return found;
 }
 
 /** The expression inside of any parentheses. */
@@ -55,6 +63,17 @@ export function isClass(node: Node): boolean {
   return node.type === "ClassExpression" || node.type === "ClassDeclaration";
 }
 
+const loops = new Set(["ForStatement", "ForInStatement", "ForOfStatement", "WhileStatement", "DoWhileStatement"]);
+
+export function isLoop(node: Node): boolean {
+  return loops.has(node.type);
+}
+
+/** The name of a property or member whose key is not computed, or is a literal. Private names begin with "#". */
+export function keyName(key: Node): string {
+  return key.type === "PrivateIdentifier" ? `#${key["name"]}` : String(key["name"] ?? key["value"]);
+}
+
 /** The next link of a chain towards its left end, or undefined when `node` is that end. */
 export function chainNext(node: Node): Node | undefined {
   if (node.type === "MemberExpression") return node.object;
@@ -79,11 +98,7 @@ export function suspends(node: Node): boolean {
   if (isFunction(node) || node.type === "StaticBlock") return false;
   if (node.type === "PropertyDefinition" || node.type === "MethodDefinition")
     return node["computed"] === true && suspends(node["key"]);
-  let found = false;
-  forEachChild(node, (child) => {
-    found ||= suspends(child);
-  });
-  return found;
+  return someChild(node, suspends);
 }
 
 /** Where statements may be inserted into a body: after its directives. */
