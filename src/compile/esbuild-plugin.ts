@@ -5,7 +5,7 @@
 import { readFile } from "node:fs/promises";
 import { MaceKenError } from "../base/error.ts";
 import { compileForBundler, ownPackage, runtimeModule } from "./compile-for-bundler.ts";
-import { inlineMap } from "./module/detect-format.ts";
+import { inlineMap } from "./text/inline-map.ts";
 
 interface BuildError {
   text: string;

@@ -122,7 +122,7 @@ const commonJs = "maceken/commonjs";
 
 let text: string | undefined;
 
-/** A new version of this file compiles anew. */
+/** A new version of this file compiles everything again. */
 function ownText(): string {
   return (text ??= createHash("sha1")
     .update(readFileSync(new URL(import.meta.url)))

@@ -3,7 +3,18 @@
  * function keeps its text and also gets steps. Every call decides which of the two runs. This happens before the write
  * barrier is added, which then sees ordinary functions. docs/internals/durable-await.md shows the result.
  */
-import { bare, forEachChild, isClass, isFunction, namesIn, type Node, suspends } from "../text/ast.ts";
+import {
+  bare,
+  forEachChild,
+  isClass,
+  isFunction,
+  keyName,
+  lengthOf,
+  namesIn,
+  type Node,
+  suspends,
+  type TextRange,
+} from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { contentHash } from "../text/content-hash.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
@@ -37,9 +48,7 @@ export interface AsyncOutput {
   readonly mappings: DecodedMappings;
 }
 
-interface Edit {
-  readonly start: number;
-  readonly end: number;
+interface Edit extends TextRange {
   readonly pieces: readonly OutputPiece[];
 }
 
@@ -67,13 +76,7 @@ export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
   return { code: text.toString(), mappings: text.mappings };
 }
 
-const statementLists: ReadonlySet<string> = new Set([
-  "Program",
-  "BlockStatement",
-  "FunctionBody",
-  "StaticBlock",
-  "SwitchCase",
-]);
+const statementLists: ReadonlySet<string> = new Set(["Program", "BlockStatement", "StaticBlock", "SwitchCase"]);
 
 /** The definitions for all durable functions of one class or of one call of `durable`. */
 interface Definitions {
@@ -82,6 +85,16 @@ interface Definitions {
   readonly calls: string[];
   readonly titles: Set<string>;
   usesSuper: boolean;
+}
+
+function noDefinitions(titles = new Set<string>()): Definitions {
+  return { variables: [], steps: [], calls: [], titles, usesSuper: false };
+}
+
+/** Where variables can be declared for a class: before the statement that has it, or around the body of an arrow. */
+interface DeclarationPlace {
+  readonly node: Node;
+  readonly how: "var" | "let" | "arrow";
 }
 
 class AsyncModule {
@@ -101,26 +114,25 @@ class AsyncModule {
     this.#changing = changingNames(input.program);
   }
 
-  /** `place`: where to declare the variables that a class found here needs. */
-  visit(node: Node, place: Edit | undefined): void {
+  visit(node: Node, place: DeclarationPlace | undefined): void {
     if (isClass(node)) this.#class(node, place);
     else if (node.type === "CallExpression" && isCallOf("durable", node, this.#durable)) this.#durableCall(node);
     if (statementLists.has(node.type)) {
-      const isProgram = node.type === "Program";
+      const how = node.type === "Program" ? "var" : "let";
       for (const statement of (node["consequent"] ?? node["body"]) as Node[])
-        this.visit(statement, { start: statement.start, end: statement.start, pieces: [isProgram ? "var " : "let "] });
+        this.visit(statement, { node: statement, how });
       return;
     }
     if (node.type === "ArrowFunctionExpression" && node["expression"] === true) {
       const body: Node = node["body"];
       for (const parameter of node["params"] as Node[]) this.visit(parameter, undefined);
-      return this.visit(body, { start: body.start, end: body.end, pieces: ["arrow"] });
+      return this.visit(body, { node: body, how: "arrow" });
     }
     const inner = isFunction(node) ? undefined : place;
     forEachChild(node, (child) => this.visit(child, inner));
   }
 
-  #class(node: Node, place: Edit | undefined): void {
+  #class(node: Node, place: DeclarationPlace | undefined): void {
     const methods = (node["body"].body as Node[]).filter(
       (member) =>
         member.type === "MethodDefinition" &&
@@ -128,15 +140,14 @@ class AsyncModule {
         member["static"] !== true &&
         isDurable(member["value"]),
     );
-    if (node["superClass"]?.type === "Identifier" && this.#services.has(node["superClass"].name) && node["id"] !== null)
-      this.#services.add(node["id"].name);
     const isService = node["superClass"]?.type === "Identifier" && this.#services.has(node["superClass"].name);
+    if (isService && node["id"] !== null) this.#services.add(node["id"].name);
     if (isService)
       for (const member of node["body"].body as Node[])
         if (member.type === "MethodDefinition" && member["static"] !== true && !isDurable(member["value"]))
           this.#demandNoWaitInside(member["value"]);
     if (methods.length === 0 || place === undefined) return;
-    const definitions: Definitions = { variables: [], steps: [], calls: [], titles: new Set(), usesSuper: false };
+    const definitions = noDefinitions();
     for (const method of methods) this.#method(method, definitions, isService);
     if (definitions.variables.length === 0) return;
     const home = definitions.usesSuper ? "__proto__:Object.getPrototypeOf(this.prototype)," : "";
@@ -169,9 +180,9 @@ class AsyncModule {
    * Declares the variables in the nearest list of statements, so that a class that is evaluated twice gets separate
    * functions each time.
    */
-  #declare({ start, end, pieces }: Edit, variables: readonly string[]): void {
+  #declare({ node: { start, end }, how }: DeclarationPlace, variables: readonly string[]): void {
     const list = variables.join(",");
-    if (pieces[0] !== "arrow") return void this.edits.push({ start, end, pieces: [`${pieces[0] as string}${list};`] });
+    if (how !== "arrow") return void this.edits.push({ start, end: start, pieces: [`${how} ${list};`] });
     this.edits.push({ start, end: start, pieces: [`{let ${list};return (`] }, { start: end, end, pieces: [")}"] });
   }
 
@@ -179,20 +190,11 @@ class AsyncModule {
     const { code } = this.#input;
     const key: Node = method["key"];
     const fn: Node = method["value"];
-    const name =
-      method["computed"] === true
-        ? `[${code.slice(key.start, key.end)}]`
-        : key.type === "PrivateIdentifier"
-          ? `#${key["name"]}`
-          : String(key["name"] ?? key["value"]);
+    const name = method["computed"] === true ? `[${code.slice(key.start, key.end)}]` : keyName(key);
     const start = this.#compile(fn, name, definitions, "this", isService);
     const named = method["computed"] === true ? code.lastIndexOf("[", key.start) : key.start;
     const parameters = afterParameters(code, fn);
-    const counted = (fn["params"] as Node[]).findIndex(
-      ({ type }) => type === "AssignmentPattern" || type === "RestElement",
-    );
-    const length = counted < 0 ? fn["params"].length : counted;
-    const names = Array.from({ length }, (_, index) => `${this.#prefix}a${index}`);
+    const names = Array.from({ length: lengthOf(fn["params"]) }, (_, index) => `${this.#prefix}a${index}`);
     this.edits.push(
       { start: method.start, end: named, pieces: [] },
       {
@@ -213,7 +215,7 @@ class AsyncModule {
     const fn = given === undefined ? undefined : bare(given);
     if (fn === undefined || !isDurable(fn))
       throw new Refusal(node.start, "`durable(…)` needs an async function that is written between its parentheses");
-    const definitions: Definitions = { variables: [], steps: [], calls: [], titles: new Set(), usesSuper: false };
+    const definitions = noDefinitions();
     const start = this.#compile(
       fn,
       fn["id"]?.name ?? `durable${++this.#frames}`,
@@ -242,10 +244,10 @@ class AsyncModule {
     name: string,
     definitions: Definitions,
     owner: string,
-    isDemanded: boolean,
+    mustBeDurable: boolean,
   ): (self: string, args: string) => string {
     const { code, lineOf } = this.#input;
-    const own: Definitions = { variables: [], steps: [], calls: [], titles: definitions.titles, usesSuper: false };
+    const own = noDefinitions(definitions.titles);
     try {
       const frames = this.#unit(fn, name, own, owner).compileInner(fn).frames;
       definitions.variables.push(...own.variables);
@@ -254,8 +256,9 @@ class AsyncModule {
       definitions.usesSuper ||= code.slice(fn.start, fn.end).includes("super");
       return (self, args) => `return ${runtime}.s(${frames},${self},${args})`;
     } catch (error) {
-      if (!(error instanceof Refusal) || isDemanded) throw error;
-      return () => `${runtime}.x(${JSON.stringify(`${name}, line ${lineOf(error.offset)}: ${error.told(lineOf)}`)})`;
+      if (!(error instanceof Refusal) || mustBeDurable) throw error;
+      return () =>
+        `${runtime}.x(${JSON.stringify(`${name}, line ${lineOf(error.offset)}: ${error.describe(lineOf)}`)})`;
     }
   }
 

@@ -15,6 +15,17 @@ export const runtime = "__macekenBarrier.d";
 const frameFields: ReadonlySet<string> = new Set(["$at", "$result", "$awaits", "$this", "__proto__"]);
 
 export class AsyncNames {
+  readonly frame: string;
+  /** The result of the await at which the step continues; at the start of a call, the arguments. */
+  readonly value: string;
+  readonly failed: string;
+  /** The number of the place where the step continues. */
+  readonly next: string;
+  readonly loop: string;
+  readonly handler: string;
+  readonly caught: string;
+  readonly result: string;
+  readonly args: string;
   readonly #text: string;
   readonly #prefix: string;
   readonly #taken: Set<string>;
@@ -23,47 +34,18 @@ export class AsyncNames {
 
   /** `free`: names from outside that the function uses. */
   constructor(text: string, prefix: string, free: ReadonlySet<string>) {
+    this.frame = `${prefix}f`;
+    this.value = `${prefix}v`;
+    this.failed = `${prefix}x`;
+    this.next = `${prefix}p`;
+    this.loop = `${prefix}l`;
+    this.handler = `${prefix}h`;
+    this.caught = `${prefix}c`;
+    this.result = `${prefix}r`;
+    this.args = `${prefix}a`;
     this.#text = text;
     this.#prefix = prefix;
     this.#taken = new Set([...free, ...frameFields, "arguments"]);
-  }
-
-  get frame(): string {
-    return `${this.#prefix}f`;
-  }
-
-  /** The result of the await at which the step continues; at the start of a call, the arguments. */
-  get value(): string {
-    return `${this.#prefix}v`;
-  }
-
-  get failed(): string {
-    return `${this.#prefix}x`;
-  }
-
-  /** The number of the place where the step continues. */
-  get next(): string {
-    return `${this.#prefix}p`;
-  }
-
-  get loop(): string {
-    return `${this.#prefix}l`;
-  }
-
-  get handler(): string {
-    return `${this.#prefix}h`;
-  }
-
-  get caught(): string {
-    return `${this.#prefix}c`;
-  }
-
-  get result(): string {
-    return `${this.#prefix}r`;
-  }
-
-  get args(): string {
-    return `${this.#prefix}a`;
   }
 
   temporary(): string {

@@ -20,14 +20,14 @@ export class Storage {
 
   constructor(variables: Variables) {
     this.variables = variables;
-    for (const variable of variables.all) this.#demandShareable(variable);
+    for (const variable of variables.all) this.#makeShareable(variable);
   }
 
   /**
    * If a variable changes and an inner async function uses it, it must be in an object that both functions can reach.
    * So its scope cannot stay whole.
    */
-  #demandShareable(variable: Variable): void {
+  #makeShareable(variable: Variable): void {
     const { scope } = variable;
     if (variable.isConstant || this.isRemade(variable) || this.isInStep(variable)) return;
     const user = variable.uses.find(({ inside }) => this.#isInAsync(inside, scope.owner));
@@ -81,7 +81,7 @@ export class Storage {
   }
 
   /** Whether the step may enter the scope several times, because the scope is in a loop that is cut at its awaits. */
-  isPerTurn({ node, owner }: Scope): boolean {
+  isPerIteration({ node, owner }: Scope): boolean {
     for (let at: Node | undefined = node; at !== undefined && at !== owner; at = this.variables.parents.get(at))
       if (isLoop(at) && this.isBroken(at)) return true;
     return false;
@@ -104,7 +104,7 @@ export class Storage {
     const { scope, declaration } = variable;
     const inner = variable.uses.filter(({ inside }) => inside !== scope.owner);
     if (inner.length === 0) return false;
-    if (!variable.isConstant || this.isPerTurn(scope)) return true;
+    if (!variable.isConstant || this.isPerIteration(scope)) return true;
     let end = declaration.end;
     for (
       let at: Node | undefined = declaration;

@@ -6,7 +6,7 @@
  */
 import { bare, chainNext, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
-import type { Piece, Slot } from "./step-text.ts";
+import type { Label, Piece, Slot } from "./step-text.ts";
 import { type StepWriter, use } from "./step-writer.ts";
 import { isSteady, render } from "./untouched-text.ts";
 
@@ -36,14 +36,11 @@ export function lower(writer: StepWriter, node: Node): Piece[] {
       return chain(writer, node);
     case "CallExpression":
     case "NewExpression":
-      return [...call(writer, node)];
+      return withOperands(writer, node, [...receiver(writer, node["callee"]), ...(node["arguments"] as Node[])]);
     case "TaggedTemplateExpression":
       return withOperands(writer, node, [...receiver(writer, node["tag"]), ...(node["quasi"].expressions as Node[])]);
     case "MemberExpression":
-      return withOperands(writer, node, [
-        node["object"],
-        ...(node["computed"] === true ? [node["property"] as Node] : []),
-      ]);
+      return withOperands(writer, node, operandsOfMember(node));
     case "BinaryExpression":
       return withOperands(
         writer,
@@ -83,33 +80,41 @@ export function lower(writer: StepWriter, node: Node): Piece[] {
   }
 }
 
-type Holder = "list" | "text" | "object";
+/** What the operands are put into. That decides what must be done with each before the next is evaluated. */
+type Container = "list" | "text" | "object";
 
 /**
  * The node's text, with `operands` cut at their awaits. They are listed in the order in which the node evaluates them.
  */
-function withOperands(writer: StepWriter, node: Node, operands: readonly Node[], holder: Holder = "list"): Piece[] {
-  return render(writer, node, lowerAll(writer, operands, holder));
+function withOperands(
+  writer: StepWriter,
+  node: Node,
+  operands: readonly Node[],
+  container: Container = "list",
+): Piece[] {
+  return render(writer, node, lowerAll(writer, operands, container));
 }
 
-function lowerAll(writer: StepWriter, operands: readonly Node[], holder: Holder = "list"): Map<Node, Piece[]> {
+function lowerAll(writer: StepWriter, operands: readonly Node[], container: Container = "list"): Map<Node, Piece[]> {
   const { waits } = writer.unit.storage.variables;
   const texts = new Map<Node, Piece[]>();
   const last = operands.findLastIndex((operand) => waits.has(operand));
   operands.forEach((operand, index) => {
     if (index > last || (index < last && isSteady(writer, operand))) return;
     const text = lower(writer, operand);
-    texts.set(operand, index === last ? text : hold(writer, operand, text, holder));
+    texts.set(operand, index === last ? text : keepOperand(writer, operand, text, container));
   });
   return texts;
 }
 
 /** Evaluates an operand now and keeps its value. */
-function hold(writer: StepWriter, node: Node, text: readonly Piece[], holder: Holder): Piece[] {
+function keepOperand(writer: StepWriter, node: Node, text: readonly Piece[], container: Container): Piece[] {
   if (node.type === "SpreadElement")
-    return ["...", keep(writer, node, holder === "object" ? ["{", ...text, "}"] : ["[", ...text, "]"], holder)];
+    return ["...", keep(writer, node, container === "object" ? ["{", ...text, "}"] : ["[", ...text, "]"], container)];
   // A template converts each value to a string before it evaluates the next one.
-  return [keep(writer, node, holder === "text" ? ["`${", ...text, "}`"] : text, holder === "text" ? "text" : "value")];
+  return [
+    keep(writer, node, container === "text" ? ["`${", ...text, "}`"] : text, container === "text" ? "text" : "value"),
+  ];
 }
 
 /** Keeps the value of `text`, which is made from `node`. */
@@ -127,9 +132,7 @@ function receiver(writer: StepWriter, callee: Node): Node[] {
   const inner = bare(callee);
   if (inner.type === "Identifier" || inner.type === "Super") return [];
   if (inner.type !== "MemberExpression") return [callee];
-  const object: Node = inner["object"];
-  const key: Node[] = inner["computed"] === true ? [inner["property"]] : [];
-  return isConstantPath(writer, object) ? key : [object, ...key];
+  return operandsOfMember(inner).slice(isConstantPath(writer, inner["object"]) ? 1 : 0);
 }
 
 /**
@@ -147,25 +150,25 @@ function isConstantPath(writer: StepWriter, node: Node): boolean {
   );
 }
 
-function call(writer: StepWriter, node: Node): Piece[] {
-  return withOperands(writer, node, [...receiver(writer, node["callee"]), ...(node["arguments"] as Node[])]);
-}
-
 function unary(writer: StepWriter, node: Node): Piece[] {
   const argument = bare(node["argument"]);
   if (node["operator"] === "delete" && argument.type === "ChainExpression")
     throw new Refusal(node.start, "`await` is not supported in `delete` with `?.`");
-  if (argument.type !== "MemberExpression") return withOperands(writer, node, [node["argument"]]);
-  return withOperands(writer, node, [
-    argument["object"],
-    ...(argument["computed"] === true ? [argument["property"] as Node] : []),
-  ]);
+  return withOperands(
+    writer,
+    node,
+    argument.type === "MemberExpression" ? operandsOfMember(argument) : [node["argument"]],
+  );
+}
+
+function operandsOfMember({ object, property, computed }: Node): Node[] {
+  return computed === true ? [object, property] : [object];
 }
 
 /** Writes the code that `then` adds so that it only runs if `test` is true. */
 function when(writer: StepWriter, test: readonly Piece[], then: () => void): void {
   const end = writer.label();
-  writer.add("branch", ["!(", ...test, ")"], { to: end });
+  writer.jumpUnless(test, end);
   then();
   writer.place(end);
 }
@@ -188,7 +191,7 @@ function conditional(writer: StepWriter, node: Node): Piece[] {
   const slot = writer.temporary(node, "value");
   const otherwise = writer.label();
   const end = writer.label();
-  writer.add("branch", ["!(", ...lower(writer, node["test"]), ")"], { to: otherwise });
+  writer.jumpUnless(lower(writer, node["test"]), otherwise);
   writer.set(slot, lower(writer, node["consequent"]));
   writer.jump(end);
   writer.place(otherwise);
@@ -206,10 +209,7 @@ function assignment(writer: StepWriter, node: Node): Piece[] {
     return ["(", ...render(writer, left), "=", ...lower(writer, node["right"]), ")"];
   }
   // Evaluate object and key first, then read the old value, then evaluate the right side.
-  const parts =
-    left.type === "Identifier"
-      ? []
-      : [left["object"] as Node, ...(left["computed"] === true ? [left["property"] as Node] : [])];
+  const parts = left.type === "Identifier" ? [] : operandsOfMember(left);
   const texts = new Map<Node, Piece[]>();
   const waitsLater = waits.has(node["right"]);
   const last = parts.findLastIndex((part) => waits.has(part));
@@ -262,21 +262,17 @@ function chain(writer: StepWriter, node: Node): Piece[] {
       continue;
     }
     const key = link["computed"] === true ? lower(writer, link["property"]) : undefined;
-    const held = key === undefined || next?.type !== "CallExpression" ? key : [keep(writer, link["property"], key)];
+    const keptKey = key === undefined || next?.type !== "CallExpression" ? key : [keep(writer, link["property"], key)];
     const member: Piece[] =
-      held === undefined ? [".", { start: link["property"].start, end: link["property"].end }] : ["[", ...held, "]"];
+      keptKey === undefined
+        ? [".", { start: link["property"].start, end: link["property"].end }]
+        : ["[", ...keptKey, "]"];
     if (next?.type !== "CallExpression") {
       writer.set(value, [use(value), ...member]);
       continue;
     }
     // The method is read when it is called, after the arguments.
-    if (next["optional"] === true) {
-      const present = writer.label();
-      writer.add("branch", [use(value), ...member, "!=null"], { to: present });
-      writer.set(value, ["void 0"]);
-      writer.jump(end);
-      writer.place(present);
-    }
+    if (next["optional"] === true) leaveIfNone(writer, value, end, member);
     writer.set(value, [use(value), ...member, "(", ...list(writer, next["arguments"]), ")"]);
     i++;
   }
@@ -294,9 +290,10 @@ function list(writer: StepWriter, nodes: readonly Node[]): Piece[] {
   return nodes.flatMap((node, index) => [...(index === 0 ? [] : [","]), ...(texts.get(node) ?? render(writer, node))]);
 }
 
-function leaveIfNone(writer: StepWriter, value: Slot, end: Parameters<StepWriter["jump"]>[0]): void {
+/** Ends the chain with undefined if `value`, or its `member`, is null or undefined. */
+function leaveIfNone(writer: StepWriter, value: Slot, end: Label, member: readonly Piece[] = []): void {
   const present = writer.label();
-  writer.add("branch", [use(value), "!=null"], { to: present });
+  writer.add("branch", [use(value), ...member, "!=null"], { to: present });
   writer.set(value, ["void 0"]);
   writer.jump(end);
   writer.place(present);

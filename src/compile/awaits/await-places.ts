@@ -4,7 +4,7 @@
  * frame hold. Positions, blanks and `if` do not count. Has no influence on the compiled steps.
  */
 import type { AwaitPlace } from "../../base/frame-class.ts";
-import { bare, forEachChild, isFunction, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isFunction, isLoop, type Node, someChild } from "../text/ast.ts";
 import { contentHash } from "../text/content-hash.ts";
 import { Scope, Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
@@ -147,11 +147,8 @@ export class AwaitPlaces {
   #isLeft(part: Node, statement: Node): boolean {
     const { variables } = this.#storage;
     const target = variables.targets.get(part);
-    let isLeft = target !== undefined && !variables.isWithin(target, statement);
-    forEachChild(part, (child) => {
-      isLeft ||= this.#isLeft(child, statement);
-    });
-    return isLeft;
+    const leaves = target !== undefined && !variables.isWithin(target, statement);
+    return leaves || someChild(part, (child) => this.#isLeft(child, statement));
   }
 
   #nameOf(node: Node): string {
@@ -223,10 +220,8 @@ export class AwaitPlaces {
         break;
       }
     }
-    // A `var` may have its value from the last turn of a loop.
-    return (
-      from <= node.start || (kind === "var" && blocks.some(({ node: { type } }) => /^(?:For|While|Do)/.test(type)))
-    );
+    // A `var` may have its value from the last iteration of a loop.
+    return from <= node.start || (kind === "var" && blocks.some((block) => isLoop(block.node)));
   }
 }
 

@@ -66,7 +66,8 @@ function assignPattern(writer: StepWriter, pattern: Node, value: readonly Piece[
     if (variable !== undefined) return assignVariable(writer, variable, value);
     return writer.code([{ start: pattern.start, end: pattern.end }, "=", ...value]);
   }
-  demandNoWait(writer, pattern);
+  if (writer.unit.storage.variables.waits.has(pattern))
+    throw new Refusal(pattern.start, "`await` is not supported inside a destructuring pattern");
   const targets = new Set(namesIn(pattern).map(({ start }) => start));
   const sets: Slot[] = [];
   const text = render(writer, pattern).map((piece) => {
@@ -78,11 +79,6 @@ function assignPattern(writer: StepWriter, pattern: Node, value: readonly Piece[
     return { ...piece, isTarget: true };
   });
   writer.add("code", ["(", ...text, "=", ...value, ");"], { sets });
-}
-
-function demandNoWait(writer: StepWriter, pattern: Node): void {
-  if (writer.unit.storage.variables.waits.has(pattern))
-    throw new Refusal(pattern.start, "`await` is not supported inside a destructuring pattern");
 }
 
 function lowerAll(writer: StepWriter, statements: readonly Node[]): void {
@@ -110,12 +106,7 @@ function lowerStatement(writer: StepWriter, node: Node): void {
       return ifStatement(writer, node);
     case "LabeledStatement": {
       const end = writer.label();
-      writer.jumps.set(node, {
-        onBreak: end,
-        onContinue: undefined,
-        depth: writer.finals.length,
-        continueDepth: writer.finals.length,
-      });
+      setJumps(writer, node, end);
       lowerStatement(writer, node["body"]);
       return writer.place(end);
     }
@@ -172,26 +163,26 @@ function declare(writer: StepWriter, node: Node): void {
 }
 
 function expressionStatement(writer: StepWriter, expression: Node): void {
-  let inner = expression;
-  while (inner.type === "ParenthesizedExpression") inner = inner["expression"];
+  const inner = bare(expression);
   if (inner.type === "AssignmentExpression" && inner["operator"] === "=" && inner["left"].type === "Identifier") {
     return assignPattern(writer, inner["left"], lower(writer, inner["right"]));
   }
   const text = lower(writer, expression);
   // The program does not use the value of this await.
   if (text.length === 1 && text[0] === writer.unit.names.value) return;
-  writer.code([...text]);
+  writer.code(text);
 }
 
-/** Jumps to `to` if `test` is false. */
-function unless(writer: StepWriter, test: readonly Piece[], to: Label): void {
-  writer.add("branch", ["!(", ...test, ")"], { to });
+/** Says where `break` and `continue` of the statement lead. */
+function setJumps(writer: StepWriter, node: Node, onBreak: Label, onContinue?: Label): void {
+  const depth = writer.finals.length;
+  writer.jumps.set(node, { onBreak, onContinue, depth, continueDepth: depth });
 }
 
 function ifStatement(writer: StepWriter, node: Node): void {
-  const { test, consequent, alternate } = node as unknown as { test: Node; consequent: Node; alternate: Node | null };
+  const { test, consequent, alternate } = node;
   const otherwise = writer.label();
-  unless(writer, lower(writer, test), otherwise);
+  writer.jumpUnless(lower(writer, test), otherwise);
   lowerStatement(writer, consequent);
   if (alternate === null) return writer.place(otherwise);
   const end = writer.label();
@@ -204,22 +195,17 @@ function ifStatement(writer: StepWriter, node: Node): void {
 function whileStatement(writer: StepWriter, node: Node): void {
   const isDo = node.type === "DoWhileStatement";
   const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
-  writer.jumps.set(node, {
-    onBreak: end,
-    onContinue: next,
-    depth: writer.finals.length,
-    continueDepth: writer.finals.length,
-  });
+  setJumps(writer, node, end, next);
   writer.place(begin);
   if (!isDo) {
     writer.place(next);
-    unless(writer, lower(writer, node["test"]), end);
+    writer.jumpUnless(lower(writer, node["test"]), end);
     lowerStatement(writer, node["body"]);
     writer.jump(next);
   } else {
     lowerStatement(writer, node["body"]);
     writer.place(next);
-    unless(writer, lower(writer, node["test"]), end);
+    writer.jumpUnless(lower(writer, node["test"]), end);
     writer.jump(begin);
   }
   writer.place(end);
@@ -235,21 +221,16 @@ function renew(writer: StepWriter, node: Node): void {
 }
 
 function forStatement(writer: StepWriter, node: Node): void {
-  const { init, test, update, body } = node as unknown as Record<"init" | "test" | "update" | "body", Node | null>;
+  const { init, test, update, body } = node;
   openScope(writer, node);
   if (init?.type === "VariableDeclaration") declare(writer, init);
-  else if (init !== null && init !== undefined) expressionStatement(writer, init);
+  else if (init !== null) expressionStatement(writer, init);
   const [begin, next, end] = [writer.label(), writer.label(), writer.label()];
-  writer.jumps.set(node, {
-    onBreak: end,
-    onContinue: next,
-    depth: writer.finals.length,
-    continueDepth: writer.finals.length,
-  });
+  setJumps(writer, node, end, next);
   renew(writer, node);
   writer.place(begin);
-  if (test !== null) unless(writer, lower(writer, test), end);
-  lowerStatement(writer, body!);
+  if (test !== null) writer.jumpUnless(lower(writer, test), end);
+  lowerStatement(writer, body);
   writer.place(next);
   renew(writer, node);
   if (update !== null) expressionStatement(writer, update);
@@ -262,12 +243,7 @@ function switchStatement(writer: StepWriter, node: Node): void {
   writer.set(value, lower(writer, node["discriminant"]));
   openScope(writer, node);
   const end = writer.label();
-  writer.jumps.set(node, {
-    onBreak: end,
-    onContinue: undefined,
-    depth: writer.finals.length,
-    continueDepth: writer.finals.length,
-  });
+  setJumps(writer, node, end);
   const cases = (node["cases"] as Node[]).map((each) => ({
     test: each["test"] as Node | null,
     body: each["consequent"] as Node[],
@@ -289,7 +265,7 @@ function switchStatement(writer: StepWriter, node: Node): void {
  * Compiles `body`, the inside of `node`, so that every way out of it leads to the code that follows. Errors arrive at
  * `onThrow`.
  */
-function guarded(writer: StepWriter, node: Node, onThrow: Label, body: () => void): Finally {
+function withFinally(writer: StepWriter, node: Node, onThrow: Label, body: () => void): Finally {
   const [how, value] = [writer.temporary(node, "way"), writer.temporary(node, "value")];
   const way: Finally = { entry: writer.label(), how, value, exits: [] };
   const outer = writer.handler;
@@ -320,14 +296,10 @@ function passOn(writer: StepWriter, { how, value, exits }: Finally): void {
 }
 
 function tryStatement(writer: StepWriter, node: Node): void {
-  const { block, handler, finalizer } = node as unknown as {
-    block: Node;
-    handler: Node | null;
-    finalizer: Node | null;
-  };
-  if (finalizer === null) return tryCatch(writer, block, handler!);
+  const { block, handler, finalizer } = node;
+  if (finalizer === null) return tryCatch(writer, block, handler);
   const onThrow = writer.label();
-  const way = guarded(writer, node, onThrow, () =>
+  const way = withFinally(writer, node, onThrow, () =>
     handler === null ? lowerStatement(writer, block) : tryCatch(writer, block, handler),
   );
   writer.set(way.how, ["0"]);
@@ -355,7 +327,7 @@ function tryCatch(writer: StepWriter, block: Node, clause: Node): void {
   writer.place(onThrow);
   const { caught, frame } = writer.unit.names;
   writer.code([`${caught}=${runtime}.e(${frame},${++writer.catches},${caught})`]);
-  const { param, body } = clause as unknown as { param: Node | null; body: Node };
+  const { param, body } = clause;
   if (writer.unit.storage.variables.waits.has(clause)) {
     openScope(writer, clause);
     if (param !== null) assignPattern(writer, param, [caught]);
@@ -385,8 +357,8 @@ function iteration(writer: StepWriter, node: Node): void {
   else writer.code([`${result}=`, use(iterator), ".next();"]);
   writer.add("branch", [...got, ".done"], { to: end });
   const depth = writer.finals.length;
-  const way = guarded(writer, node, onThrow, () => {
-    // `continue` stays inside the loop's guarded part; `break` leaves it.
+  const way = withFinally(writer, node, onThrow, () => {
+    // `continue` stays inside this part; `break` leaves it and closes the iterator.
     writer.jumps.set(node, { onBreak: end, onContinue: next, depth, continueDepth: depth + 1 });
     openScope(writer, node);
     const head: Node = node["left"];
@@ -397,7 +369,7 @@ function iteration(writer: StepWriter, node: Node): void {
   receive(writer, way, onThrow);
   const close: Piece[] = [`${runtime}.c(`, use(iterator), ",", use(way.how), "===1)"];
   if (waits) inBlock(writer, () => waitForEnd(writer, way, close, node));
-  else writer.code([...close]);
+  else writer.code(close);
   passOn(writer, way);
   writer.place(end);
 }

@@ -115,16 +115,16 @@ export class Flow {
     const { instructions } = this;
     const captured = bitsOf(slots.filter((slot) => slot.isCaptured));
     // For each instruction, the slots that the frame may hold when control arrives there.
-    const holds: bigint[] = instructions.map(() => 0n);
-    holds[0] = captured;
+    const inFrame: bigint[] = instructions.map(() => 0n);
+    inFrame[0] = captured;
     for (let changed = true; changed; ) {
       changed = false;
       for (const at of this.reached) {
         const spared = spare.get(instructions[at]!);
-        const after = spared === undefined ? holds[at]! : this.#after(at, before) | bitsOf(spared);
+        const after = spared === undefined ? inFrame[at]! : this.#after(at, before) | bitsOf(spared);
         for (const { to } of this.#ways[at]!) {
-          if ((holds[to]! | after) === holds[to]) continue;
-          holds[to]! |= after;
+          if ((inFrame[to]! | after) === inFrame[to]) continue;
+          inFrame[to]! |= after;
           changed = true;
         }
       }
@@ -134,7 +134,7 @@ export class Flow {
       const spared = spare.get(instructions[at]!);
       if (spared === undefined) continue;
       const live = this.#after(at, before);
-      const stale = holds[at]! & ~live & ~bitsOf(spared);
+      const stale = inFrame[at]! & ~live & ~bitsOf(spared);
       facts.set(instructions[at]!, {
         live: new Set(slots.filter((slot) => has(live, slot))),
         spare: spared,

@@ -102,7 +102,7 @@ class StepPrinter {
   #variables(): string {
     const { names } = this.#writer.unit;
     const own = this.#writer.slots
-      .filter((slot) => slot.remake === undefined || slot.isPerTurn)
+      .filter((slot) => slot.remake === undefined || slot.isPerIteration)
       .map((slot) => (this.#fields.includes(slot) ? `${slot.name}=${names.frame}.${slot.name}` : slot.name));
     return `var ${[...own, `${names.next}=${names.frame}.$at`, `${names.handler}=0`, names.caught, names.result].join(",")};`;
   }
@@ -189,7 +189,7 @@ class StepPrinter {
     this.#out.push(`\ncase ${number}:`);
     if (this.#usesHandlers) this.#out.push(this.#handlerText(instruction.handler));
     for (const slot of live) {
-      if (slot.remake === undefined || !slot.isPerTurn) continue;
+      if (slot.remake === undefined || !slot.isPerIteration) continue;
       const bound = this.#boundBy(slot.remake);
       this.#out.push(
         `{const ${[...bound].map(([each, name]) => `${name}=${each.name}`).join(",") || `${names.args}$=0`};${slot.name}=`,
@@ -208,7 +208,7 @@ class StepPrinter {
   #boundBy(text: readonly Piece[]): Map<Slot, string> {
     const bound = new Map<Slot, string>();
     for (const piece of text)
-      if (typeof piece === "object" && "slot" in piece && piece.isInner && piece.slot.isPerTurn)
+      if (typeof piece === "object" && "slot" in piece && piece.isInner && piece.slot.isPerIteration)
         bound.set(piece.slot, `${this.#writer.unit.names.args}${piece.slot.index}`);
     return bound;
   }

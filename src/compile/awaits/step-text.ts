@@ -12,7 +12,7 @@ export interface Temporary {
 }
 
 /** A variable of a step. While the function waits, the frame keeps it if it is needed afterwards. */
-export class Slot {
+export interface Slot {
   /** Its name in the step's text, and the name of its field in the frame. */
   readonly name: string;
   readonly content: Variable | Scope | Temporary;
@@ -20,7 +20,7 @@ export class Slot {
    * Created again in each iteration of a loop that the step goes through: functions must capture its value, not the
    * variable.
    */
-  readonly isPerTurn: boolean;
+  readonly isPerIteration: boolean;
   /** Set by the frame's constructor and never written after that. */
   readonly isCaptured: boolean;
   /**
@@ -28,28 +28,12 @@ export class Slot {
    * needs.
    */
   remake: readonly Piece[] | undefined;
-  index = 0;
-
-  constructor(
-    name: string,
-    content: Slot["content"],
-    options: { readonly isPerTurn?: boolean; readonly isCaptured?: boolean } = {},
-  ) {
-    this.name = name;
-    this.content = content;
-    this.isPerTurn = options.isPerTurn ?? false;
-    this.isCaptured = options.isCaptured ?? false;
-  }
+  readonly index: number;
 }
 
-export class Label {
+export interface Label {
   /** The handler that catches errors after this label. */
   readonly handler: Label | undefined;
-  number = -1;
-
-  constructor(handler: Label | undefined) {
-    this.handler = handler;
-  }
 }
 
 export interface SlotUse {

@@ -9,7 +9,7 @@ import type { Scope, Variable } from "../text/scopes.ts";
 import type { AsyncNames } from "./async-names.ts";
 import type { Storage } from "./async-storage.ts";
 import type { AwaitPlaces } from "./await-places.ts";
-import { type Instruction, Label, type Piece, Slot } from "./step-text.ts";
+import type { Instruction, Label, Piece, Slot } from "./step-text.ts";
 
 /** The data that an outermost async function shares with all functions inside it. */
 export interface AsyncUnit {
@@ -87,24 +87,19 @@ export class StepWriter {
     this.unit = unit;
     this.node = node;
     this.#renderRemade = (body) => renderRemade(this, body);
-    for (const key of captured)
-      this.captured.set(
-        key,
-        this.#addSlot("scope" in key ? unit.names.forVariable(key) : unit.names.forScope(), key, { isCaptured: true }),
-      );
+    for (const key of captured) this.captured.set(key, this.#addSlot(this.#nameFor(key), key, { isCaptured: true }));
   }
 
   // ---- slots
 
-  #addSlot(
-    name: string,
-    content: Slot["content"],
-    options?: { readonly isPerTurn?: boolean; readonly isCaptured?: boolean },
-  ): Slot {
-    const slot = new Slot(name, content, options);
-    slot.index = this.slots.length;
+  #addSlot(name: string, content: Slot["content"], { isPerIteration = false, isCaptured = false } = {}): Slot {
+    const slot: Slot = { name, content, index: this.slots.length, isPerIteration, isCaptured, remake: undefined };
     this.slots.push(slot);
     return slot;
+  }
+
+  #nameFor(key: Variable | Scope): string {
+    return "scope" in key ? this.unit.names.forVariable(key) : this.unit.names.forScope();
   }
 
   /** A slot for a value that belongs to an expression or statement which waits. */
@@ -127,26 +122,20 @@ export class StepWriter {
     return [slot(this.#capturedSlot(variable))];
   }
 
-  #ownSlot(variable: Variable): Slot {
-    let slot = this.#own.get(variable);
+  #ownSlot(key: Variable | Scope): Slot {
+    let slot = this.#own.get(key);
     if (slot === undefined) {
-      slot = this.#addSlot(this.unit.names.forVariable(variable), variable, {
-        isPerTurn: this.unit.storage.isPerTurn(variable.scope),
-      });
-      this.#own.set(variable, slot);
+      const scope = "scope" in key ? key.scope : key;
+      const isPerIteration = scope.owner === this.node && this.unit.storage.isPerIteration(scope);
+      slot = this.#addSlot(this.#nameFor(key), key, { isPerIteration });
+      this.#own.set(key, slot);
     }
     return slot;
   }
 
   /** The slot of the object that holds those variables of a scope that inner functions share. */
   scopeSlot(scope: Scope): Slot {
-    if (scope.owner !== this.node) return this.#capturedSlot(scope);
-    let slot = this.#own.get(scope);
-    if (slot === undefined) {
-      slot = this.#addSlot(this.unit.names.forScope(), scope, { isPerTurn: this.unit.storage.isPerTurn(scope) });
-      this.#own.set(scope, slot);
-    }
-    return slot;
+    return scope.owner === this.node ? this.#ownSlot(scope) : this.#capturedSlot(scope);
   }
 
   #capturedSlot(key: Variable | Scope): Slot {
@@ -160,11 +149,8 @@ export class StepWriter {
    * of its loop.
    */
   #remadeSlot(variable: Variable): Slot {
-    let slot = this.#own.get(variable);
-    if (slot === undefined) {
-      const isPerTurn = variable.scope.owner === this.node && this.unit.storage.isPerTurn(variable.scope);
-      slot = this.#addSlot(this.unit.names.forVariable(variable), variable, { isPerTurn });
-      this.#own.set(variable, slot);
+    const slot = this.#ownSlot(variable);
+    if (slot.remake === undefined) {
       slot.remake = [];
       // These functions refer to each other's variables instead of capturing their values, because the other function
       // may not exist yet.
@@ -175,7 +161,7 @@ export class StepWriter {
           : piece,
       );
       this.#remaking.pop();
-      if (!isPerTurn) this.remade.push(slot);
+      if (!slot.isPerIteration) this.remade.push(slot);
     }
     return slot;
   }
@@ -186,7 +172,7 @@ export class StepWriter {
    */
   declareRemade(variable: Variable): void {
     const slot = this.#remadeSlot(variable);
-    if (slot.isPerTurn) this.set(slot, slot.remake!);
+    if (slot.isPerIteration) this.set(slot, slot.remake!);
   }
 
   // ---- instructions
@@ -194,12 +180,7 @@ export class StepWriter {
   add(
     kind: Instruction["kind"],
     text: readonly Piece[],
-    more: {
-      readonly sets?: readonly Slot[];
-      readonly to?: Label;
-      readonly awaits?: Node;
-      readonly isClosing?: boolean;
-    } = {},
+    more: Partial<Pick<Instruction, "sets" | "to" | "awaits" | "isClosing">> = {},
   ): void {
     this.instructions.push({
       kind,
@@ -218,11 +199,11 @@ export class StepWriter {
   }
 
   set(slot: Slot, value: readonly Piece[]): void {
-    this.add("code", [{ slot, isInner: false, at: undefined, isTarget: true }, "=", ...value], { sets: [slot] });
+    this.add("code", [target(slot), "=", ...value], { sets: [slot] });
   }
 
-  label(handler = this.handler): Label {
-    return new Label(handler);
+  label(): Label {
+    return { handler: this.handler };
   }
 
   place(label: Label): void {
@@ -232,6 +213,10 @@ export class StepWriter {
 
   jump(to: Label): void {
     this.add("jump", [], { to });
+  }
+
+  jumpUnless(test: readonly Piece[], to: Label): void {
+    this.add("branch", ["!(", ...test, ")"], { to });
   }
 
   /**

@@ -3,7 +3,7 @@
  * for names of variables that are now kept elsewhere, jumps to places that are now part of the step, inner async
  * functions, and `Promise`.
  */
-import { bare, forEachChild, isFunction, namesIn, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isFunction, namesIn, type Node, type TextRange } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { Scope } from "../text/scopes.ts";
 import { runtime } from "./async-names.ts";
@@ -11,9 +11,7 @@ import { isDurable } from "./async-storage.ts";
 import type { Piece } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
 
-interface Replacement {
-  readonly start: number;
-  readonly end: number;
+interface Replacement extends TextRange {
   readonly text: readonly Piece[];
 }
 

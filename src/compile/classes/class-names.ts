@@ -1,7 +1,7 @@
 /**
  * Chooses the names under which a module's classes are registered: those that the source gives them, whatever compiler
  * the module went through. Compilers for older targets put classes into variables with names of their own, such as
- * `_a`, and count these anew in each build.
+ * `_a`, and count these again in each build.
  *
  * A class has its own name, or that of the variable or property that it is evidently made for. The second `Foo` in the
  * text is `Foo~2`. Others are called after what is around them, such as `mix.anonymous` in a function `mix`. If there
@@ -51,7 +51,7 @@ export function classNamesOf(program: Node, code: string, classPath: string): Re
 
 function findClasses(program: Node): readonly FoundClass[] {
   const found: FoundClass[] = [];
-  const holders = new Map<Node, string>();
+  const givenNames = new Map<Node, string>();
   const formers = new Map<Node, string>();
   const visit = (node: Node, place: string | undefined): void => {
     if (node["declare"] === true) return;
@@ -60,7 +60,7 @@ function findClasses(program: Node): readonly FoundClass[] {
       const own: string | undefined = node["id"]?.name;
       found.push({
         definition: node,
-        written: own ?? holders.get(node),
+        written: own ?? givenNames.get(node),
         place,
         former: own ?? formers.get(node),
       });
@@ -71,7 +71,8 @@ function findClasses(program: Node): readonly FoundClass[] {
         if (definition !== undefined && withoutType(value!) === definition) formers.set(definition, name);
         if (!isTemporary(node, name)) {
           // The innermost name counts, but not the `value` in the description of a property.
-          if (definition !== undefined && !(name === "value" && holders.has(definition))) holders.set(definition, name);
+          if (definition !== undefined && !(name === "value" && givenNames.has(definition)))
+            givenNames.set(definition, name);
           if (/^[a-z_$][\w$]*$/i.test(name)) inner = name;
         }
       }

@@ -4,20 +4,24 @@
  * block at the start runs before static fields. It does not affect the class's name and length, or how names are
  * inferred.
  */
-import { bare, isFunction, type Node } from "../text/ast.ts";
-import type { EditsMark } from "../text/edits.ts";
-import type { FlatText } from "../text/flat-text.ts";
-import { freeNames, localNames } from "../text/scopes.ts";
+import { bare, isFunction, keyName, type Node, privateMembers, type TextRange } from "../text/ast.ts";
+import { FlatText } from "../text/flat-text.ts";
+import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import type { ModuleState } from "../writes/module-state.ts";
-import { bareVariables, constructorOf, type FieldStatement } from "./constructor-fields.ts";
-import type { ConstructorWrites } from "./constructor-writes.ts";
-import type { LoweredModule } from "./lowered-module.ts";
-import type { SideTable, SideTables } from "./side-tables.ts";
+import { type ClassName, classNamesOf } from "./class-names.ts";
+import { skipWhileReviving } from "./class-revival.ts";
+import { firstStatements } from "./constructor-fields.ts";
+import { constantsOf, constructorWrites, type ConstructorWrites, noConstructorWrites } from "./constructor-writes.ts";
+import { LoweredModule } from "./lowered-module.ts";
+import type { ModuleOwner } from "./module-scope.ts";
+import { type PersistentField, persistentFields } from "./persistent-fields.ts";
+import { type ClassNote, noteOf } from "./restore-names.ts";
+import { type SideTable, SideTables } from "./side-tables.ts";
 import { isUniform } from "./uniform-values.ts";
-import { mentionsSuper, type VolatileField } from "./volatile-fields.ts";
+import { mentionsSuper, misplaced, type VolatileField, volatileFields } from "./volatile-fields.ts";
 
 /** What the heap learns about a class. */
-export interface ClassContents {
+interface ClassContents {
   readonly definition: Node;
   readonly volatiles: readonly VolatileField[];
   readonly fields: readonly PersistentField[];
@@ -25,40 +29,116 @@ export interface ClassContents {
   readonly writes: ConstructorWrites;
 }
 
-/** The text of the third argument of `r`, or undefined if the heap needs no further information about the class. */
-export function classInfo(
-  state: ModuleState,
-  { definition, volatiles, fields, tables, writes }: ClassContents,
-  flatText: FlatText,
-  since: EditsMark,
-  isLocal: boolean,
-): string | undefined {
-  const parts: string[] = [];
-  const members = privateMembers(definition);
-  const brand = members[0];
-  if (brand !== undefined) {
-    const fields = members
-      .filter((member) => member.type === "PropertyDefinition")
-      .map((member) => privateName(member))
-      .filter((name) => !volatiles.some(({ key }) => key === name));
-    const values = fields.map((name) => `o.${name}`).join(",");
-    const writes = fields.map((name, index) => `o.${name}=v[${index}]`).join(";");
-    const names = JSON.stringify(fields);
-    parts.push(
-      `privates:{names:${names},get(o){return [${values}]},set(o,v){${writes}},has:(o)=>${privateName(brand)} in o}`,
-    );
-    const methods = members.filter((member) => member["kind"] === "method").map((member) => privateName(member));
-    if (methods.length > 0)
-      parts.push(`methods:{${methods.map((name) => `${JSON.stringify(name)}:(o)=>o.${name}`).join(",")}}`);
+/** The module whose classes are registered. */
+export interface RegisteredModule {
+  readonly program: Node;
+  /** Classes are registered as `classPath#ClassName`. */
+  readonly classPath: string;
+  readonly comments: () => readonly TextRange[];
+  /** A library that is written for MaceKen counts as a part of the program. */
+  readonly owner: ModuleOwner;
+}
+
+/** Something in the module that does not have the effect that it seems to have. */
+export interface Warning {
+  readonly offset: number;
+  readonly message: string;
+}
+
+export class ClassRegistration {
+  readonly warnings: Warning[] = [];
+  readonly #state: ModuleState;
+  readonly #classPath: string;
+  readonly #volatile: MacekenImports;
+  readonly #module: LoweredModule;
+  readonly #flatText: FlatText;
+  /** The module's constants. Undefined for a library, whose constructors do not matter. */
+  readonly #constants: ReadonlyMap<string, Node> | undefined;
+  /** Calls of `volatile` that were handled already: they mark a field, or are known not to. */
+  readonly #judged = new Set<Node>();
+  #names: ReadonlyMap<Node, ClassName> | undefined;
+
+  constructor(state: ModuleState, { program, classPath, comments, owner }: RegisteredModule) {
+    this.#state = state;
+    this.#classPath = classPath;
+    this.#volatile = importsOf(program, "volatile");
+    this.#module = new LoweredModule(program, state.code);
+    this.#flatText = new FlatText(state.code, comments);
+    this.#constants = owner === "library" ? undefined : constantsOf(program);
   }
+
+  /** Call it for each call inside a function. Warns if it is a call of `volatile` that marks no field. */
+  noteCall(call: Node): void {
+    if (!this.#judged.has(call) && isCallOf("volatile", call, this.#volatile))
+      this.warnings.push({ offset: call.start, message: misplaced });
+  }
+
+  /** `isLocal`: a function makes the class. `addBarrier` must write the barrier into the class. */
+  register(definition: Node, isLocal: boolean, addBarrier: () => void): void {
+    const state = this.#state;
+    // Most modules have no classes.
+    this.#names ??= classNamesOf(state.functions[0]!.node, state.code, this.#classPath);
+    const names = this.#names.get(definition)!;
+    const note = noteOf(definition);
+    const block = state.edits.close(definition["body"].start + 1, "");
+    const staticText = privateMembers(definition).length > 0 ? skipWhileReviving(state, definition) : "";
+    const contents = this.#contentsOf(definition, names, note);
+    // The registration repeats the initialisers, with the barrier but without the tests that skip them.
+    const since = state.edits.mark();
+    addBarrier();
+    const repeat = (values: readonly Node[]): string[] => state.edits.render(values, since, this.#flatText.of(values));
+    const name = note.name ?? `${this.#classPath}#${names.name}`;
+    const parts = infoParts(state, contents, repeat, isLocal);
+    const info = withNote(parts, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
+    block.text = `static{${state.use("r")}(this,${JSON.stringify(name)}${info === undefined ? "" : `,${info}`});${staticText}}`;
+  }
+
+  #contentsOf(definition: Node, names: ClassName, note: ClassNote): ClassContents {
+    const module = this.#module;
+    const first = firstStatements(definition, module);
+    const tables = new SideTables(this.#state.code, definition, { ...names, fromMap: note.tables }, first, module);
+    tables.replaceCells(this.#state);
+    const volatiles = volatileFields(definition, this.#volatile, module, tables, (call, message) => {
+      this.#judged.add(call);
+      this.warnings.push({ offset: call.start, message });
+    });
+    for (const { value } of volatiles) this.#judged.add(bare(value));
+    const writes = this.#constants === undefined ? noConstructorWrites : constructorWrites(definition, this.#constants);
+    const fields = persistentFields(definition, volatiles, tables, first, module, writes);
+    return { definition, volatiles, fields, tables, writes };
+  }
+}
+
+/** The text of `info`, with what is known about the names of the class and its private members. Undefined if it is empty. */
+function withNote(
+  members: readonly string[],
+  note: ClassNote,
+  tables: Readonly<Record<string, string>>,
+  registered: string,
+  former: string,
+): string | undefined {
+  const info = members.length === 0 ? undefined : `{${members.join(",")}}`;
+  const parts: string[] = [];
+  if (note.minified !== undefined) parts.push(`minified:${JSON.stringify(note.minified)}`);
+  const names = [former, ...(note.former === undefined ? [] : [note.former])].filter((name) => name !== registered);
+  if (names.length > 0) parts.push(`former:${JSON.stringify({ names, privates: { ...tables, ...note.renamed } })}`);
+  return parts.length === 0 ? info : `{${info === undefined ? "" : `...${info},`}${parts.join(",")}}`;
+}
+
+/** Returns the texts of expressions of the class, with the barrier in them and each on one line. */
+type Repeat = (values: readonly Node[]) => string[];
+
+/** The properties of `info` (`ClassInfo` in barrier-contract.ts) that describe the members of the class. */
+function infoParts(state: ModuleState, contents: ClassContents, repeat: Repeat, isLocal: boolean): string[] {
+  const { definition, volatiles, fields, tables, writes } = contents;
+  const parts = privateParts(definition, volatiles);
   const isVolatile = (table: SideTable): boolean => volatiles.some((field) => field.table === table);
   const entries = [...tables]
     .filter((table) => table.isHidden || !isVolatile(table))
     .map((table) => (isVolatile(table) ? { ...table, name: "" } : table));
   if (entries.length > 0) parts.push(`tables:()=>[${entries.map((table) => tableEntry(state, table)).join(",")}]`);
   if (volatiles.length > 0) {
-    const values = volatiles.map(({ value }) => value);
-    const texts = state.edits.render(values, since, flatText.of(values));
+    const texts = repeat(volatiles.map(({ value }) => value));
     parts.push(
       `volatiles:{${volatiles.map((field, i) => `${JSON.stringify(field.key)}:function(){return ${assigned(state, field, texts[i]!)}}`).join(",")}}`,
     );
@@ -68,30 +148,51 @@ export function classInfo(
   const others = fields.filter(({ isAssigned }) => isAssigned);
   if (others.length > 0) parts.push(`assigned:${JSON.stringify(others.map(({ key }) => key))}`);
   parts.push(...constructedParts(writes, fields, volatiles));
-  const initialised = fields.filter(({ value }) => value !== null) as (PersistentField & { readonly value: Node })[];
-  if (initialised.length > 0) {
-    // Written as methods, because only methods may use `super`. The prototype gives `super` the same meaning as in the
-    // class.
-    const home = initialised.some(({ value }) => mentionsSuper(value))
-      ? "__proto__:Object.getPrototypeOf(this.prototype),"
-      : "";
-    const written = initialised
-      .filter(({ value }) => !isFunction(bare(value)))
-      .sort((a, b) => a.value.start - b.value.start);
-    const values = written.map(({ value }) => value);
-    const texts = new Map(state.edits.render(values, since, flatText.of(values)).map((text, i) => [written[i], text]));
-    // Functions are not persistent, whatever they contain, so their text is not repeated.
-    const entries = initialised.map(
-      (field) =>
-        `${JSON.stringify(field.key)}(){${field.temporaries.length === 0 ? "" : `var ${field.temporaries.join(",")};`}return (${texts.get(field) ?? "()=>{}"})}`,
-    );
-    parts.push(`initialisers:()=>({${home}${entries.join(",")}})`);
-    const uniform = initialised.filter(({ value, temporaries }) => temporaries.length === 0 && isUniform(value));
-    if (uniform.length > 0) parts.push(`uniform:${JSON.stringify(uniform.map(({ key }) => key))}`);
-  }
+  parts.push(...initialiserParts(fields, repeat));
   if (definition["body"].body.some(mayNameSymbol)) parts.push("computed:true");
   if (isLocal) parts.push("local:true");
-  return parts.length === 0 ? undefined : `{${parts.join(",")}}`;
+  return parts;
+}
+
+function privateParts(definition: Node, volatiles: readonly VolatileField[]): string[] {
+  const members = privateMembers(definition);
+  if (members.length === 0) return [];
+  const fields = members
+    .filter(({ type }) => type === "PropertyDefinition")
+    .map(({ key }) => keyName(key))
+    .filter((name) => !volatiles.some(({ key }) => key === name));
+  const get = `get(o){return [${fields.map((name) => `o.${name}`).join(",")}]}`;
+  const set = `set(o,v){${fields.map((name, index) => `o.${name}=v[${index}]`).join(";")}}`;
+  const parts = [
+    `privates:{names:${JSON.stringify(fields)},${get},${set},has:(o)=>${keyName(members[0]!["key"])} in o}`,
+  ];
+  const methods = members.filter(({ kind }) => kind === "method").map(({ key }) => keyName(key));
+  if (methods.length > 0)
+    parts.push(`methods:{${methods.map((name) => `${JSON.stringify(name)}:(o)=>o.${name}`).join(",")}}`);
+  return parts;
+}
+
+function initialiserParts(fields: readonly PersistentField[], repeat: Repeat): string[] {
+  const initialised = fields.filter(({ value }) => value !== null) as (PersistentField & { readonly value: Node })[];
+  if (initialised.length === 0) return [];
+  // Written as methods, because only methods may use `super`. The prototype gives `super` the same meaning as in the
+  // class.
+  const home = initialised.some(({ value }) => mentionsSuper(value))
+    ? "__proto__:Object.getPrototypeOf(this.prototype),"
+    : "";
+  // Functions are not persistent, whatever they contain, so their text is not repeated.
+  const written = initialised
+    .filter(({ value }) => !isFunction(bare(value)))
+    .sort((a, b) => a.value.start - b.value.start);
+  const texts = new Map(repeat(written.map(({ value }) => value)).map((text, i) => [written[i], text]));
+  const entries = initialised.map(
+    (field) =>
+      `${JSON.stringify(field.key)}(){${field.temporaries.length === 0 ? "" : `var ${field.temporaries.join(",")};`}return (${texts.get(field) ?? "()=>{}"})}`,
+  );
+  const parts = [`initialisers:()=>({${home}${entries.join(",")}})`];
+  const uniform = initialised.filter(({ value, temporaries }) => temporaries.length === 0 && isUniform(value));
+  if (uniform.length > 0) parts.push(`uniform:${JSON.stringify(uniform.map(({ key }) => key))}`);
+  return parts;
 }
 
 /** What only the constructor shows: the fields that it sets, and the methods that may set others. */
@@ -122,14 +223,8 @@ function constructedParts(
 }
 
 function tableEntry({ code }: ModuleState, { name, path, hasCells, constant, isOptional }: SideTable): string {
-  const how =
-    constant === undefined
-      ? hasCells
-        ? ",1"
-        : isOptional
-          ? ",2"
-          : ""
-      : `,()=>(${code.slice(constant.start, constant.end).replace(/\s+/g, " ")})`;
+  let how = hasCells ? ",1" : isOptional ? ",2" : "";
+  if (constant !== undefined) how = `,()=>(${code.slice(constant.start, constant.end).replace(/\s+/g, " ")})`;
   return `[${JSON.stringify(name)},${path}${how}]`;
 }
 
@@ -151,84 +246,4 @@ function mayNameSymbol(member: Node): boolean {
     member["computed"] === true &&
     member["key"].type !== "Literal"
   );
-}
-
-/** The private instance members that the class itself declares: fields, methods, accessors. */
-export function privateMembers(definition: Node): Node[] {
-  const seen = new Set<string>();
-  return definition["body"].body.filter((member: Node) => {
-    if (member["static"] === true || member["key"]?.type !== "PrivateIdentifier" || seen.has(member["key"].name))
-      return false;
-    seen.add(member["key"].name);
-    return true;
-  });
-}
-
-function privateName(member: Node): string {
-  return `#${member["key"].name}`;
-}
-
-export interface PersistentField {
-  /** Includes the "#" of private names. */
-  readonly key: string;
-  readonly value: Node | null;
-  /** Variables without values that the initialiser uses: a compiler puts intermediate results there. */
-  readonly temporaries: readonly string[];
-  /** Whether only the constructor shows that the class has this public field. */
-  readonly isAssigned: boolean;
-  /** Whether the program's own constructor makes it, always with this value. */
-  readonly isMade?: true;
-}
-
-/**
- * Persistent instance fields whose names are not computed. Objects stored by an earlier version may lack some of them.
- * `first`: the statements with which the constructor begins. They count as declarations if the compiler of the module
- * has turned fields into such statements.
- */
-export function persistentFields(
-  definition: Node,
-  volatiles: readonly VolatileField[],
-  tables: SideTables,
-  first: readonly FieldStatement[],
-  module: LoweredModule,
-  writes: ConstructorWrites,
-): PersistentField[] {
-  const fields = new Map<string, PersistentField>();
-  const isVolatile = (name: string): boolean => volatiles.some(({ key }) => key === name);
-  for (const member of definition["body"].body as Node[]) {
-    if (member.type !== "PropertyDefinition" || member["static"] || member["computed"]) continue;
-    const key: Node = member["key"];
-    const name = key.type === "PrivateIdentifier" ? `#${key["name"]}` : String(key["name"] ?? key["value"]);
-    if (!isVolatile(name)) fields.set(name, { key: name, value: member["value"], temporaries: [], isAssigned: false });
-  }
-  const constructor = constructorOf(definition);
-  if (constructor === undefined) return [...fields.values()];
-  const local = localNames(constructor);
-  const temporaries = bareVariables(constructor);
-  for (const statement of first) {
-    const { key, table, isDeclared } = statement;
-    const value = tables.valueOf(statement);
-    const side = tables.at(table);
-    const name = key ?? side?.name;
-    if (name === undefined || side?.constant !== undefined || isVolatile(name)) continue;
-    if (!isDeclared && !module.assignsFields) continue;
-    const known = fields.get(name);
-    // A declaration with a value counts more than what the program does behind it.
-    if (known !== undefined && !known.isAssigned && side === undefined && known.value !== null) continue;
-    const used = value === null ? [] : [...freeNames(value)].filter((each) => local.has(each));
-    const isPrivate = name.startsWith("#");
-    if (used.every((each) => temporaries.has(each)))
-      fields.set(name, { key: name, value, temporaries: used, isAssigned: !isPrivate && (known?.isAssigned ?? true) });
-    else if (isPrivate && known === undefined)
-      fields.set(name, { key: name, value: null, temporaries: [], isAssigned: false });
-  }
-  for (const [name, value] of writes.fields) {
-    const known = fields.get(name);
-    if (value === null || isVolatile(name)) continue;
-    if (known === undefined) {
-      if (!name.startsWith("#"))
-        fields.set(name, { key: name, value, temporaries: [], isAssigned: false, isMade: true });
-    } else if (known.value === null) fields.set(name, { ...known, value });
-  }
-  return [...fields.values()];
 }

@@ -4,14 +4,14 @@
  * values and returns at the start of its body. Classes without private instance members stay unchanged, because the
  * heap can restore their objects from outside.
  *
- * The constructor's `length` stays the same. Two things are not guarded: a pattern as the rest parameter (`...[{a}]`),
+ * The constructor's `length` stays the same. Two things are not skipped: a pattern as the rest parameter (`...[{a}]`),
  * and class expressions as initialisers.
  */
-import { afterDirectives, bare, isClass, isFunction, type Node } from "../text/ast.ts";
+import { afterDirectives, bare, isClass, isFunction, lengthOf, type Node } from "../text/ast.ts";
 import type { ModuleState } from "../writes/module-state.ts";
 
-/** Guards fields and constructor. Returns text for the static block. */
-export function guardForRevival(state: ModuleState, definition: Node): string {
+/** Rewrites fields and constructor. Returns text for the static block. */
+export function skipWhileReviving(state: ModuleState, definition: Node): string {
   const on = `${state.use("v")}.on`;
   let staticText = "";
   for (const member of definition["body"].body as Node[]) {
@@ -21,7 +21,7 @@ export function guardForRevival(state: ModuleState, definition: Node): string {
     }
     if (member.type === "MethodDefinition" && member["kind"] === "constructor") {
       const constructor: Node = member["value"];
-      const length = guardParameters(state, constructor["params"], on);
+      const length = skipDefaults(state, constructor["params"], on);
       if (length !== undefined && !definesLength(definition)) {
         staticText = `Object.defineProperty(this,"length",{value:${length},configurable:true});`;
       }
@@ -48,26 +48,22 @@ function isInert(value: Node): boolean {
 }
 
 /** Returns the `length` to restore if a parameter got a default here, which may change the constructor's `length`. */
-function guardParameters(state: ModuleState, parameters: readonly Node[], on: string): number | undefined {
+function skipDefaults(state: ModuleState, parameters: readonly Node[], on: string): number | undefined {
   let changed = false;
   for (const parameter of parameters) {
     if (parameter.type === "AssignmentPattern") {
       const left: Node = parameter["left"];
       const isPattern = left.type !== "Identifier";
-      if (isPattern) guardKeys(state, left, on);
+      if (isPattern) skipKeys(state, left, on);
       if (isPattern || !isInert(parameter["right"]))
         state.wrap(parameter["right"], `${on}?${isPattern ? inertValue(state, left) : "void 0"}:(`);
     } else if (parameter.type === "ObjectPattern" || parameter.type === "ArrayPattern") {
-      guardKeys(state, parameter, on);
+      skipKeys(state, parameter, on);
       state.edits.close(parameter.end, `=${on}?${inertValue(state, parameter)}:void 0`);
       changed = true;
     }
   }
-  if (!changed) return undefined;
-  const end = parameters.findIndex(
-    (parameter) => parameter.type === "AssignmentPattern" || parameter.type === "RestElement",
-  );
-  return end < 0 ? parameters.length : end;
+  return changed ? lengthOf(parameters) : undefined;
 }
 
 /** A literal that the pattern can destructure without evaluating any of its defaults. */
@@ -93,17 +89,17 @@ function inertValue(state: ModuleState, pattern: Node): string {
   }
 }
 
-/** Guards the computed keys of a pattern, because they are the program's code, too. */
-function guardKeys(state: ModuleState, pattern: Node, on: string): void {
-  if (pattern.type === "AssignmentPattern") return guardKeys(state, pattern["left"], on);
+/** Skips the computed keys of a pattern, because they are the program's code, too. */
+function skipKeys(state: ModuleState, pattern: Node, on: string): void {
+  if (pattern.type === "AssignmentPattern") return skipKeys(state, pattern["left"], on);
   if (pattern.type === "ArrayPattern") {
-    for (const element of pattern["elements"]) if (element !== null) guardKeys(state, element, on);
+    for (const element of pattern["elements"]) if (element !== null) skipKeys(state, element, on);
   }
   if (pattern.type !== "ObjectPattern") return;
   (pattern["properties"] as Node[]).forEach((property, index) => {
     if (property.type !== "Property") return;
     if (property["computed"]) state.wrap(property["key"], `${on}?"k${index}":(`);
-    guardKeys(state, property["value"], on);
+    skipKeys(state, property["value"], on);
   });
 }
 

@@ -2,9 +2,9 @@
  * Finds the fields that a constructor makes by statements. Compilers write such statements for fields that the target
  * does not have: `this.total = 0`, `__publicField(this, "total", 0)`, `_value.set(this, 0)`,
  * `_class_private_field_init(this, _value, { writable: true, value: 0 })`. Only the form of a statement counts, because
- * minified helpers have other names. class-registration.ts tells the heap what was found.
+ * minified helpers have other names. side-tables.ts and persistent-fields.ts use what was found.
  */
-import { bare, called, expressionsOf, isPath, type Node } from "../text/ast.ts";
+import { bare, called, constructorOf, expressionsOf, isPath, keyName, type Node } from "../text/ast.ts";
 import type { LoweredModule } from "./lowered-module.ts";
 
 /** One statement that makes a field of `this` or sets it. */
@@ -24,11 +24,6 @@ export interface FieldStatement {
   readonly isDeclared: boolean;
   /** Whether the value has only functions of the module: accessors or a method, which are no state. */
   readonly isConstant: boolean;
-}
-
-export function constructorOf(definition: Node): Node | undefined {
-  const members: readonly Node[] = definition["body"].body;
-  return members.find((member) => member["kind"] === "constructor")?.["value"] as Node | undefined;
 }
 
 /** Undefined if the expression is anything else. */
@@ -123,7 +118,7 @@ function entriesOf(literal: Node | undefined): ReadonlyMap<string, Node> {
   if (literal?.type !== "ObjectExpression") return entries;
   for (const property of literal["properties"] as Node[]) {
     if (property.type !== "Property" || property["computed"] || property["kind"] !== "init") return new Map();
-    entries.set(String(property["key"].name ?? property["key"].value), property["value"]);
+    entries.set(keyName(property["key"]), property["value"]);
   }
   return entries;
 }

@@ -3,28 +3,20 @@
  * a value that needs nothing from the constructor, set once, in each run of it. Stored objects get such a value when the
  * field is new. For all others, the heap can only say that they lack the field. Private fields count, too.
  */
-import { bare, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
+import { bare, constructorOf, forEachChild, isClass, isFunction, keyName, type Node, someChild } from "../text/ast.ts";
 import { freeNames, localNames } from "../text/scopes.ts";
-import { constructorOf } from "./constructor-fields.ts";
 import { operandsOf } from "./uniform-values.ts";
 
 export interface ConstructorWrites {
   /** By name of the field: its value in every object, or null if that is not certain. */
   readonly fields: ReadonlyMap<string, Node | null>;
-  /** The fields that the constructor writes more than once. */
-  readonly rewritten: ReadonlySet<string>;
   /** The methods that it calls on the object. A class that extends this one may have others. */
   readonly calls: readonly string[];
   /** The fields that methods set, by the method's name. */
   readonly ofMethods: ReadonlyMap<string, readonly string[]>;
 }
 
-export const noConstructorWrites: ConstructorWrites = {
-  fields: new Map(),
-  rewritten: new Set(),
-  calls: [],
-  ofMethods: new Map(),
-};
+export const noConstructorWrites: ConstructorWrites = { fields: new Map(), calls: [], ofMethods: new Map() };
 
 /** `constants`: the values of the module's variables that never change. */
 export function constructorWrites(definition: Node, constants: ReadonlyMap<string, Node>): ConstructorWrites {
@@ -34,7 +26,7 @@ export function constructorWrites(definition: Node, constants: ReadonlyMap<strin
     if (kind !== "method" || computed === true || isStatic === true) continue;
     const reader = new WriteReader();
     reader.code(value["body"]);
-    if (reader.writes.size > 0) ofMethods.set(nameOf(key as Node), [...reader.writes.keys()]);
+    if (reader.writes.size > 0) ofMethods.set(keyName(key), [...reader.writes.keys()]);
   }
   const constructor = constructorOf(definition);
   if (constructor === undefined) return { ...noConstructorWrites, ofMethods };
@@ -42,23 +34,14 @@ export function constructorWrites(definition: Node, constants: ReadonlyMap<strin
   reader.statements(constructor["body"].body);
   const local = localNames(constructor);
   const fields = new Map<string, Node | null>();
-  const rewritten = new Set<string>();
   for (const [name, { value, count, at }] of reader.writes) {
-    if (count > 1) rewritten.add(name);
-    const isAlone = count === 1 && reader.escapedAt < at && !isTouchedByCall(name, reader.calls, ofMethods);
+    const isSetByMethod = [...reader.calls].some((call) => ofMethods.get(call)?.includes(name) === true);
+    const isAlone = count === 1 && reader.escapedAt < at && !isSetByMethod;
     const isSure = isAlone && value !== null && isPure(value, local, constants);
-    const mayChange = isSure && holdsObject(value) && reader.mentions.get(name) !== 1;
+    const mayChange = isSure && containsObject(value) && reader.mentions.get(name) !== 1;
     fields.set(name, isSure && !mayChange ? value : null);
   }
-  return { fields, rewritten, calls: [...reader.calls], ofMethods };
-}
-
-function isTouchedByCall(
-  name: string,
-  calls: ReadonlySet<string>,
-  ofMethods: ReadonlyMap<string, readonly string[]>,
-): boolean {
-  return [...calls].some((call) => ofMethods.get(call)?.includes(name) === true);
+  return { fields, calls: [...reader.calls], ofMethods };
 }
 
 interface Write {
@@ -127,7 +110,7 @@ class WriteReader {
       if (literal.type !== "ObjectExpression") isLast = false;
       for (const property of properties.toReversed()) {
         if (property.type === "Property" && !property["computed"])
-          entries.push([nameOf(property["key"]), property["value"], isLast]);
+          entries.push([keyName(property["key"]), property["value"], isLast]);
         else isLast = false;
       }
     }
@@ -184,13 +167,13 @@ class WriteReader {
     if (isObjectAssign(call) && args[0] !== undefined && this.#isThis(args[0])) {
       for (const { properties = [] } of args.slice(1).map(bare) as unknown as { properties?: Node[] }[])
         for (const { type, key, computed } of properties)
-          if (type === "Property" && computed !== true) this.#note(nameOf(key as Node), null);
+          if (type === "Property" && computed !== true) this.#note(keyName(key), null);
       return;
     }
     if (args.some((each) => this.#isThis(each))) this.escapedAt = this.#at;
     if (callee.type !== "MemberExpression" || callee["computed"]) return;
     const object = bare(callee["object"]);
-    if (object.type === "Super" || this.#isThis(object)) this.calls.add(nameOf(callee["property"]));
+    if (object.type === "Super" || this.#isThis(object)) this.calls.add(keyName(callee["property"]));
   }
 
   #write(member: Node, value: Node | null): void {
@@ -209,7 +192,7 @@ class WriteReader {
     if (member.type !== "MemberExpression" || !this.#isThis(member["object"])) return undefined;
     const key: Node = member["property"];
     if (member["computed"] === true && key.type !== "Literal") return undefined;
-    return nameOf(key);
+    return keyName(key);
   }
 
   #isThis(node: Node): boolean {
@@ -223,11 +206,6 @@ function isObjectAssign(call: Node): boolean {
   return (
     type === "MemberExpression" && (object as Node)["name"] === "Object" && (property as Node)["name"] === "assign"
   );
-}
-
-/** Private names begin with "#". */
-function nameOf(key: Node): string {
-  return key.type === "PrivateIdentifier" ? `#${key["name"]}` : String(key["name"] ?? key["value"]);
 }
 
 function lastValue(assignment: Node): Node {
@@ -248,11 +226,11 @@ function partsOf(target: Node, value: Node): (readonly [Node, Node])[] | undefin
   const values = new Map<string, Node>();
   for (const { type, key, computed, value: its } of value["properties"] as Node[]) {
     if (type !== "Property" || computed === true) return undefined;
-    values.set(nameOf(key as Node), its as Node);
+    values.set(keyName(key), its as Node);
   }
   const pairs = (target["properties"] as Node[]).map(
     ({ type, key, computed, value: part }) =>
-      [part, type === "Property" && computed !== true ? values.get(nameOf(key as Node)) : undefined] as const,
+      [part, type === "Property" && computed !== true ? values.get(keyName(key)) : undefined] as const,
   );
   return pairs.every(([part, its]) => (part as Node | undefined)?.type === "MemberExpression" && its !== undefined)
     ? (pairs as unknown as [Node, Node][])
@@ -260,10 +238,7 @@ function partsOf(target: Node, value: Node): (readonly [Node, Node])[] | undefin
 }
 
 function mayReturn(node: Node): boolean {
-  if (node.type === "ReturnStatement") return true;
-  let found = false;
-  if (!isFunction(node) && !isClass(node)) forEachChild(node, (child) => void (found ||= mayReturn(child)));
-  return found;
+  return node.type === "ReturnStatement" || (!isFunction(node) && !isClass(node) && someChild(node, mayReturn));
 }
 
 /** Whether the expression gives the same whenever and for whatever object it is evaluated. */
@@ -283,7 +258,7 @@ function isPure(value: Node, local: ReadonlySet<string>, constants: ReadonlyMap<
           kind === "init" &&
           computed !== true &&
           method !== true &&
-          nameOf(key as Node) !== "__proto__" &&
+          keyName(key) !== "__proto__" &&
           all(its as Node),
       );
     case "NewExpression":
@@ -295,7 +270,7 @@ function isPure(value: Node, local: ReadonlySet<string>, constants: ReadonlyMap<
       if (local.has(name)) return false;
       const constant = constants.get(name);
       if (constant === undefined) return ["undefined", "NaN", "Infinity"].includes(name);
-      return !holdsObject(constant) && isPure(constant, new Set(), new Map());
+      return !containsObject(constant) && isPure(constant, new Set(), new Map());
     }
     default:
       return false;
@@ -306,7 +281,7 @@ function isPure(value: Node, local: ReadonlySet<string>, constants: ReadonlyMap<
   }
 }
 
-function holdsObject(value: Node): boolean {
+function containsObject(value: Node): boolean {
   const { type, name } = bare(value);
   return (
     type === "ArrayExpression" ||

@@ -1,22 +1,28 @@
 /**
- * What a module tells about the compiler that made it: whether that turned the fields of classes into statements, and
- * what its helpers do. Everything is found out when it is first asked for, because few modules need it.
+ * A module is *lowered* if an earlier compiler has rewritten its classes for an older target: fields become statements of
+ * the constructor, which call helpers such as `__publicField(this, "total", 0)`. Minifiers rename these helpers, so a
+ * helper is recognised by what its body does, and by its name only if it is imported from a package of helpers. The
+ * module is read when the first question is asked, because few modules need it.
  */
-import { bare, expressionsOf, forEachChild, isFunction, namesIn, type Node } from "../text/ast.ts";
+import { bare, expressionsOf, forEachChild, isFunction, keyName, namesIn, type Node, someChild } from "../text/ast.ts";
 import { localNames } from "../text/scopes.ts";
 
 /** Modules of the usual compilers' helpers, whose functions cannot be looked into from here. */
 const helperPackages = /^(?:tslib|@swc\/helpers|@babel\/runtime|@oxc-project\/runtime)(?:$|\/)/;
 
+/** Helpers call few others. A function that calls more is none. */
+const callsMost = 8;
+
 interface Facts {
   /** Functions by the variables that hold them, also after a detour over a property with a computed name. */
-  readonly functions: ReadonlyMap<string, readonly Node[]>;
+  readonly functions: Map<string, readonly Node[]>;
   /** Variables of the module itself. */
-  readonly topLevel: ReadonlySet<string>;
-  /** Local names of helpers that were imported, with the names that they have in their package. */
-  readonly helpers: ReadonlyMap<string, string>;
-  readonly declaresFields: boolean;
-  readonly readsCells: boolean;
+  readonly topLevel: Set<string>;
+  /** Local names of helpers that were imported, with their package and the names that they have there. */
+  readonly helpers: Map<string, string>;
+  /** Whether a class declares a public field. */
+  declaresFields: boolean;
+  readsCells: boolean;
 }
 
 export class LoweredModule {
@@ -50,119 +56,103 @@ export class LoweredModule {
 
   /** Whether the called function defines a property of its first argument: `__publicField`, `_define_property`. */
   definesFields(callee: Node): boolean {
-    return this.#does(callee, /define_?property|publicfield/i, (body) =>
-      mentions(body, (node) => keyOf(node) === "enumerable"),
-    );
+    return this.#isHelper(callee, /define_?property|publicfield/i, isEnumerableKey);
   }
 
   /** Whether the called function writes to a WeakMap or WeakSet: `__privateAdd`, `_class_private_field_init`. */
   fillsTables(callee: Node): boolean {
-    return this.#does(callee, /private.*(?:init|set)/i, (body) => mentions(body, fillsTable));
+    return this.#isHelper(callee, /private.*(?:init|set)/i, fillsTable);
+  }
+
+  /** Whether the function is imported under such a name, or else has code for which `isTypical` is true, or calls one that has. */
+  #isHelper(callee: Node, importedName: RegExp, isTypical: (code: Node) => boolean): boolean {
+    const root = callee.type === "MemberExpression" ? bare(callee["object"]) : callee;
+    const imported = root.type === "Identifier" ? this.#read().helpers.get(root["name"]) : undefined;
+    if (imported !== undefined) return importedName.test(`${imported} ${String(callee["property"]?.name ?? "")}`);
+    const seen = new Set<string>();
+    const leadsThere = (called: Node): boolean => {
+      if (called.type !== "Identifier" || seen.has(called["name"]) || seen.size > callsMost) return false;
+      seen.add(called["name"]);
+      return this.#functionsNamed(called).some(({ body }) => contains(body, isTypical) || contains(body, callsIt));
+    };
+    const callsIt = (code: Node): boolean => code.type === "CallExpression" && leadsThere(bare(code["callee"]));
+    return leadsThere(callee);
   }
 
   /**
    * The module's tables to which a called function adds its argument number `at`, whatever happens: `CreateSlots(this)`.
    * Only tables at the top level are found, which the class of the caller sees, too.
    */
-  tablesWithArgument(callee: Node, at: number): readonly Node[] {
-    const { functions, topLevel } = this.#read();
+  tablesWithArgument(callee: Node, at: number, seen = new Set<Node>()): readonly Node[] {
     const found: Node[] = [];
-    const seen = new Set<Node>();
-    const search = (called: Node, place: number): void => {
-      for (const each of called.type === "Identifier" ? (functions.get(called["name"]) ?? []) : []) {
-        const parameter: unknown = each["params"][place]?.name;
-        if (parameter === undefined || seen.has(each) || seen.size > callsMost) continue;
-        seen.add(each);
-        for (const call of each["expression"] === true ? [bare(each["body"])] : expressionsOf(each["body"].body)) {
-          if (call.type !== "CallExpression") continue;
-          const target = bare(call["callee"]);
-          const list: readonly Node[] = call["arguments"];
-          const table: Node | undefined = fillsTable(call) ? bare(target["object"]) : undefined;
-          if (table === undefined) list.forEach(({ name }, i) => name === parameter && search(target, i));
-          else if (
-            list[0]?.["name"] === parameter &&
-            topLevel.has(table["name"]) &&
-            !localNames(each).has(table["name"])
-          )
-            found.push(table);
-        }
+    for (const each of this.#functionsNamed(callee)) {
+      const parameter: unknown = each["params"][at]?.name;
+      if (parameter === undefined || seen.has(each) || seen.size > callsMost) continue;
+      seen.add(each);
+      for (const call of each["expression"] === true ? [bare(each["body"])] : expressionsOf(each["body"].body)) {
+        if (call.type !== "CallExpression") continue;
+        const called = bare(call["callee"]);
+        const places = (call["arguments"] as Node[]).flatMap(({ name }, place) => (name === parameter ? [place] : []));
+        const table = fillsTable(call) ? bare(called["object"]) : undefined;
+        if (table === undefined) found.push(...places.flatMap((place) => this.tablesWithArgument(called, place, seen)));
+        else if (places.includes(0) && this.#isTopLevel(table["name"], each)) found.push(table);
       }
-    };
-    search(callee, at);
+    }
     return found;
   }
 
-  /** Whether a function, or one that it calls, does what `isIt` looks for. */
-  #does(callee: Node, helperName: RegExp, isIt: (body: Node) => boolean): boolean {
-    const { functions, helpers } = this.#read();
-    const root = callee.type === "MemberExpression" ? bare(callee["object"]) : callee;
-    if (root.type !== "Identifier") return false;
-    const name: string = root["name"];
-    const helper = helpers.get(name);
-    if (helper !== undefined) return helperName.test(`${helper} ${String(callee["property"]?.name ?? "")}`);
-    if (root !== callee) return false;
-    const seen = new Set<string>();
-    const search = (from: string): boolean => {
-      if (seen.has(from) || seen.size > callsMost) return false;
-      seen.add(from);
-      return (functions.get(from) ?? []).some(
-        (each) =>
-          isIt(each["body"]) ||
-          mentions(each["body"], (node) => {
-            const called = node.type === "CallExpression" ? bare(node["callee"]) : undefined;
-            return called?.type === "Identifier" && search(called["name"]);
-          }),
-      );
-    };
-    return search(name);
+  #isTopLevel(name: string, inside: Node): boolean {
+    return this.#read().topLevel.has(name) && !localNames(inside).has(name);
+  }
+
+  #functionsNamed({ type, name }: Node): readonly Node[] {
+    return type === "Identifier" ? (this.#read().functions.get(name) ?? []) : [];
   }
 
   #read(): Facts {
-    if (this.#facts !== undefined) return this.#facts;
-    const functions = new Map<string, Node[]>();
-    const helpers = new Map<string, string>();
-    let declaresFields = false;
-    let readsCells = false;
-    const properties = new Map<string, string>();
-    const note = (id: Node | null | undefined, value: Node | null): void => {
-      const name = id === null || id === undefined ? undefined : (id["name"] ?? keyVariable(id));
-      if (name === undefined || value === null) return;
-      // tsc writes `(this && this.__helper) || function …`.
-      const made = bare(value.type === "LogicalExpression" ? value["right"] : value);
-      if (isFunction(made)) functions.set(name, [...(functions.get(name) ?? []), made]);
-      const property = keyVariable(made);
-      if (property !== undefined) properties.set(name, property);
-      const source = requiredModule(made);
-      if (source !== undefined && helperPackages.test(source)) helpers.set(name, source);
-    };
-    const visit = (node: Node): void => {
-      if (node.type === "FunctionDeclaration") note(node["id"], node);
-      else if (node.type === "VariableDeclarator") note(node["id"], node["init"]);
-      else if (node.type === "AssignmentExpression") note(bare(node["left"]), node["right"]);
-      else if (node.type === "PropertyDefinition") declaresFields ||= node["key"].type !== "PrivateIdentifier";
-      else if (node.type === "MemberExpression") readsCells ||= isCellRead(node);
-      else if (node.type === "ImportDeclaration" && helperPackages.test(node["source"].value as string))
-        for (const specifier of node["specifiers"] as Node[])
-          helpers.set(
-            specifier["local"].name,
-            `${String(node["source"].value)} ${String(specifier["imported"]?.name ?? specifier["imported"]?.value ?? "")}`,
-          );
-      forEachChild(node, visit);
-    };
-    visit(this.#program);
-    for (const [name, property] of properties)
-      if (functions.has(property)) functions.set(name, functions.get(property)!);
-    const topLevel = new Set<string>();
-    for (const statement of this.#program["body"] as Node[])
-      if (statement.type === "VariableDeclaration")
-        for (const { id } of statement["declarations"] as Node[])
-          for (const { name } of namesIn(id)) topLevel.add(name);
-    return (this.#facts = { functions, topLevel, helpers, declaresFields, readsCells });
+    return (this.#facts ??= factsOf(this.#program));
   }
 }
 
-/** Helpers call few others. A function that calls more is none. */
-const callsMost = 8;
+function factsOf(program: Node): Facts {
+  const facts: Facts = {
+    functions: new Map(),
+    topLevel: new Set(),
+    helpers: new Map(),
+    declaresFields: false,
+    readsCells: false,
+  };
+  const { functions, helpers } = facts;
+  /** Variables that get their value from a property with a computed name. */
+  const aliases = new Map<string, string>();
+  const noteValue = (target: Node | null, value: Node | null): void => {
+    const name = target === null ? undefined : (target["name"] ?? keyVariable(target));
+    if (name === undefined || value === null) return;
+    // tsc writes `(this && this.__helper) || function …`.
+    const made = bare(value.type === "LogicalExpression" ? value["right"] : value);
+    if (isFunction(made)) functions.set(name, [...(functions.get(name) ?? []), made]);
+    const property = keyVariable(made);
+    if (property !== undefined) aliases.set(name, property);
+    const source = requiredModule(made);
+    if (source !== undefined && helperPackages.test(source)) helpers.set(name, source);
+  };
+  const visit = (node: Node): void => {
+    if (node.type === "FunctionDeclaration") noteValue(node["id"], node);
+    else if (node.type === "VariableDeclarator") noteValue(node["id"], node["init"]);
+    else if (node.type === "AssignmentExpression") noteValue(bare(node["left"]), node["right"]);
+    else if (node.type === "PropertyDefinition") facts.declaresFields ||= node["key"].type !== "PrivateIdentifier";
+    else if (node.type === "MemberExpression") facts.readsCells ||= isCellRead(node);
+    else if (node.type === "ImportDeclaration" && helperPackages.test(node["source"].value))
+      for (const { local, imported } of node["specifiers"] as Node[])
+        helpers.set(local.name, `${node["source"].value} ${imported === undefined ? "" : keyName(imported)}`);
+    forEachChild(node, visit);
+  };
+  visit(program);
+  for (const [name, property] of aliases) if (functions.has(property)) functions.set(name, functions.get(property)!);
+  for (const statement of program["body"] as Node[])
+    for (const { name } of namesIn(statement)) facts.topLevel.add(name);
+  return facts;
+}
 
 /** The module that `require("…")` loads, also inside of a call that makes a namespace of it. */
 function requiredModule(value: Node): string | undefined {
@@ -193,15 +183,11 @@ function keyVariable(node: Node): string | undefined {
     : undefined;
 }
 
-function keyOf(node: Node): unknown {
-  return node.type === "Property" && !node["computed"] ? (node["key"].name ?? node["key"].value) : undefined;
+/** The `enumerable: …` of a property's descriptor. */
+function isEnumerableKey({ type, computed, key }: Node): boolean {
+  return type === "Property" && !computed && keyName(key) === "enumerable";
 }
 
-function mentions(node: Node, isIt: (node: Node) => boolean): boolean {
-  if (isIt(node)) return true;
-  let found = false;
-  forEachChild(node, (child) => {
-    found ||= mentions(child, isIt);
-  });
-  return found;
+function contains(node: Node, test: (node: Node) => boolean): boolean {
+  return test(node) || someChild(node, (child) => contains(child, test));
 }

@@ -3,9 +3,8 @@
  * be stored under them. A module counts as minified only if everything in it speaks for that: a class `A` that somebody
  * wrote is left alone.
  */
-import { forEachChild, isFunction, namesIn, type Node, type TextRange } from "../text/ast.ts";
+import { forEachChild, isFunction, namesIn, type Node, privateMembers, type TextRange } from "../text/ast.ts";
 import { classNamesOf } from "./class-names.ts";
-import { privateMembers } from "./class-registration.ts";
 
 export interface BundledClass {
   readonly definition: Node;

@@ -4,14 +4,10 @@
  * names a minifier has chosen, and the heap refuses to store objects of these classes.
  */
 import MagicString from "magic-string";
-import { bare, forEachChild, isClass, type Node, type TextRange } from "../text/ast.ts";
-import { classPathOf } from "../text/class-path.ts";
-import { earlierMapOf } from "../text/earlier-map.ts";
-import { BundleMap, type OriginalPlace } from "../text/source-map.ts";
+import { bare, constructorOf, forEachChild, isClass, type Node, type TextRange } from "../text/ast.ts";
 import type { StrippedModule } from "../text/strip-types.ts";
-import { constructorOf } from "./constructor-fields.ts";
+import { BundleSources } from "./bundle-sources.ts";
 import { bundledClasses } from "./minified-names.ts";
-import { OriginalClasses } from "./original-classes.ts";
 
 /** What is known about a class of a bundle. */
 export interface ClassNote {
@@ -50,7 +46,7 @@ export function noteOf(definition: Node): ClassNote {
 export function restoreNames(input: BundleInput): StrippedModule | undefined {
   const found = bundledClasses(input.code, input.program, input.classPath, input.comments);
   const isMinified = found.some(({ name, written, privates }) => name !== written || privates.length > 0);
-  const sources = found.length === 0 ? undefined : sourcesOf(input, isMinified);
+  const sources = found.length === 0 ? undefined : BundleSources.of(input.filename, input.code, isMinified);
   const classes = found.map((each) => ({
     ...each,
     original: sources?.nameOf(each.definition),
@@ -82,58 +78,8 @@ export function restoreNames(input: BundleInput): StrippedModule | undefined {
   return { code: output.toString(), map: { version: 3, sources: [input.filename], names, mappings }, helper: "" };
 }
 
-interface Sources {
-  nameOf(definition: Node): { readonly name: string; readonly former?: string } | undefined;
-  /** The private name of the class member of which the node was made. */
-  privateAt(node: Node): string | undefined;
-}
-
-/** A file that a compiler made from one other is no bundle: it has the names of its source anyway. */
-function sourcesOf({ code, filename }: BundleInput, isMinified: boolean): Sources | undefined {
-  const text = earlierMapOf(filename, code)?.text;
-  if (text === undefined) return undefined;
-  let map: BundleMap;
-  try {
-    map = new BundleMap(text, filename, code);
-  } catch {
-    return undefined;
-  }
-  if (!isMinified && map.sourceCount < 2) return undefined;
-  const known = new Map<string, OriginalClasses | undefined>();
-  const classesOf = (source: string): OriginalClasses | undefined => {
-    if (!known.has(source)) {
-      const content = map.contentOf(source);
-      known.set(source, content === undefined ? undefined : new OriginalClasses(map.fileOf(source), content));
-    }
-    return known.get(source);
-  };
-  return {
-    nameOf(definition) {
-      // Terser maps an anonymous class by its parts only.
-      const parts = [definition, definition["id"], definition["superClass"], ...memberNames(definition)];
-      let place: OriginalPlace | undefined;
-      for (const part of parts) if (part) place ??= map.placeOf(part.start);
-      const found = place && classesOf(place.source)?.nameAt(place.line, place.column);
-      if (place === undefined || found === undefined) return undefined;
-      const { name, former } = found;
-      const path = classPathOf(map.fileOf(place.source));
-      return { name: `${path}#${name}`, ...(former === name ? {} : { former: `${path}#${former}` }) };
-    },
-    privateAt(node) {
-      // SWC maps what follows the "#", Terser what stands before the name.
-      const { start }: Node = node["key"] ?? node;
-      const place = map.placeOf(start) ?? map.placeOf(start + 1) ?? map.placeOf(node.start);
-      return place && classesOf(place.source)?.privateAt(place.line, place.column);
-    },
-  };
-}
-
-function memberNames(definition: Node): readonly Node[] {
-  return (definition["body"].body as Node[]).flatMap(({ key }) => (key ? [key as Node] : []));
-}
-
 /** The original names of a class's private members, static ones too, by their names in the bundle. */
-function privateNames(definition: Node, sources: Sources | undefined): ReadonlyMap<string, string> {
+function privateNames(definition: Node, sources: BundleSources | undefined): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   for (const member of definition["body"].body as Node[]) {
     if (member["key"]?.type !== "PrivateIdentifier" || names.has(member["key"].name)) continue;
@@ -144,7 +90,7 @@ function privateNames(definition: Node, sources: Sources | undefined): ReadonlyM
 }
 
 /** Constructors call helpers with the object and the variable: `add(this, a, 1000)` is mapped to `#limit = 1000`. */
-function tableNames(definition: Node, sources: Sources): Readonly<Record<string, string>> {
+function tableNames(definition: Node, sources: BundleSources): Readonly<Record<string, string>> {
   const names: Record<string, string> = {};
   const visit = (node: Node): void => {
     if (isClass(node)) return;

@@ -1,13 +1,33 @@
 /**
- * Finds the WeakMaps and WeakSets in which a class keeps part of its objects' state: private fields, compiled for a
- * target without them, and tables written by hand, such as `slots.set(this, …)` in a constructor. The heap then stores
- * their entries like private fields (heap/changes/side-tables.ts). What is added outside of the construction is a cache, and
- * stays as it is.
+ * Finds the WeakMaps and WeakSets in which a class keeps part of its objects' state. The heap then stores their entries
+ * like private fields (heap/changes/side-tables.ts). For `#value = 0` and a target without private fields, compilers write:
+ *
+ * | | in the constructor | the table |
+ * |---|---|---|
+ * | tsc | `_Counter_value.set(this, 0)` | a WeakMap |
+ * | esbuild | `__privateAdd(this, _value, 0)` | a WeakMap, filled by a helper (lowered-module.ts) |
+ * | SWC | `_class_private_field_init(this, _value, { writable: true, value: 0 })` | a WeakMap of *cells* |
+ * | loose mode | `Object.defineProperty(this, _value, { writable: true, value: 0 })` | none: a *hidden* property |
+ *
+ * Tables written by hand count too, such as `slots.set(this, …)`. An entry that is added outside of the construction is
+ * a cache, and stays as it is.
  */
-import { bare, called, expressionsOf, forEachChild, isClass, isFunction, type Node, rootOf } from "../text/ast.ts";
+import {
+  bare,
+  called,
+  constructorOf,
+  expressionsOf,
+  forEachChild,
+  isClass,
+  isFunction,
+  keyName,
+  type Node,
+  rootOf,
+} from "../text/ast.ts";
 import { localNames } from "../text/scopes.ts";
 import type { ModuleState } from "../writes/module-state.ts";
-import { constructorOf, directEntry, fieldStatement, type FieldStatement } from "./constructor-fields.ts";
+import type { ClassName } from "./class-names.ts";
+import { directEntry, fieldStatement, type FieldStatement } from "./constructor-fields.ts";
 import type { LoweredModule } from "./lowered-module.ts";
 
 /** One WeakMap or WeakSet, as one class uses it. */
@@ -26,61 +46,72 @@ export interface SideTable {
   readonly isOptional: boolean;
 }
 
-/** What is known about the names of a class. */
-interface Names {
-  readonly name: string;
-  /** The name under which earlier versions of MaceKen stored the class. */
-  readonly former: string;
+interface Names extends ClassName {
   /** Private fields by the variables that stand for them, if the module's source map shows it. */
-  readonly tables?: Readonly<Record<string, string>> | undefined;
+  readonly fromMap: Readonly<Record<string, string>> | undefined;
 }
 
-/** The tables of one class. */
+/** The WeakMaps and hidden properties in which the private fields of one class are kept. */
 export class SideTables {
-  readonly #code: string;
-  readonly #byPath = new Map<string, SideTable>();
-  readonly #cells = new Set<Node>();
   /** The names that earlier versions of MaceKen gave to tables, with those that they have now. */
   readonly renamed: Record<string, string> = {};
+  readonly #code: string;
+  readonly #names: Names;
+  readonly #byPath = new Map<string, SideTable>();
+  /** The literals `{ writable: true, value }` that make entries, each with its value. */
+  readonly #cells = new Map<Node, Node>();
+  /** The names of the class's private members, those in tables included. */
+  readonly #taken = new Set<string>();
 
-  /** `first`: the statements with which the constructor begins. */
-  constructor(
-    state: ModuleState,
-    definition: Node,
-    { name: className, former: formerClassName, tables }: Names,
-    first: readonly FieldStatement[],
-    module: LoweredModule,
-  ) {
-    const { code } = state;
+  /** `first`: the statements with which the constructor begins. Their tables have an entry for every object. */
+  constructor(code: string, definition: Node, names: Names, first: readonly FieldStatement[], module: LoweredModule) {
     this.#code = code;
+    this.#names = names;
     if (!module.passesThis) return;
-    const always = new Set(first.map(({ table }) => table));
-    const taken = new Set<string>();
     for (const { key } of definition["body"].body as Node[])
-      if (key?.type === "PrivateIdentifier") taken.add(`#${key["name"]}`);
-    for (const { table, isHidden, isDirect, inCell, isConstant, value } of entriesMade(definition, module)) {
-      const path = this.#pathOf(table!);
-      // Only the first statement makes the entry. Later ones set the value in it.
-      if (this.#byPath.has(path)) continue;
-      if (inCell !== undefined) {
-        this.#cells.add(value!);
-        replaceCell(state, value!, inCell);
-      }
-      const variable: string = table!["property"]?.name ?? table!["name"];
-      const isNamed = variable.startsWith("_") || (isDirect && variable.length > 2);
-      const found = tables?.[variable] ?? (isNamed ? fieldName(code, variable, className) : `#~${this.#byPath.size}`);
-      const name = taken.has(found) ? `#${path}` : found;
-      taken.add(name);
-      const former = isNamed ? fieldName(code, variable, formerClassName) : found;
-      if (former !== found) this.renamed[former] = name;
-      this.#byPath.set(path, {
-        name,
-        path,
-        isHidden,
-        hasCells: inCell !== undefined,
-        constant: isConstant ? value! : undefined,
-        isOptional: !always.has(table) || (isDirect && !path.startsWith(`_${className}_`)),
-      });
+      if (key?.type === "PrivateIdentifier") this.#taken.add(keyName(key));
+    for (const statement of entriesMade(definition, module))
+      this.#add(
+        statement,
+        first.some(({ table }) => table === statement.table),
+      );
+  }
+
+  #add({ table, isHidden, isDirect, inCell, isConstant, value }: FieldStatement, isAlways: boolean): void {
+    const path = this.#pathOf(table!);
+    // Only the first statement makes the entry. Later ones set the value in it.
+    if (this.#byPath.has(path)) return;
+    if (inCell !== undefined) this.#cells.set(value!, inCell);
+    const isByHand = isDirect && !path.startsWith(`_${this.#names.name}_`);
+    this.#byPath.set(path, {
+      name: this.#chooseName(table!, isDirect),
+      path,
+      isHidden,
+      hasCells: inCell !== undefined,
+      constant: isConstant ? value! : undefined,
+      isOptional: isByHand || !isAlways,
+    });
+  }
+
+  /** The name of the private field for which the table stands. If a minifier has named the table, only its number is known. */
+  #chooseName(table: Node, isDirect: boolean): string {
+    const { name: className, former: formerClassName, fromMap } = this.#names;
+    const variable: string = table["property"]?.name ?? table["name"];
+    const isNamed = variable.startsWith("_") || (isDirect && variable.length > 2);
+    const found =
+      fromMap?.[variable] ?? (isNamed ? fieldName(this.#code, variable, className) : `#~${this.#byPath.size}`);
+    const name = this.#taken.has(found) ? `#${this.#pathOf(table)}` : found;
+    this.#taken.add(name);
+    const former = isNamed ? fieldName(this.#code, variable, formerClassName) : found;
+    if (former !== found) this.renamed[former] = name;
+    return name;
+  }
+
+  /** Replaces each literal `{ writable: true, value }` by a cell that notifies the heap of writes. */
+  replaceCells(state: ModuleState): void {
+    for (const [cell, value] of this.#cells) {
+      state.edits.replace(cell.start, value.start, `${state.use("p")}(this,`);
+      state.edits.replace(value.end, cell.end, ")");
     }
   }
 
@@ -90,8 +121,8 @@ export class SideTables {
   }
 
   /** The value that a statement gives to its field. */
-  valueOf({ value, inCell }: FieldStatement): Node | null {
-    return inCell !== undefined && this.#cells.has(value!) ? inCell : value;
+  valueOf({ value }: FieldStatement): Node | null {
+    return this.#cells.get(value!) ?? value;
   }
 
   [Symbol.iterator](): Iterator<SideTable> {
@@ -150,12 +181,13 @@ function entriesMade(definition: Node, module: LoweredModule): FieldStatement[] 
  */
 function fieldName(code: string, variable: string, className: string): string {
   const prefix = `_${className.replace(/~\d+$/, "")}_`;
-  const [, underline, name, digits] = /^(_?)(.*?)(_?\d*)$/.exec(
-    variable.startsWith(prefix) ? `_${variable.slice(prefix.length)}` : variable,
-  )!;
-  if (underline === "" || name === "") return `#${variable}`;
-  const isCertain = variable.startsWith(prefix)
-    ? !digits!.startsWith("_") || !hasName(code, variable.slice(0, -digits!.length))
+  const isOfTsc = variable.startsWith(prefix);
+  const [, name = "", digits = ""] =
+    /^_(.*?)(_?\d*)$/.exec(isOfTsc ? `_${variable.slice(prefix.length)}` : variable) ?? [];
+  if (name === "") return `#${variable}`;
+  // tsc adds `_1` only if the name without it is taken. Babel removes digits, so none of its names is certain.
+  const isCertain = isOfTsc
+    ? !digits.startsWith("_") || !hasName(code, variable.slice(0, -digits.length))
     : digits === "" && !code.includes("_classPrivateFieldInitSpec");
   return isCertain ? `#${name}${digits}` : `#${name}~${digits}`;
 }
@@ -165,13 +197,4 @@ function hasName(code: string, name: string): boolean {
   for (let at = code.indexOf(name); at >= 0; at = code.indexOf(name, at + 1))
     if (!/[\w$]/.test(code[at + name.length] ?? "")) return true;
   return false;
-}
-
-/**
- * Replaces a literal `{ writable: true, value }`, in which some compilers keep private values, by a cell that notifies the
- * heap of writes.
- */
-function replaceCell(state: ModuleState, cell: Node, value: Node): void {
-  state.edits.replace(cell.start, value.start, `${state.use("p")}(this,`);
-  state.edits.replace(value.end, cell.end, ")");
 }

@@ -3,11 +3,11 @@
  * statement of the constructor assigns such a call. The code that makes the value is repeated outside of the
  * constructor, so it must not use anything that exists only there.
  */
-import { bare, expressionsOf, forEachChild, isFunction, type Node, rootOf } from "../text/ast.ts";
+import { bare, constructorOf, expressionsOf, isFunction, keyName, type Node, rootOf, someChild } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import { freeNames, localNames } from "../text/scopes.ts";
-import { constructorOf, fieldStatement } from "./constructor-fields.ts";
+import { fieldStatement } from "./constructor-fields.ts";
 import type { LoweredModule } from "./lowered-module.ts";
 import type { SideTable, SideTables } from "./side-tables.ts";
 
@@ -44,9 +44,8 @@ export function volatileFields(
     if (member["computed"]) throw new Refusal(member.start, "a volatile field cannot have a computed name");
     if (mentionsSuper(member["value"]))
       throw new Refusal(member.start, "`super` is not available in a volatile field's initialiser");
-    const { type, name, value } = member["key"] as Node;
-    const isPrivate = type === "PrivateIdentifier";
-    const key = isPrivate ? `#${name}` : String(name ?? value);
+    const key = keyName(member["key"]);
+    const isPrivate = member["key"].type === "PrivateIdentifier";
     fields.set(key, { key, value: member["value"], isPrivate, table: undefined });
   }
   const constructor = constructorOf(definition);
@@ -88,9 +87,5 @@ function localUse(makers: readonly Node[], owner: Node): string | undefined {
 export function mentionsSuper(node: Node): boolean {
   if (node.type === "Super") return true;
   if (isFunction(node) && node.type !== "ArrowFunctionExpression") return false;
-  let found = false;
-  forEachChild(node, (child) => {
-    found ||= mentionsSuper(child);
-  });
-  return found;
+  return someChild(node, mentionsSuper);
 }

@@ -3,7 +3,7 @@
  * `place(item: "apples" | "pears", count: number)`. Only reads the sources; a type that they do not explain becomes
  * null.
  */
-import { isClass, type Node } from "../text/ast.ts";
+import { isClass, keyName, type Node } from "../text/ast.ts";
 import type { Declarations } from "./declarations.ts";
 
 /** Types may contain themselves. */
@@ -82,7 +82,7 @@ export class ExampleArguments {
     const required = members.filter(({ type, optional }) => type === "TSPropertySignature" && optional !== true);
     return Object.fromEntries(
       required.map(({ key, typeAnnotation }) => {
-        const name = String(key.name ?? key.value);
+        const name = keyName(key);
         return [name, typeAnnotation ? inner(typeAnnotation.typeAnnotation, name) : null];
       }),
     );

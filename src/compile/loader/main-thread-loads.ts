@@ -94,12 +94,12 @@ function findsMaceken(folder: string): boolean {
 /** Whether the function that called our caller is Node's loader. */
 function isAskedByLoader(): boolean {
   const { prepareStackTrace, stackTraceLimit } = Error;
-  const holder: { stack?: readonly NodeJS.CallSite[] } = {};
+  const captured: { stack?: readonly NodeJS.CallSite[] } = {};
   try {
     Error.stackTraceLimit = 2;
     Error.prepareStackTrace = (_, sites) => sites;
-    Error.captureStackTrace(holder, isAskedByLoader);
-    return holder.stack?.[1]?.getFileName() === "node:internal/modules/esm/load";
+    Error.captureStackTrace(captured, isAskedByLoader);
+    return captured.stack?.[1]?.getFileName() === "node:internal/modules/esm/load";
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
     Error.prepareStackTrace = prepareStackTrace;

@@ -6,7 +6,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { dirname, extname, join, resolve } from "node:path";
-import { isCompilable } from "../text/module-format.ts";
+import { isCompilable, isDependency } from "../text/module-format.ts";
 import { otherSpecifiers } from "./other-specifiers.ts";
 import { isRuntimeFile } from "./runtime-files.ts";
 
@@ -38,7 +38,7 @@ export function programFiles(start: string): ReadonlySet<string> {
   const files = new Set<string>();
   const next = [start];
   for (let file = next.pop(); file !== undefined; file = next.pop()) {
-    if (files.has(file) || /[\\/]node_modules[\\/]/.test(file) || isRuntimeFile(file)) continue;
+    if (files.has(file) || isDependency(file) || isRuntimeFile(file)) continue;
     files.add(file);
     if (!isCompilable(file) || !existsSync(file)) continue;
     for (const [, specifier = ""] of readFileSync(file, "utf8").matchAll(imported)) {

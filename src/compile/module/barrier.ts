@@ -1,43 +1,23 @@
 /**
  * Walks a module's syntax tree and writes the barrier into the module. Decides which nodes are rewritten and in which
- * order (outer before inner, as edits.ts requires). The rewriting itself is in write-targets.ts, mutator-calls.ts,
- * class-registration.ts and class-revival.ts. Reads, declarations of variables and most literals stay unchanged.
+ * order (outer before inner, as edits.ts requires). The rewriting itself is in writes/ and in
+ * classes/class-registration.ts. Reads, declarations of variables and most literals stay unchanged.
  */
-import { type ClassName, classNamesOf } from "../classes/class-names.ts";
-import { classInfo, persistentFields, privateMembers } from "../classes/class-registration.ts";
-import { guardForRevival } from "../classes/class-revival.ts";
-import { firstStatements } from "../classes/constructor-fields.ts";
+import { ClassRegistration, type RegisteredModule, type Warning } from "../classes/class-registration.ts";
 import { ConstructorFunctions } from "../classes/constructor-functions.ts";
-import { constantsOf, constructorWrites, noConstructorWrites } from "../classes/constructor-writes.ts";
-import { LoweredModule } from "../classes/lowered-module.ts";
-import { type ModuleOwner, type ModuleScope, moduleScopeOf, type ModuleWrite } from "../classes/module-scope.ts";
-import { type ClassNote, noteOf } from "../classes/restore-names.ts";
-import { SideTables } from "../classes/side-tables.ts";
-import { misplaced, volatileFields } from "../classes/volatile-fields.ts";
-import { afterDirectives, bare, forEachChild, isClass, isFunction, type Node, type TextRange } from "../text/ast.ts";
+import { type ModuleScope, moduleScopeOf, type ModuleWrite } from "../classes/module-scope.ts";
+import { afterDirectives, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import type { Edits } from "../text/edits.ts";
-import { FlatText } from "../text/flat-text.ts";
-import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
+import type { ModuleFormat } from "../text/module-format.ts";
 import { ModuleState } from "../writes/module-state.ts";
 import { callExpression, taggedTemplate } from "../writes/mutator-calls.ts";
 import { chooseNames, preludeText } from "../writes/prelude.ts";
 import { assignmentTarget, deleteTarget, patternTargets, updateTarget } from "../writes/write-targets.ts";
 
-export interface BarrierInput {
+export interface BarrierInput extends RegisteredModule {
   readonly code: string;
-  readonly program: Node;
-  readonly format: "module" | "commonjs";
-  readonly classPath: string;
-  readonly comments: () => readonly TextRange[];
-  /** A library that is written for MaceKen counts as a part of the program. */
-  readonly owner: ModuleOwner;
-}
-
-/** Something in the module that does not have the effect that it seems to have. */
-export interface Warning {
-  readonly offset: number;
-  readonly message: string;
+  readonly format: ModuleFormat;
 }
 
 /** Puts the barrier's edits into `edits`; returns the prelude, which belongs before the statement at `preludeAt`. */
@@ -47,15 +27,7 @@ export function writeBarrier(
 ): { prelude: string; preludeAt: number; warnings: readonly Warning[] } {
   const state = new ModuleState(input.code, input.format, edits, chooseNames(input.code));
   const scope = moduleScopeOf(input.program, input.code, input.owner);
-  const walker = new BarrierWalker(
-    state,
-    input.classPath,
-    importsOf(input.program, "volatile"),
-    new LoweredModule(input.program, input.code),
-    new FlatText(input.code, input.comments),
-    scope.writes,
-    input.owner === "library" ? undefined : constantsOf(input.program),
-  );
+  const walker = new BarrierWalker(state, input, scope.writes);
   const variables = walker.walkProgram(input.program);
   const body: readonly Node[] = input.program["body"];
   const statements = registration(state, input.classPath, scope.constants) + walker.constructorsIn(input.program);
@@ -67,7 +39,7 @@ export function writeBarrier(
     mayRunEarly: mayRunEarly(input),
   });
   const first = body.find((statement) => typeof statement["directive"] !== "string");
-  return { prelude, preludeAt: first?.start ?? input.code.length, warnings: walker.warnings };
+  return { prelude, preludeAt: first?.start ?? input.code.length, warnings: walker.classes.warnings };
 }
 
 /**
@@ -95,19 +67,11 @@ const buildFirst =
 const legacyOrBuild = `If they are legacy decorators, as in Nest, TypeORM and class-validator, set "experimentalDecorators" in tsconfig.json. ${buildFirst}`;
 
 class BarrierWalker {
+  readonly classes: ClassRegistration;
   readonly #state: ModuleState;
   readonly #classPath: string;
-  readonly #volatiles: MacekenImports;
-  readonly #module: LoweredModule;
-  /** Calls of `volatile` that were handled already: they mark a field, or are known not to. */
-  readonly #judged = new Set<Node>();
-  readonly warnings: Warning[] = [];
-  #names: ReadonlyMap<Node, ClassName> | undefined;
   readonly #constructors: ConstructorFunctions;
-  readonly #flatText: FlatText;
   readonly #writes: ModuleScope["writes"];
-  /** The module's constants. Undefined for a library, whose constructors do not matter. */
-  readonly #constants: ReadonlyMap<string, Node> | undefined;
   /** For each variable or static field that functions change, the variable that says that this was looked at. */
   readonly #flags = new Map<string, string>();
   /** Functions in which a bundler has put whole modules. */
@@ -116,22 +80,11 @@ class BarrierWalker {
   #loopHead: Node | null = null;
   readonly #visit = (node: Node): void => this.visit(node);
 
-  constructor(
-    state: ModuleState,
-    classPath: string,
-    volatiles: MacekenImports,
-    module: LoweredModule,
-    flatText: FlatText,
-    writes: ModuleScope["writes"],
-    constants: ReadonlyMap<string, Node> | undefined,
-  ) {
-    this.#constants = constants;
+  constructor(state: ModuleState, module: RegisteredModule, writes: ModuleScope["writes"]) {
+    this.classes = new ClassRegistration(state, module);
     this.#state = state;
-    this.#module = module;
+    this.#classPath = module.classPath;
     this.#writes = writes;
-    this.#flatText = flatText;
-    this.#classPath = classPath;
-    this.#volatiles = volatiles;
     this.#constructors = new ConstructorFunctions(state.code);
   }
 
@@ -192,8 +145,7 @@ class BarrierWalker {
         break;
       case "CallExpression":
         // No warning outside of functions: there, the call does not cause anything to be stored.
-        if (state.functions.length > 1 && !this.#judged.has(node) && isCallOf("volatile", node, this.#volatiles))
-          this.warnings.push({ offset: node.start, message: misplaced });
+        if (state.functions.length > 1) this.classes.noteCall(node);
         this.#constructors.noteCall(node, state.functions.at(-1)!.node);
         callExpression(state, node);
         break;
@@ -248,7 +200,7 @@ class BarrierWalker {
     const temporaries: string[] = [];
     functions.push({ node, maySuspend: node["async"] === true || node["generator"] === true, temporaries });
     const body: Node = node["body"];
-    const isExpression = body.type !== "BlockStatement" && body.type !== "FunctionBody";
+    const isExpression = body.type !== "BlockStatement";
     const before = isExpression
       ? edits.open(body.start, "")
       : edits.close(afterDirectives(body["body"], body.start + 1), "");
@@ -264,52 +216,11 @@ class BarrierWalker {
   }
 
   #visitClass(node: Node): void {
-    const state = this.#state;
-    // Most modules have no classes.
-    this.#names ??= classNamesOf(state.functions[0]!.node, state.code, this.#classPath);
-    const { name, former } = this.#names.get(node)!;
-    const note = noteOf(node);
-    const registered = note.name ?? `${this.#classPath}#${name}`;
-    const block = state.edits.close(node["body"].start + 1, "");
-    const staticText = privateMembers(node).length > 0 ? guardForRevival(state, node) : "";
-    const first = firstStatements(node, this.#module);
-    const tables = new SideTables(state, node, { name, former, tables: note.tables }, first, this.#module);
-    const volatiles = volatileFields(node, this.#volatiles, this.#module, tables, (call, message) => {
-      this.#judged.add(call);
-      this.warnings.push({ offset: call.start, message });
+    const isLocal = this.#state.functions.some((each, depth) => depth > 0 && !this.#modules.has(each.node));
+    this.classes.register(node, isLocal, () => {
+      for (const decorator of node["decorators"] ?? []) this.visit(decorator);
+      if (node["superClass"] !== null) this.visit(node["superClass"]);
+      this.visit(node["body"]);
     });
-    for (const { value } of volatiles) this.#judged.add(bare(value));
-    const writes = this.#constants === undefined ? noConstructorWrites : constructorWrites(node, this.#constants);
-    const fields = persistentFields(node, volatiles, tables, first, this.#module, writes);
-    // The registration repeats the initialisers, with the barrier but without the guards around them.
-    const since = state.edits.mark();
-    for (const decorator of node["decorators"] ?? []) this.visit(decorator);
-    if (node["superClass"] !== null) this.visit(node["superClass"]);
-    this.visit(node["body"]);
-    const isLocal = state.functions.some((each, depth) => depth > 0 && !this.#modules.has(each.node));
-    const info = classInfo(
-      state,
-      { definition: node, volatiles, fields, tables, writes },
-      this.#flatText,
-      since,
-      isLocal,
-    );
-    const noted = withNote(info, note, tables.renamed, registered, `${this.#classPath}#${former}`);
-    block.text = `static{${state.use("r")}(this,${JSON.stringify(registered)}${noted === undefined ? "" : `,${noted}`});${staticText}}`;
   }
-}
-
-/** Adds what is known about the names of the class and its private members to the text for the heap. */
-function withNote(
-  info: string | undefined,
-  note: ClassNote,
-  tables: Readonly<Record<string, string>>,
-  registered: string,
-  former: string,
-): string | undefined {
-  const parts: string[] = [];
-  if (note.minified !== undefined) parts.push(`minified:${JSON.stringify(note.minified)}`);
-  const names = [former, ...(note.former === undefined ? [] : [note.former])].filter((name) => name !== registered);
-  if (names.length > 0) parts.push(`former:${JSON.stringify({ names, privates: { ...tables, ...note.renamed } })}`);
-  return parts.length === 0 ? info : `{${info === undefined ? "" : `...${info},`}${parts.join(",")}}`;
 }

@@ -1,7 +1,7 @@
 /**
  * Compiles the text of one module: removes types, adds the write barrier, registers every class, and makes a source map
- * back to the text that the user wrote. Pure: it reads no files and caches nothing. Loaders and bundler plugins build
- * on it.
+ * back to the text that the user wrote. It caches nothing, and reads no file but the source map beside a bundle.
+ * Loaders and bundler plugins build on it.
  */
 import remapping, { type SourceMapInput } from "@jridgewell/remapping";
 import MagicString from "magic-string";
@@ -9,7 +9,7 @@ import { parseSync } from "oxc-parser";
 import { makeDurable } from "../awaits/async-functions.ts";
 import { restoreNames } from "../classes/restore-names.ts";
 import { retireModule } from "../classes/retired-module.ts";
-import type { Node } from "../text/ast.ts";
+import type { Node, TextRange } from "../text/ast.ts";
 import { compileError, Refusal } from "../text/compile-error.ts";
 import type { Decorators } from "../text/decorators.ts";
 import { Edits } from "../text/edits.ts";
@@ -19,8 +19,6 @@ import { notUtf8, refuseUtf16, replacement } from "../text/source-encoding.ts";
 import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip-types.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
-
-export type { SourceMapV3 } from "../text/strip-types.ts";
 
 export interface CompileInput {
   readonly code: string;
@@ -172,10 +170,7 @@ function looksBinary(text: string, filename: string): boolean {
 }
 
 /** Returns the place of the first lost character. Comments are ignored: there it does not matter. */
-function lostCharacter(
-  code: string,
-  comments: readonly { readonly start: number; readonly end: number }[],
-): number | undefined {
+function lostCharacter(code: string, comments: readonly TextRange[]): number | undefined {
   for (let at = code.indexOf(replacement); at >= 0; at = code.indexOf(replacement, at + 1))
     if (!comments.some(({ start, end }) => start <= at && at < end)) return at;
   return undefined;
@@ -211,7 +206,7 @@ function refusing<T>(
         filename,
         text,
         place(error.offset),
-        error.told((offset) => text.slice(0, place(offset)).split("\n").length),
+        error.describe((offset) => text.slice(0, place(offset)).split("\n").length),
         code,
         // The syntax is right here, so the usual remedy of MK_COMPILE_FAILED (fix the syntax error) would mislead.
         error.remedy ?? (code === "MK_COMPILE_FAILED" ? "Write what the message names in another way." : undefined),

@@ -1,17 +1,13 @@
 /**
- * Helps the loader on a cache miss. Finds out the format of a file if neither its extension nor a package.json states
- * it, and puts the source map where Node looks for it. If compiling fails, checks whether the file was compiled in the
- * wrong format.
+ * Finds out the format of a file if neither its extension nor a package.json states it. If compiling fails, checks
+ * whether the file was compiled in the wrong format.
  */
-import { basename, dirname } from "node:path";
+import { basename, dirname, extname, join } from "node:path";
 import { parseSync } from "oxc-parser";
-import type { MaceKenError } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { nearestPackage } from "../text/class-path.ts";
-import { asFormatError } from "../text/compile-error.ts";
-import type { EarlierMap } from "../text/earlier-map.ts";
-import { joinMaps } from "../text/join-maps.ts";
+import { withoutStack } from "../text/compile-error.ts";
 import { isTypeScript, type ModuleFormat } from "../text/module-format.ts";
-import type { SourceMapV3 } from "../text/strip-types.ts";
 
 /** Decides like Node: CommonJS, unless the text is only valid as an ES module. */
 export function detectFormat(filename: string, source: string): ModuleFormat {
@@ -33,18 +29,25 @@ export function explainFormat(error: unknown, filename: string, source: string):
     detectFormat(filename, source) !== "module"
   )
     return error;
-  return asFormatError(error as MaceKenError, filename, nearestPackage(dirname(filename))?.directory);
-}
-
-/**
- * Appends the map as a data URL, with the file's own name as source, or with the sources of `earlier`. Links to maps of
- * earlier build steps are disabled, so that Node does not use those instead.
- */
-export function inlineMap(code: string, map: SourceMapV3 | null, filename: string, earlier?: EarlierMap): string {
-  const text = code.replace(/^([ \t]*\/\/[#@]) sourceMappingURL=/gm, "$1 earlierSourceMappingURL=");
-  if (map === null) return text;
-  const own = { ...map, sources: [encodeURIComponent(basename(filename))] };
-  const { sources, names, mappings } = (earlier && joinMaps(map, earlier)) ?? own;
-  const data = JSON.stringify({ version: 3, sources, names, mappings });
-  return `${text}\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(data, "utf8").toString("base64")}`;
+  const { message, details } = error as MaceKenError;
+  const directory = nearestPackage(dirname(filename))?.directory;
+  const { problem } = details as { readonly problem: string };
+  const extension = extname(filename);
+  const isNamed = extension.startsWith(".c");
+  const why = isNamed
+    ? `a file named *${extension} is CommonJS`
+    : `${join(directory ?? "", "package.json")} says "type": "commonjs"`;
+  const other = `${basename(filename, extension)}${extension.endsWith("ts") || extension === ".tsx" ? ".mts" : ".mjs"}`;
+  return withoutStack(
+    new MaceKenError(
+      "MK_COMPILE_FAILED",
+      message.replace(problem, () => `${problem}: ${why}`),
+      {
+        details,
+        remedy: isNamed
+          ? `Name the file ${other}.`
+          : `Run \`npm pkg set type=module\` in that folder, or name the file ${other}.`,
+      },
+    ),
+  );
 }

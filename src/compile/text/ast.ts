@@ -74,6 +74,28 @@ export function keyName(key: Node): string {
   return key.type === "PrivateIdentifier" ? `#${key["name"]}` : String(key["name"] ?? key["value"]);
 }
 
+export function constructorOf(definition: Node): Node | undefined {
+  const members: readonly Node[] = definition["body"].body;
+  return members.find((member) => member["kind"] === "constructor")?.["value"] as Node | undefined;
+}
+
+/** The private instance members that the class itself declares: fields, methods, accessors. */
+export function privateMembers(definition: Node): Node[] {
+  const seen = new Set<string>();
+  return definition["body"].body.filter((member: Node) => {
+    if (member["static"] === true || member["key"]?.type !== "PrivateIdentifier" || seen.has(member["key"].name))
+      return false;
+    seen.add(member["key"].name);
+    return true;
+  });
+}
+
+/** How many parameters count for a function's `length`. */
+export function lengthOf(parameters: readonly Node[]): number {
+  const end = parameters.findIndex(({ type }) => type === "AssignmentPattern" || type === "RestElement");
+  return end < 0 ? parameters.length : end;
+}
+
 /** The next link of a chain towards its left end, or undefined when `node` is that end. */
 export function chainNext(node: Node): Node | undefined {
   if (node.type === "MemberExpression") return node.object;

@@ -2,7 +2,6 @@
  * Errors in the program's text, in a form that is useful to people: file, line, column, the line itself with a mark
  * under the place, and the remedy. No stack trace of the compiler.
  */
-import { basename, extname, join } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 
 /** Thrown if the compiler does not accept the code at this offset. */
@@ -21,7 +20,7 @@ export class Refusal extends Error {
   }
 
   /** The message, with the line of the declaration if there is one. */
-  told(lineOf: (offset: number) => number): string {
+  describe(lineOf: (offset: number) => number): string {
     return this.declaration === undefined
       ? this.message
       : `${this.message} (declared in line ${lineOf(this.declaration)})`;
@@ -52,36 +51,6 @@ export function compileError(
       details: { file: filename, line, column, problem },
       ...(remedy === undefined ? {} : { remedy }),
     }),
-  );
-}
-
-/**
- * The error for a file that is an ES module by its text, but CommonJS by its name or by the package.json in
- * `directory`.
- */
-export function asFormatError(
-  { message, details }: MaceKenError,
-  filename: string,
-  directory: string | undefined,
-): MaceKenError {
-  const { problem } = details as { readonly problem: string };
-  const extension = extname(filename);
-  const isNamed = extension.startsWith(".c");
-  const why = isNamed
-    ? `a file named *${extension} is CommonJS`
-    : `${join(directory ?? "", "package.json")} says "type": "commonjs"`;
-  const other = `${basename(filename, extension)}${extension.endsWith("ts") || extension === ".tsx" ? ".mts" : ".mjs"}`;
-  return withoutStack(
-    new MaceKenError(
-      "MK_COMPILE_FAILED",
-      message.replace(problem, () => `${problem}: ${why}`),
-      {
-        details,
-        remedy: isNamed
-          ? `Name the file ${other}.`
-          : `Run \`npm pkg set type=module\` in that folder, or name the file ${other}.`,
-      },
-    ),
   );
 }
 

@@ -1,6 +1,6 @@
 /**
  * Finds the source map that a compiled file of the program refers to: the output of tsc, SWC or esbuild. It is joined
- * with the barrier's map (join-maps.ts), so that stack traces show the sources.
+ * with the barrier's map (inline-map.ts), so that stack traces show the sources.
  */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -30,7 +30,7 @@ export function earlierMapOf(filename: string, code: string): EarlierMap | undef
   }
 }
 
-/** Tells the maps that may stand beside a file apart. Undefined if there is none, or if it is in the file itself. */
+/** Distinguishes the maps that may stand beside a file. Undefined if there is none, or if it is in the file itself. */
 export function mapChecksum(filename: string, code: string): number | undefined {
   const link = linkIn(code);
   try {

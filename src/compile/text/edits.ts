@@ -5,15 +5,14 @@
  * nothing about syntax.
  */
 import type MagicString from "magic-string";
+import type { TextRange } from "./ast.ts";
 
 export interface Insertion {
   readonly at: number;
   text: string;
 }
 
-export interface Replacement {
-  readonly start: number;
-  readonly end: number;
+export interface Replacement extends TextRange {
   text: string;
 }
 
@@ -123,11 +122,7 @@ export class Edits {
    * be in order and must not overlap. `flat` returns a piece of the source text without line breaks, so that lines do
    * not move. Every statement then needs a semicolon.
    */
-  render(
-    ranges: readonly { readonly start: number; readonly end: number }[],
-    since: EditsMark,
-    flat: (start: number, end: number) => string,
-  ): string[] {
+  render(ranges: readonly TextRange[], since: EditsMark, flat: (start: number, end: number) => string): string[] {
     if (ranges.length === 0) return [];
     const pieces: { at: number; until: number; rank: number; order: number; text: string }[] = [];
     const closes = this.#closes.slice(since.closes);

@@ -1,6 +1,6 @@
 /**
  * Continuations written as arrows around one method: `this.turn.when(reply, (outcome) => this.onReply(outcome, id))`. A
- * continuation must survive a restart, so it is stored as a method's name with its arguments. The runtime is told which
+ * continuation must survive a restart, so it is stored as a method's name with its arguments. The runtime is hints which
  * method the arrow calls and which values it adds (heap/classes/stored-arrows.ts). Any other function is refused at run time.
  */
 import { bare, type Node } from "../text/ast.ts";

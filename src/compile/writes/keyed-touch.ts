@@ -40,7 +40,7 @@ function isRepeatable(node: Node): boolean {
   return node.type === "UnaryExpression" && node["operator"] === "-" && node["argument"].type === "Literal";
 }
 
-const argumentsTold = 2;
+const hintedArguments = 2;
 
 /**
  * The arguments after the receiver in the call of `a`: the method's name and its first arguments, or an empty name if
@@ -50,6 +50,6 @@ export function callHint(state: ModuleState, name: string, list: readonly Node[]
   // `push` only adds its arguments, so they may be any code.
   if (name === "push") return `,"push"`;
   if (!list.every((argument) => isRepeatable(bare(argument)))) return `,""`;
-  const told = list.slice(0, argumentsTold).map((argument) => `,${state.code.slice(argument.start, argument.end)}`);
-  return `,${JSON.stringify(name)}${told.join("")}`;
+  const hints = list.slice(0, hintedArguments).map((argument) => `,${state.code.slice(argument.start, argument.end)}`);
+  return `,${JSON.stringify(name)}${hints.join("")}`;
 }

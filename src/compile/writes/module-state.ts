@@ -1,12 +1,11 @@
 /**
  * The state of one module while the barrier is written into it: names, the functions around the current node, optional
- * chains, edits. Also the few kinds of rewriting that all writes share. barrier.ts and its parts decide which nodes are
+ * chains, edits. Also the few kinds of rewriting that all writes share. module/barrier.ts and the files here decide which nodes are
  * rewritten.
  */
 import { assert } from "../../base/assert.ts";
 import { bare, chainNext, isClass, isFunction, type Node, suspends } from "../text/ast.ts";
-import type { Edits, Insertion } from "../text/edits.ts";
-import type { ChainCut } from "./chain-cut.ts";
+import type { Edits, Replacement } from "../text/edits.ts";
 import type { PreludeNames, RuntimeName } from "./prelude.ts";
 
 /** One function, or the module itself, with its temporaries. */
@@ -20,6 +19,16 @@ interface FunctionState {
 export interface ChainRegion {
   readonly start: number;
   readonly end: number;
+}
+
+/**
+ * The text that replaces an optional link where its chain was cut. Several objects after one link may need touching: the
+ * chain is cut once, and each object adds its wrapping to `head`.
+ */
+export interface ChainCut {
+  readonly replacement: Replacement;
+  head: string;
+  upToKey: string;
 }
 
 export class ModuleState {
@@ -80,8 +89,9 @@ export class ModuleState {
   }
 
   /** `node` -> `before node after`. */
-  wrap(node: Node, before: string, after = ")"): Insertion[] {
-    return [this.edits.open(node.start, before), this.edits.close(node.end, after)];
+  wrap(node: Node, before: string, after = ")"): void {
+    this.edits.open(node.start, before);
+    this.edits.close(node.end, after);
   }
 
   /**
@@ -89,11 +99,12 @@ export class ModuleState {
    * call.
    */
   wrapParenthesised(node: Node, before: string): void {
-    this.guardStatement(node.start);
+    this.separateStatement(node.start);
     this.wrap(node, before);
   }
 
-  guardStatement(at: number): void {
+  /** Call it before inserting a parenthesis at `at`, which may be where a statement begins. */
+  separateStatement(at: number): void {
     if (this.statementStarts.has(at) && !this.edits.opensAt(at)) this.edits.open(at, "0,");
   }
 
@@ -104,8 +115,7 @@ export class ModuleState {
     const inner = bare(node);
     // `t = class {}` would give the class the name "t"; `t = (0, class {})` does not.
     const begin = isFunction(inner) || isClass(inner) ? "(0," : "(";
-    this.edits.open(node.start, `(${shared}=${begin}`);
-    this.edits.close(node.end, `),${touch},${shared})`);
+    this.wrap(node, `(${shared}=${begin}`, `),${touch},${shared})`);
   }
 
   /** Called at a ChainExpression. Calling it twice does no harm. */

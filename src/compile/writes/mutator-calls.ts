@@ -65,14 +65,13 @@ function mutatorCall(state: ModuleState, call: Node, member: Node, name: string)
   const touch = state.use("a");
   if (object.type === "Super") return superKey(state, member, member["property"], `${touch}(this)`);
   const late = lastSuspending(state, call["arguments"]);
-  const held = late === undefined ? undefined : state.temporary();
-  if (held === undefined && state.regions.get(member) === undefined) {
-    state.edits.open(object.start, `${touch}(`);
-    state.edits.close(object.end, `${callHint(state, name, call["arguments"])})`);
+  const kept = late === undefined ? undefined : state.temporary();
+  if (kept === undefined && state.regions.get(member) === undefined) {
+    state.wrap(object, `${touch}(`, `${callHint(state, name, call["arguments"])})`);
     return;
   }
-  wrapObject(state, member, held === undefined ? `${touch}(` : `(${held}=`);
-  if (late !== undefined) state.touchAfter(late, `${touch}(${held})`);
+  wrapObject(state, member, kept === undefined ? `${touch}(` : `(${kept}=`);
+  if (late !== undefined) state.touchAfter(late, `${touch}(${kept})`);
 }
 
 function wrapObject(state: ModuleState, member: Node, before: string): void {
@@ -100,8 +99,7 @@ function computedCall(state: ModuleState, call: Node, member: Node): void {
   const touch = state.use("c");
   if (object.type === "Super") {
     const shared = state.shared();
-    state.edits.open(key.start, `(${touch}(this,${shared}=(`);
-    state.edits.close(key.end, `)),${shared})`);
+    state.wrap(key, `(${touch}(this,${shared}=(`, `)),${shared})`);
     return;
   }
   const region = state.regions.get(member);
@@ -110,8 +108,7 @@ function computedCall(state: ModuleState, call: Node, member: Node): void {
   const late = lastSuspending(state, call["arguments"]);
   if (late !== undefined) return lateComputedCall(state, member, link, late);
   if (key.type === "Identifier" && link === undefined) {
-    state.edits.open(object.start, `${touch}(`);
-    state.edits.close(object.end, `,${key["name"]})`);
+    state.wrap(object, `${touch}(`, `,${key["name"]})`);
     return;
   }
   const shared = state.shared();
@@ -129,14 +126,13 @@ function computedCall(state: ModuleState, call: Node, member: Node): void {
 function lateComputedCall(state: ModuleState, member: Node, link: Node | undefined, late: Node): void {
   const object: Node = member["object"];
   const key: Node = member["property"];
-  const heldObject = state.temporary();
-  const heldKey = state.temporary();
-  if (link === member) rewriteChain(state, link, undefined, `(${heldObject}=`, undefined, ")[");
-  else if (link === undefined) state.wrapParenthesised(object, `(${heldObject}=`);
-  else rewriteChain(state, link, object.end, `(${heldObject}=`);
-  state.edits.open(key.start, `${heldKey}=(`);
-  state.edits.close(key.end, ")");
-  state.touchAfter(late, `${state.use("c")}(${heldObject},${heldKey})`);
+  const keptObject = state.temporary();
+  const keptKey = state.temporary();
+  if (link === member) rewriteChain(state, link, undefined, `(${keptObject}=`, undefined, ")[");
+  else if (link === undefined) state.wrapParenthesised(object, `(${keptObject}=`);
+  else rewriteChain(state, link, object.end, `(${keptObject}=`);
+  state.wrap(key, `${keptKey}=(`);
+  state.touchAfter(late, `${state.use("c")}(${keptObject},${keptKey})`);
 }
 
 /**
@@ -149,8 +145,8 @@ function mayBeMutator(value: Node): boolean {
   if (node.type !== "MemberExpression") return true;
   if (node["object"].type === "Super") return false;
   const name = staticKey(node);
-  const holder = bare(node["object"]);
-  const isBuiltIn = isFresh(holder) || (holder.type === "MemberExpression" && staticKey(holder) === "prototype");
+  const owner = bare(node["object"]);
+  const isBuiltIn = isFresh(owner) || (owner.type === "MemberExpression" && staticKey(owner) === "prototype");
   return !isBuiltIn || name === undefined || mutatorNames.has(name) || borrowable.has(name);
 }
 

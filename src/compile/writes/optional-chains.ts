@@ -5,8 +5,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { lastOptionalLink, type Node } from "../text/ast.ts";
-import { ChainCut } from "./chain-cut.ts";
-import type { ModuleState } from "./module-state.ts";
+import type { ChainCut, ModuleState } from "./module-state.ts";
 
 /**
  * Cuts the chain at `link` and wraps the rest, from the object's left end to `objectEnd`, in `before … )`. `ifPresent`
@@ -23,7 +22,9 @@ export function rewriteChain(
 ): void {
   const cut = state.cuts.get(link) ?? cutAt(state, link, ifPresent);
   if (objectEnd !== undefined) state.edits.close(objectEnd, ")");
-  cut.wrap(before, upToKey);
+  cut.head += before;
+  cut.upToKey = upToKey ?? cut.upToKey;
+  cut.replacement.text = cut.head + state.shared() + cut.upToKey;
 }
 
 function cutAt(state: ModuleState, link: Node, ifPresent: string): ChainCut {
@@ -32,7 +33,7 @@ function cutAt(state: ModuleState, link: Node, ifPresent: string): ChainCut {
   const shared = state.shared();
   const left: Node = link.type === "CallExpression" ? link["callee"] : link["object"];
 
-  state.guardStatement(region.start);
+  state.separateStatement(region.start);
   state.edits.open(region.start, `((${shared}=`);
   state.edits.close(region.end, ")");
   let end: number;
@@ -47,7 +48,11 @@ function cutAt(state: ModuleState, link: Node, ifPresent: string): ChainCut {
     end = link["property"].start;
     punctuation = link["computed"] ? "[" : ".";
   }
-  const cut = new ChainCut(state.edits.replace(left.end, end, ""), `)==null${ifPresent}`, shared, punctuation);
+  const cut = {
+    replacement: state.edits.replace(left.end, end, ""),
+    head: `)==null${ifPresent}`,
+    upToKey: punctuation,
+  };
   state.cuts.set(link, cut);
   return cut;
 }

@@ -4,7 +4,9 @@
  */
 import { barrierName } from "./barrier-contract.ts";
 
-export type RuntimeName = "w" | "k" | "a" | "c" | "f" | "u" | "r" | "i" | "v" | "q" | "n" | "m" | "s" | "p";
+const runtimeNames = ["w", "k", "a", "c", "f", "u", "r", "i", "v", "q", "n", "m", "s", "p"] as const;
+
+export type RuntimeName = (typeof runtimeNames)[number];
 
 /** Local names of the runtime's members; `t` is the prefix of temporaries. */
 export type PreludeNames = Readonly<Record<RuntimeName | "t", string>>;
@@ -14,24 +16,8 @@ export function chooseNames(code: string): PreludeNames {
   const text = code.includes("\\u") ? code + unescapeIdentifiers(code) : code;
   for (let n = 0; ; n++) {
     const prefix = n === 0 ? "$" : `$${n}_`;
-    const names = {
-      w: `${prefix}w`,
-      k: `${prefix}k`,
-      u: `${prefix}u`,
-      a: `${prefix}a`,
-      c: `${prefix}c`,
-      f: `${prefix}f`,
-      r: `${prefix}r`,
-      i: `${prefix}i`,
-      v: `${prefix}v`,
-      q: `${prefix}q`,
-      p: `${prefix}p`,
-      n: `${prefix}n`,
-      m: `${prefix}m`,
-      s: `${prefix}s`,
-      t: `${prefix}t`,
-    };
-    if (Object.values(names).every((name) => !text.includes(name))) return names;
+    const names = [...runtimeNames, "t"].map((name) => [name, prefix + name] as const);
+    if (names.every(([, local]) => !text.includes(local))) return Object.fromEntries(names) as PreludeNames;
   }
 }
 

@@ -58,10 +58,10 @@ export function deleteTarget(state: ModuleState, node: Node): void {
   const object: Node = member["object"];
   state.enterChain(argument);
   const link = member["optional"] ? undefined : lastOptionalLink(object);
-  const held = member["computed"] && state.suspends(member["property"]) ? state.temporary() : undefined;
-  const before = held === undefined ? `${state.use("w")}(` : `(${held}=`;
+  const kept = member["computed"] && state.suspends(member["property"]) ? state.temporary() : undefined;
+  const before = kept === undefined ? `${state.use("w")}(` : `(${kept}=`;
   // Deleting adds no key, so the heap does not need to know which key it is.
-  if (held !== undefined) state.touchAfter(member["property"], `${state.use("w")}(${held})`);
+  if (kept !== undefined) state.touchAfter(member["property"], `${state.use("w")}(${kept})`);
   if (link === undefined) {
     state.setRegion(object, { start: argument.start, end: object.end });
     state.wrap(object, before);
@@ -94,11 +94,11 @@ function memberTarget(
     else if (!touchKeyed(state, member, deletes)) state.wrap(object, `${state.use("w")}(`);
     return;
   }
-  const held = state.temporary();
-  const touch = touchOf(state, member, held);
+  const kept = state.temporary();
+  const touch = touchOf(state, member, kept);
   if (inPattern && valueSuspends)
-    state.wrap(object, `${state.use("w")}(${held}=`); // the default may not be evaluated at all
-  else state.wrapParenthesised(object, `(${held}=`);
+    state.wrap(object, `${state.use("w")}(${kept}=`); // the default may not be evaluated at all
+  else state.wrapParenthesised(object, `(${kept}=`);
   if (value !== undefined && valueSuspends) state.touchAfter(value, touch);
   if (keySuspends && (inPattern || !valueSuspends)) state.touchAfter(key, touch);
 }
@@ -160,10 +160,6 @@ function exportsTarget(state: ModuleState, assignment: Node, object: Node): void
   const name: string = object["name"] ?? "module";
   if (state.functions.length === 1) return;
   const text = `${state.use("w")}(${object.type === "Identifier" ? name : "module.exports"}),`;
-  if (state.statementStarts.has(assignment.start)) {
-    state.edits.open(assignment.start, text);
-  } else {
-    state.edits.open(assignment.start, `(${text}`);
-    state.edits.close(assignment.end, ")");
-  }
+  if (state.statementStarts.has(assignment.start)) state.edits.open(assignment.start, text);
+  else state.wrap(assignment, `(${text}`);
 }

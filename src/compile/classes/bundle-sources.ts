@@ -1,0 +1,159 @@
+/**
+ * What the classes and private members of a bundle are called in its sources. Reads the source map that the bundler or
+ * minifier made, and the texts of the sources in it.
+ */
+import { SourceMap, type SourceMapPayload } from "node:module";
+import { dirname, extname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { parseSync } from "oxc-parser";
+import { forEachChild, type Node } from "../text/ast.ts";
+import { classPathOf, nearestPackage } from "../text/class-path.ts";
+import { earlierMapOf } from "../text/earlier-map.ts";
+import { Lines } from "../text/lines.ts";
+import { type ClassName, classNamesOf } from "./class-names.ts";
+
+/** A place in a source. Line and column count from zero. */
+interface OriginalPlace {
+  readonly source: string;
+  readonly line: number;
+  readonly column: number;
+}
+
+export class BundleSources {
+  readonly #map: SourceMap;
+  readonly #folder: string;
+  readonly #lines: Lines;
+  /** The texts that the map contains, by source. */
+  readonly #contents = new Map<string, string>();
+  readonly #classes = new Map<string, OriginalClasses>();
+
+  /** Undefined if there is no valid map. Also if a compiler made the file from one other: it has the names of its source anyway. */
+  static of(filename: string, code: string, isMinified: boolean): BundleSources | undefined {
+    const text = earlierMapOf(filename, code)?.text;
+    if (text === undefined) return undefined;
+    try {
+      const sources = new BundleSources(JSON.parse(text) as SourceMapPayload, filename, code);
+      return isMinified || sources.#contents.size > 1 ? sources : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  private constructor(payload: SourceMapPayload, filename: string, code: string) {
+    this.#map = new SourceMap(payload);
+    this.#folder = dirname(filename);
+    this.#lines = new Lines(code);
+    const sections = (payload as { sections?: { map: SourceMapPayload }[] }).sections?.map(({ map }) => map) ?? [
+      payload,
+    ];
+    for (const { sources, sourcesContent } of sections)
+      sources.forEach((source, i) => {
+        const content: unknown = sourcesContent?.[i];
+        if (typeof content === "string") this.#contents.set(source, content);
+      });
+  }
+
+  /** The name under which the class would be registered if its source were compiled. */
+  nameOf(definition: Node): { readonly name: string; readonly former?: string } | undefined {
+    // Terser maps an anonymous class by its parts only.
+    const keys = (definition["body"].body as Node[]).map(({ key }) => key);
+    let place: OriginalPlace | undefined;
+    for (const part of [definition, definition["id"], definition["superClass"], ...keys])
+      if (part) place ??= this.#placeOf(part.start);
+    const found = place && this.#classesOf(place.source)?.nameAt(place.line, place.column);
+    if (place === undefined || found === undefined) return undefined;
+    const { name, former } = found;
+    const path = classPathOf(this.#fileOf(place.source));
+    return { name: `${path}#${name}`, ...(former === name ? {} : { former: `${path}#${former}` }) };
+  }
+
+  /** The private name of the class member of which the node was made. */
+  privateAt(node: Node): string | undefined {
+    // SWC maps what follows the "#", Terser what stands before the name.
+    const { start }: Node = node["key"] ?? node;
+    const place = this.#placeOf(start) ?? this.#placeOf(start + 1) ?? this.#placeOf(node.start);
+    return place && this.#classesOf(place.source)?.privateAt(place.line, place.column);
+  }
+
+  #classesOf(source: string): OriginalClasses | undefined {
+    const content = this.#contents.get(source);
+    if (content !== undefined && !this.#classes.has(source))
+      this.#classes.set(source, new OriginalClasses(this.#fileOf(source), content));
+    return this.#classes.get(source);
+  }
+
+  /** Undefined if the map has no entry for exactly this place. */
+  #placeOf(offset: number): OriginalPlace | undefined {
+    const [line, column] = this.#lines.placeOf(offset);
+    const entry = this.#map.findEntry(line, column);
+    if (!("originalSource" in entry) || entry.generatedLine !== line || entry.generatedColumn !== column)
+      return undefined;
+    const { originalSource: source, originalLine, originalColumn } = entry;
+    return typeof source === "string" ? { source, line: originalLine, column: originalColumn } : undefined;
+  }
+
+  /**
+   * Where the source was, as seen from the bundle. Bundlers write `webpack://name/./src/a.ts` and
+   * `turbopack:///[project]/src/a.ts` for files of the project.
+   */
+  #fileOf(source: string): string {
+    const path = source.replace(/\?\w*$/, "");
+    if (path.startsWith("file:")) return fileURLToPath(path);
+    const inProject = /^(?:webpack:\/\/[^/]*|turbopack:\/\/\/?\[project\])\/(.*)$/.exec(path);
+    return inProject === null ? resolve(this.#folder, path) : join(projectOf(this.#folder), inProject[1]!);
+  }
+}
+
+/** The nearest folder whose package.json has a name: bundlers put one without into folders of their own. */
+function projectOf(folder: string): string {
+  for (let at = nearestPackage(folder); at !== undefined; at = nearestPackage(dirname(at.directory)))
+    if (at.name !== undefined || dirname(at.directory) === at.directory) return at.directory;
+  return folder;
+}
+
+interface OriginalClass {
+  /** Where its declaration begins, with `export` and decorators. */
+  readonly start: number;
+  readonly end: number;
+  readonly name: ClassName;
+}
+
+/** The classes of one source, with the names that the compiler would give them. */
+class OriginalClasses {
+  readonly #text: string;
+  readonly #lines: Lines;
+  readonly #classes: OriginalClass[] = [];
+
+  constructor(filename: string, text: string) {
+    this.#text = text;
+    this.#lines = new Lines(text);
+    const lang = /^\.[cm]?ts$/.test(extname(filename)) ? "ts" : filename.endsWith(".jsx") ? "jsx" : "tsx";
+    const program = parseSync(filename, text, { lang }).program as unknown as Node;
+    const names = classNamesOf(program, text, "");
+    const visit = (node: Node, start: number): void => {
+      const name = names.get(node);
+      if (name !== undefined)
+        this.#classes.push({
+          start: Math.min(start, ...(node["decorators"] as Node[]).map((each) => each.start)),
+          end: node.end,
+          name,
+        });
+      const isExport = node.type === "ExportNamedDeclaration" || node.type === "ExportDefaultDeclaration";
+      forEachChild(node, (child) => visit(child, isExport ? node.start : child.start));
+    };
+    if (names.size > 0) visit(program, 0);
+  }
+
+  /** The name of the innermost class around a place. */
+  nameAt(line: number, column: number): ClassName | undefined {
+    const at = this.#lines.offsetOf(line, column);
+    // Outer classes come first.
+    return this.#classes.findLast(({ start, end }) => start <= at && at < end)?.name;
+  }
+
+  /** The private name, without "#", of the class member that begins at a place. */
+  privateAt(line: number, column: number): string | undefined {
+    const text = this.#text.slice(this.#lines.offsetOf(line, column));
+    return /^(?:(?:static|async|get|set|\*)\s*)*#([\p{ID_Continue}$]+)/u.exec(text)?.[1];
+  }
+}
