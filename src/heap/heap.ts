@@ -22,7 +22,7 @@ import { Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
 import { PatchWriter } from "./images/patch-writer.ts";
 import type { UnwrittenParts } from "./images/unwritten-parts.ts";
-import { HeldConstants, markConstants, markPrototypes } from "./objects/held-constants.ts";
+import { HeldConstants, markConstants, markPrototypes } from "./objects/referenced-constants.ts";
 import { shapeIn } from "./objects/mark.ts";
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
 import { demandNothingShared, restoreShared } from "./objects/shared-objects.ts";

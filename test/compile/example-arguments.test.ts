@@ -1,8 +1,8 @@
 /** Goal: the calls that `maceken dev` suggests have arguments that fit. Method: one class whose methods take each kind of parameter. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Declarations } from "#maceken/compile/loader/declarations.js";
-import { ExampleArguments } from "#maceken/compile/loader/example-arguments.js";
+import { Declarations } from "#maceken/compile/text/declarations.js";
+import { ExampleArguments } from "#maceken/compile/text/example-arguments.js";
 
 test("example arguments follow the types of the parameters", () => {
   const types = new Declarations();

@@ -3,7 +3,7 @@
  * and stops when the parent process asks it to or has ended.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { Declarations } from "../../compile/loader/declarations.ts";
+import { Declarations } from "../../compile/text/declarations.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";

@@ -1,6 +1,6 @@
 /** Writes a `curl` line for each message that a node accepts over HTTP, with example arguments, ready to be pasted. */
-import type { Declarations } from "../../compile/loader/declarations.ts";
-import { ExampleArguments } from "../../compile/loader/example-arguments.ts";
+import type { Declarations } from "../../compile/text/declarations.ts";
+import { ExampleArguments } from "../../compile/text/example-arguments.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";

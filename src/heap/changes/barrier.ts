@@ -13,7 +13,7 @@ import { oneCopyRemedy } from "../../base/other-copy.ts";
 import { noteComputedName, noteIntendedPrototype } from "../../codec/turned-objects.ts";
 import { reviving } from "../classes/class-registry.ts";
 import { noteOddKey, notePrototype, noteUnusual, unusualness } from "../classes/unusual-objects.ts";
-import { constantShape, type HeldConstants, sharedShape } from "../objects/held-constants.ts";
+import { constantShape, type HeldConstants, sharedShape } from "../objects/referenced-constants.ts";
 import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
 import type { Shape, ShapeOwner } from "../objects/shapes.ts";
 import { noteSharedWrite } from "../objects/shared-objects.ts";

@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { hadPrototype } from "../../codec/turned-objects.ts";
 import { isPlainPrototype } from "../classes/genuine.ts";
 import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
-import { isShared } from "../objects/held-constants.ts";
+import { isShared } from "../objects/referenced-constants.ts";
 import { isPersistent } from "../objects/mark.ts";
 import { isMemo, nativeDefineProperty as nativeDefine } from "../objects/own-properties.ts";
 import { touch, touchKey } from "./barrier.ts";

@@ -1,6 +1,6 @@
 /**
  * Names the constants of the program, so that the heap can store them by name and find the same object after a restart
- * (held-constants.ts). There are three kinds:
+ * (referenced-constants.ts). There are three kinds:
  * - *static*: an instance that its own class, or an ancestor of that, holds in a static field, such as `Status.Open`.
  *   It is the program's: a later version may give it other content.
  * - *single*: an instance that a variable of a module holds which is never assigned again, such as the `none` behind

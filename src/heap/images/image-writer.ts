@@ -20,7 +20,7 @@ import { registerConstructors } from "../classes/constructor-functions.ts";
 import type { EncodedValues } from "../classes/encoded-values.ts";
 import { isDisguised, isGenuine } from "../classes/genuine.ts";
 import { unusualness } from "../classes/unusual-objects.ts";
-import { type HeldConstants, isConstantInstance } from "../objects/held-constants.ts";
+import { type HeldConstants, isConstantInstance } from "../objects/referenced-constants.ts";
 import { idOf } from "../objects/mark.ts";
 import { attributesOf, fixed, hidden, isMemo, ownNames, readOnly, trackingMethods } from "../objects/own-properties.ts";
 import {

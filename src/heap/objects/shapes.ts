@@ -138,7 +138,7 @@ export class Shape {
    * symbols only if a field has a computed name. Looking for symbols costs half as much as writing a new object.
    */
   readonly needsLook: boolean;
-  /** Set if the one object of this shape is a constant of the program (held-constants.ts). */
+  /** Set if the one object of this shape is a constant of the program (referenced-constants.ts). */
   readonly constant: Constant | undefined;
 
   constructor(

@@ -3,7 +3,7 @@
  * `place(item: "apples" | "pears", count: number)`. Only reads the sources; a type that they do not explain becomes
  * null.
  */
-import { isClass, keyName, type Node } from "../text/ast.ts";
+import { isClass, keyName, type Node } from "./ast.ts";
 import type { Declarations } from "./declarations.ts";
 
 /** Types may contain themselves. */

@@ -1,7 +1,7 @@
 /** Finds the classes and types that a program's sources declare, by name. Only reads the sources. */
 import { parseSync } from "oxc-parser";
-import { forEachChild, isClass, type Node } from "../text/ast.ts";
-import { isTypeScript } from "../text/module-format.ts";
+import { forEachChild, isClass, type Node } from "./ast.ts";
+import { isTypeScript } from "./module-format.ts";
 
 export class Declarations {
   readonly #found = new Map<string, { readonly node: Node; readonly source: string }>();
