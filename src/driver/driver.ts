@@ -406,7 +406,7 @@ export class Driver {
       log.liveBytes < this.#noSnapshotBelowBytes
     )
       return;
-    if (!kernel.heap.shapes.holdsFormerNames && !isSnapshotDue(log, this.#snapshotPolicy)) return;
+    if (!kernel.heap.shapes.hasFormerNames && !isSnapshotDue(log, this.#snapshotPolicy)) return;
     this.snapshot(() => {});
   }
 
@@ -438,7 +438,7 @@ export class Driver {
     this.#noSnapshotBelowBytes = error === null ? 0 : log.liveBytes + this.#snapshotPolicy.atLeastBytes / 4;
     if (error === null) {
       // With `keepsSegments`, it may have been given up.
-      if (!this.keepsSegments) this.#node.kernel.heap.shapes.holdsFormerNames = false;
+      if (!this.keepsSegments) this.#node.kernel.heap.shapes.hasFormerNames = false;
     } else
       this.#node.onNote({
         level: "error",

@@ -22,10 +22,10 @@ import { Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
 import { PatchWriter } from "./images/patch-writer.ts";
 import type { UnwrittenParts } from "./images/unwritten-parts.ts";
-import { HeldConstants, markConstants, markPrototypes } from "./objects/referenced-constants.ts";
 import { shapeIn } from "./objects/mark.ts";
+import { markConstants, ReferencedConstants } from "./objects/referenced-constants.ts";
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
-import { demandNothingShared, restoreShared } from "./objects/shared-objects.ts";
+import { demandNothingShared, markPrototypes, restoreShared } from "./objects/shared-objects.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.
@@ -40,7 +40,7 @@ let heaps = 0;
 
 export class Heap implements RunningHeap, SnapshottedHeap {
   readonly shapes = new ShapeTable(this);
-  readonly constants = new HeldConstants(this.shapes);
+  readonly constants = new ReferencedConstants(this.shapes);
   readonly logged = new LoggedObjects();
   readonly #patch = new PatchWriter(this);
   #root: object | undefined;

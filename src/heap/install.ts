@@ -1,16 +1,18 @@
 /**
  * Installs the write barrier where compiled modules look for it, and wraps engine functions that write into objects.
- * Done once in a process.
+ * Done once in a process. compile/writes/barrier-contract.ts says what each member does.
  */
-import { barrier } from "./changes/barrier.ts";
+import { touch, touchArray, touchComputed, touchKey } from "./changes/barrier.ts";
 import { borrowed, installBorrowedApply } from "./changes/borrowed-methods.ts";
 import { installNativeWriters } from "./changes/native-writers.ts";
 import { privateCell, withSideTables } from "./changes/side-tables.ts";
 import { trackSubclass } from "./changes/tracked-collections.ts";
+import { reviving } from "./classes/bare-instances.ts";
 import { registerClass } from "./classes/class-registry.ts";
 import { registerModule } from "./classes/constants.ts";
 import { noteConstructors } from "./classes/constructor-functions.ts";
 import { noteArrow } from "./classes/stored-arrows.ts";
+import { noteUnusual } from "./classes/unusual-objects.ts";
 import { noteModuleWrite, noteStaticWrite } from "./module-writes.ts";
 
 const name = "__macekenBarrier";
@@ -23,7 +25,12 @@ export function installBarrier(asyncRuntime: object): void {
   if (place[name] !== undefined) return;
   Object.defineProperty(globalThis, name, {
     value: {
-      ...barrier,
+      w: touch,
+      k: touchKey,
+      a: touchArray,
+      c: touchComputed,
+      u: unusualLiteral,
+      v: reviving,
       r: registerCompiled,
       i: noteConstructors,
       f: borrowed,
@@ -37,6 +44,12 @@ export function installBarrier(asyncRuntime: object): void {
   });
   installNativeWriters();
   installBorrowedApply();
+}
+
+/** An object literal with accessors, or anything else that needs a closer look when it persists. */
+function unusualLiteral<T>(object: T): T {
+  noteUnusual(object);
+  return object;
 }
 
 function registerCompiled(...[type, name, info]: Parameters<typeof registerClass>): void {

@@ -7,7 +7,7 @@
 import { builtInOf } from "../codec/built-in.ts";
 import { runningHeap } from "./changes/barrier.ts";
 import { classOf, classOfInstance } from "./classes/class-registry.ts";
-import { heldByProgram } from "./classes/constants.ts";
+import { namedObjects } from "./classes/constants.ts";
 import type { Heap } from "./heap.ts";
 import { isPersistent, shapeIn } from "./objects/mark.ts";
 
@@ -53,7 +53,7 @@ function callerOf(stack: string): string | undefined {
 
 /** Reports objects that are part of the state and that the program also holds by name. Constants are no such objects. */
 export function noteSharedObjects(heap: Heap): void {
-  for (const [name, object] of heldByProgram()) {
+  for (const [name, object] of namedObjects()) {
     if (!isPersistent(object) || !heap.owns(object) || reported.has(name)) continue;
     reported.add(name);
     heap.note({

@@ -16,7 +16,8 @@ import {
 } from "../codec/built-in.ts";
 import { refAddress } from "../codec/ref-value.ts";
 import { codecOf, decodeContent, encodeValue } from "../codec/value-codec.ts";
-import { makeBare, recordOf } from "./classes/class-registry.ts";
+import { makeBare } from "./classes/bare-instances.ts";
+import { classOfInstance } from "./classes/class-registry.ts";
 import { shapeIn, stateOf } from "./objects/mark.ts";
 
 type Copy = (part: unknown) => unknown;
@@ -38,7 +39,7 @@ export function ownCopy<T>(value: T, mostObjects = Infinity): T {
     return known;
   };
   copy(value);
-  // Those that come to the Map meanwhile have their turn too.
+  // The loop also visits the entries that it adds.
   for (const [from, to] of copies) if (to !== from) complete(from, to, copy);
   return copies.get(value) as T;
 }
@@ -83,7 +84,7 @@ function begin(object: object, copy: Copy): object {
 function beginInstance(object: object): object {
   const codec = codecOf(object);
   if (codec !== undefined) return decodeContent(codec, ownCopy(encodeValue(codec, object)));
-  const record = recordOf(Object.getPrototypeOf(object) as object);
+  const record = classOfInstance(object);
   const isKnown = record !== undefined && (record.base.kind === "object" || record.base.kind === "error");
   return isKnown ? makeBare(record) : object;
 }
@@ -131,7 +132,7 @@ function completeArray(from: readonly unknown[], to: unknown[], copy: Copy): voi
 
 function completeInstance(from: object, to: object, copy: Copy): void {
   for (const name of Reflect.ownKeys(to)) Reflect.deleteProperty(to, name);
-  for (const { info } of recordOf(Object.getPrototypeOf(from) as object)?.withPrivates ?? [])
+  for (const { info } of classOfInstance(from)?.withPrivates ?? [])
     info!.privates!.set(to, info!.privates!.get(from).map(copy));
   for (const name of Reflect.ownKeys(from)) {
     const property = Object.getOwnPropertyDescriptor(from, name)!;

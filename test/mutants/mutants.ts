@@ -435,10 +435,10 @@ const log: readonly Mutant[] = [
   },
   {
     name: "old-patch-on-new-image",
-    file: "heap/heap-loader.js",
+    file: "heap/loading/image-reader.js",
     invariant: "K1",
-    find: "const news = this.#loaded.imageTurns.at(index) < turn;",
-    replace: "const news = true;",
+    find: "const applies = this.loaded.imageTurns.at(index) < turn;",
+    replace: "const applies = true;",
     why: "a patch is applied to an image that is newer than it",
   },
   {

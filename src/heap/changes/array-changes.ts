@@ -34,7 +34,7 @@ export class ArrayChanges {
   /** All old elements, once all of them are kept. */
   whole: unknown[] | undefined = undefined;
   /** Whether the array may have got holes or named properties. */
-  untold = false;
+  mayBeSparse = false;
   #places: Map<number, number> | undefined = undefined;
 
   constructor(array: unknown[]) {
@@ -71,7 +71,7 @@ export class ArrayChanges {
   }
 
   beforeAnything(): void {
-    this.untold = true;
+    this.mayBeSparse = true;
     this.keepAll();
   }
 
@@ -120,7 +120,7 @@ export class ArrayChanges {
   undo(): void {
     const { array, whole } = this;
     if (whole !== undefined) {
-      restoreElements(array, whole, this.untold);
+      restoreElements(array, whole, this.mayBeSparse);
       return;
     }
     for (let end = this.front.length; end > 0; end -= argumentsMax)

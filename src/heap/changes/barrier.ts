@@ -11,22 +11,20 @@
 import { MaceKenError } from "../../base/error.ts";
 import { oneCopyRemedy } from "../../base/other-copy.ts";
 import { noteComputedName, noteIntendedPrototype } from "../../codec/turned-objects.ts";
-import { reviving } from "../classes/class-registry.ts";
-import { noteOddKey, notePrototype, noteUnusual, unusualness } from "../classes/unusual-objects.ts";
-import { constantShape, type HeldConstants, sharedShape } from "../objects/referenced-constants.ts";
+import { noteOddKey, notePrototype, unusualness } from "../classes/unusual-objects.ts";
 import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
+import { constantShape, type ReferencedConstants } from "../objects/referenced-constants.ts";
 import type { Shape, ShapeOwner } from "../objects/shapes.ts";
-import { noteSharedWrite } from "../objects/shared-objects.ts";
+import { noteSharedWrite, sharedShape } from "../objects/shared-objects.ts";
 import { ArrayChanges } from "./array-changes.ts";
 import { captureBefore, ownBefore } from "./before-image.ts";
-import { type ByteChanges, pageBytes } from "./byte-changes.ts";
+import { type ByteChanges, pageBytes, writtenBytes } from "./byte-changes.ts";
 import { DictionaryChanges } from "./dictionary-changes.ts";
 import type { KeyedChanges } from "./keyed-changes.ts";
-import { writtenBytes } from "./written-bytes.ts";
 
 /** What the barrier needs to know about the heap whose turn is running. */
 export interface RunningHeap extends ShapeOwner {
-  readonly constants: HeldConstants;
+  readonly constants: ReferencedConstants;
   /** Whether the turn is the first one after a start, which may set up what lies outside of the heap. */
   readonly isStarting: boolean;
 }
@@ -149,16 +147,16 @@ function firstTouch(object: object, known: Shape): object {
  */
 function changeConstant(object: object): Shape | undefined {
   const shape = current?.constants.release(object);
-  if (shape !== undefined) releaseHolders(current!.constants, object);
+  if (shape !== undefined) releaseContainers(current!.constants, object);
   return shape;
 }
 
 /** After a restart, the program's own objects would not hold the changed one. */
-function releaseHolders(constants: HeldConstants, object: object): void {
-  for (const holder of constants.holdersOf(object)) {
-    if (constants.release(holder) === undefined) continue;
-    touch(holder);
-    releaseHolders(constants, holder);
+function releaseContainers(constants: ReferencedConstants, object: object): void {
+  for (const container of constants.containersOf(object)) {
+    if (constants.release(container) === undefined) continue;
+    touch(container);
+    releaseContainers(constants, container);
   }
 }
 
@@ -189,11 +187,11 @@ export function touchKey<T>(object: T, key: unknown, deletes?: unknown): T {
     const shape = shapeIn(object);
     if (shape === undefined) {
       // A new view may belong to a persistent buffer.
-      if (ArrayBuffer.isView(object)) tellElement(object, key);
+      if (ArrayBuffer.isView(object)) announceElement(object, key);
       else last = object;
     } else if (!shape.isKeyed) touch(object);
-    else tellKey(object, shape, key, deletes !== undefined);
-  } else if (typeof object === "function") tellShared(object);
+    else announceKey(object, shape, key, deletes !== undefined);
+  } else if (typeof object === "function") announceShared(object);
   return object;
 }
 
@@ -212,13 +210,13 @@ function oddKey(object: unknown, key: unknown): void {
 }
 
 /** While a node starts, the program may set up what it likes. */
-function tellShared(object: object): void {
+function announceShared(object: object): void {
   if (runningHeap() !== undefined) noteSharedWrite(object);
 }
 
-function tellKey(object: object, shape: Shape, key: unknown, deletes: boolean): void {
-  if (shape === sharedShape) return tellShared(object);
-  if (shape.kind === "typedArray") return tellElement(object as ArrayBufferView, key);
+function announceKey(object: object, shape: Shape, key: unknown, deletes: boolean): void {
+  if (shape === sharedShape) return announceShared(object);
+  if (shape.kind === "typedArray") return announceElement(object as ArrayBufferView, key);
   const before = beforeIn(object, shape);
   if (before instanceof ArrayChanges) {
     before.beforeElement(key);
@@ -228,7 +226,7 @@ function tellKey(object: object, shape: Shape, key: unknown, deletes: boolean): 
   else touch(object);
 }
 
-function tellElement(view: ArrayBufferView, key: unknown): void {
+function announceElement(view: ArrayBufferView, key: unknown): void {
   const size = (view as { BYTES_PER_ELEMENT?: number }).BYTES_PER_ELEMENT;
   if (size === undefined || typeof key !== "number") {
     touch(view);
@@ -289,7 +287,17 @@ function demandTurn(object: object, shape: Shape): void {
   );
 }
 
-const arrayMutators = new Set(["push", "pop", "shift", "unshift", "splice", "sort", "reverse", "fill", "copyWithin"]);
+export const arrayMutators: ReadonlySet<string> = new Set([
+  "push",
+  "pop",
+  "shift",
+  "unshift",
+  "splice",
+  "sort",
+  "reverse",
+  "fill",
+  "copyWithin",
+]);
 
 /**
  * Called before a method that has the name of an array's mutator. `name` is given if the call is written
@@ -297,7 +305,7 @@ const arrayMutators = new Set(["push", "pop", "shift", "unshift", "splice", "sor
  */
 export function touchArray<T>(object: T, name?: string, first?: unknown, second?: unknown): T {
   if (object === last || typeof object !== "object" || object === null) return object;
-  if (Array.isArray(object)) tellCall(object, name, first);
+  if (Array.isArray(object)) announceCall(object, name, first);
   else if (ArrayBuffer.isView(object)) {
     const range = name === undefined ? undefined : writtenBytes(object, name, first, second);
     if (range === undefined) touchBytes(object, 0, object.byteLength);
@@ -307,7 +315,7 @@ export function touchArray<T>(object: T, name?: string, first?: unknown, second?
   return object;
 }
 
-function tellCall(array: unknown[], name: string | undefined, first: unknown): void {
+function announceCall(array: unknown[], name: string | undefined, first: unknown): void {
   if (array !== lastArray) {
     const shape = shapeIn(array);
     if (shape === undefined || shape.kind !== "denseArray") return void touch(array);
@@ -328,17 +336,11 @@ function tellCall(array: unknown[], name: string | undefined, first: unknown): v
 }
 
 /** Before a call `object[key](…)`. */
-function touchComputed<T>(object: T, key: unknown): T {
+export function touchComputed<T>(object: T, key: unknown): T {
   // Converting an object to a name would run its own code, so an object as key is treated like the name of a mutator.
   if (typeof key === "object" || arrayMutators.has(key as string)) {
     if (Array.isArray(object) || ArrayBuffer.isView(object)) touch(object);
   } else if (ArrayBuffer.isView(object)) touch(object);
-  return object;
-}
-
-/** An object literal with accessors, or anything else that needs a closer look when it persists. */
-function unusualLiteral<T>(object: T): T {
-  noteUnusual(object);
   return object;
 }
 
@@ -355,16 +357,3 @@ export function demandOwnBarrier(): void {
     { remedy: oneCopyRemedy() },
   );
 }
-
-/**
- * The functions that compiled modules find in the global variable `__macekenBarrier`. install.ts adds `r`, `f` and `d`.
- * The contract is in compile/writes/barrier-contract.ts.
- */
-export const barrier = {
-  w: touch,
-  k: touchKey,
-  a: touchArray,
-  c: touchComputed,
-  u: unusualLiteral,
-  v: reviving,
-};

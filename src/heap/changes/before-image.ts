@@ -7,7 +7,7 @@
 import { assert } from "../../base/assert.ts";
 import { OwnBefore, restoreUsual, usualBefore } from "../objects/own-before.ts";
 import { attributesOf, nativeSetPrototypeOf, ownNames } from "../objects/own-properties.ts";
-import { holdsOwn, isFixed, type Shape } from "../objects/shapes.ts";
+import { isFixed, type Shape } from "../objects/shapes.ts";
 import { ArrayChanges } from "./array-changes.ts";
 import { ByteChanges } from "./byte-changes.ts";
 import { MapChanges, SetChanges } from "./collection-changes.ts";
@@ -35,7 +35,7 @@ class DateBefore {
   }
 }
 
-export class RegExpBefore {
+class RegExpBefore {
   readonly source: string;
   readonly flags: string;
   readonly lastIndex: unknown;
@@ -98,7 +98,7 @@ function collectionChanges(object: object, shape: Shape): KeyedChanges {
     shape.kind === "map"
       ? new MapChanges(object as Map<unknown, unknown>, unordered)
       : new SetChanges(object as Set<unknown>, unordered);
-  if (holdsOwn(shape)) changes.own = ownBefore(object, shape);
+  if (!isFixed(shape)) changes.own = ownBefore(object, shape);
   return changes;
 }
 

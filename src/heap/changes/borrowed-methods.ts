@@ -6,7 +6,7 @@
  * `.apply` and `.bind`.
  */
 import { nativeDefineProperty } from "../objects/own-properties.ts";
-import { touch, touchArray } from "./barrier.ts";
+import { arrayMutators, touch, touchArray } from "./barrier.ts";
 import { likeNative } from "./engine-look.ts";
 import { collectionMethods } from "./tracked-collections.ts";
 
@@ -39,14 +39,14 @@ function touchingReceiver(native: unknown): Callable {
 }
 
 /** Adds twins for those `names` that the prototype has in this version of Node. */
-function addMutators(prototype: object, names: readonly string[]): void {
+function addMutators(prototype: object, names: Iterable<string>): void {
   for (const name of names) {
     const native = Object.getOwnPropertyDescriptor(prototype, name)?.value as unknown;
     addTwin(native, touchingReceiver(native));
   }
 }
 
-addMutators(Array.prototype, ["push", "pop", "shift", "unshift", "splice", "sort", "reverse", "fill", "copyWithin"]);
+addMutators(Array.prototype, arrayMutators);
 addMutators(Object.getPrototypeOf(Uint8Array.prototype) as object, ["set", "sort", "reverse", "fill", "copyWithin"]);
 addMutators(Uint8Array.prototype, ["setFromBase64", "setFromHex"]);
 addMutators(

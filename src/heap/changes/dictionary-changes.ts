@@ -5,11 +5,9 @@
  * kept. K1.
  */
 import { OwnBefore } from "../objects/own-before.ts";
-import { isIndex, setOwn } from "../objects/own-properties.ts";
+import { isIndex, type Properties, setOwn } from "../objects/own-properties.ts";
 import { forgetOrder } from "./key-order.ts";
 import { KeyedChanges, puts } from "./keyed-changes.ts";
-
-type Properties = Record<string, unknown>;
 
 export class DictionaryChanges extends KeyedChanges {
   readonly collection: Properties;
@@ -46,13 +44,13 @@ export class DictionaryChanges extends KeyedChanges {
   }
 
   /** Whether the recorded operations explain the object's current content. Only valid when the turn is over. */
-  get tellsAll(): boolean {
+  get explainsContent(): boolean {
     return this.whole === undefined && this.keys.every((key) => puts(this.lastOf(key)) || !this.has(key));
   }
 
   override settle(): void {
     // Keys were inserted or deleted that the stored order does not know.
-    if (this.tellsAll) super.settle();
+    if (this.explainsContent) super.settle();
     else forgetOrder(this.collection);
   }
 

@@ -37,7 +37,7 @@ export abstract class KeyedChanges {
    */
   copy: [unknown, unknown][] | undefined = undefined;
   /** Whether the operations are incomplete, so that the log needs the whole content. */
-  untold = false;
+  isIncomplete = false;
   /** Own properties of a Map or Set that has some (shapes.ts). */
   own: OwnBefore | undefined = undefined;
   readonly unordered: boolean;
@@ -80,7 +80,7 @@ export abstract class KeyedChanges {
     return undefined;
   }
 
-  #tell(kind: KeyedOperation, key: unknown): void {
+  #record(kind: KeyedOperation, key: unknown): void {
     const operations = (this.operations = appended(this.operations, kind));
     const keys = (this.keys = appended(this.keys, key));
     if (this.#lastOfKey !== undefined) this.#lastOfKey.set(key, kind);
@@ -93,7 +93,7 @@ export abstract class KeyedChanges {
   beforeSet(key: unknown): void {
     if (puts(this.lastOf(key))) return;
     const present = this.has(key);
-    this.#tell(present ? operation.set : operation.insert, key);
+    this.#record(present ? operation.set : operation.insert, key);
     if (this.copy !== undefined) return;
     this.undoValues = appended(this.undoValues, present ? this.get(key) : absent);
     if (present || this.unordered || !this.isOrdered(key)) return;
@@ -103,7 +103,7 @@ export abstract class KeyedChanges {
 
   /** Only call it if the key exists: deleting a missing one changes nothing. */
   beforeDelete(key: unknown): void {
-    this.#tell(operation.delete, key);
+    this.#record(operation.delete, key);
     if (this.copy !== undefined) return;
     this.undoValues = appended(this.undoValues, this.get(key));
     if (this.unordered || !this.isOrdered(key)) return;
@@ -113,7 +113,7 @@ export abstract class KeyedChanges {
 
   beforeClear(): void {
     this.takeCopy();
-    this.#tell(operation.clear, undefined);
+    this.#record(operation.clear, undefined);
     this.#from = this.operations.length;
     this.#lastOfKey = undefined;
   }
@@ -121,12 +121,11 @@ export abstract class KeyedChanges {
   /** Call it before changes that are not announced one by one. */
   beforeAnything(): void {
     this.takeCopy();
-    this.untold = true;
+    this.isIncomplete = true;
   }
 
   protected takeCopy(): void {
-    if (this.copy !== undefined) return;
-    this.copy = this.entries();
+    this.copy ??= this.entries();
   }
 
   #listOrder(): void {

@@ -8,9 +8,9 @@ import { MaceKenError } from "../../base/error.ts";
 import { hadPrototype } from "../../codec/turned-objects.ts";
 import { isPlainPrototype } from "../classes/genuine.ts";
 import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
-import { isShared } from "../objects/referenced-constants.ts";
 import { isPersistent } from "../objects/mark.ts";
 import { isMemo, nativeDefineProperty as nativeDefine } from "../objects/own-properties.ts";
+import { isShared } from "../objects/shared-objects.ts";
 import { touch, touchKey } from "./barrier.ts";
 import { likeNative, methodLikeNative } from "./engine-look.ts";
 
@@ -26,9 +26,9 @@ export function installNativeWriters(): void {
   for (const name of ["freeze", "seal", "preventExtensions"])
     wrap(object, name, (target) => refuseClosing(target, name));
   wrap(reflect, "preventExtensions", (target) => refuseClosing(target, "preventExtensions"));
-  for (const holder of [object, reflect]) {
-    wrap(holder, "defineProperty", beforeDefine);
-    wrap(holder, "setPrototypeOf", beforeSetPrototype);
+  for (const owner of [object, reflect]) {
+    wrap(owner, "defineProperty", beforeDefine);
+    wrap(owner, "setPrototypeOf", beforeSetPrototype);
   }
   wrap(object, "defineProperties", beforeDefineAll);
   wrap(
@@ -127,13 +127,13 @@ function refuse(what: string): never {
  * (`bindings` finds native addons in this way), so it must not begin with the wrapper.
  */
 function wrapCaptureStackTrace(): void {
-  const holder = Error as unknown as Functions;
-  const native = holder["captureStackTrace"] as (target: unknown, from: unknown) => unknown;
+  const owner = Error as unknown as Functions;
+  const native = owner["captureStackTrace"] as (target: unknown, from: unknown) => unknown;
   const captureStackTrace = (target: unknown, from: unknown): unknown => {
     noteUnusual(touch(target));
     return native(target, typeof from === "function" ? from : captureStackTrace);
   };
-  replace(holder, "captureStackTrace", captureStackTrace);
+  replace(owner, "captureStackTrace", captureStackTrace);
 }
 
 /** Notes each new proxy: it looks like its target, but its behaviour cannot be stored. */
@@ -163,13 +163,13 @@ type Before = (target: unknown, list: readonly unknown[]) => unknown;
 
 /** For functions that do not look at `this`. */
 function wrap(
-  holder: Functions,
+  owner: Functions,
   name: string,
   before: Before,
   after?: (result: unknown, list: readonly unknown[]) => void,
 ): void {
-  const native = holder[name] as (...args: unknown[]) => unknown;
-  replace(holder, name, (...list: unknown[]) => {
+  const native = owner[name] as (...args: unknown[]) => unknown;
+  replace(owner, name, (...list: unknown[]) => {
     before(list[0], list);
     const result = native(...list);
     after?.(result, list);
@@ -177,15 +177,15 @@ function wrap(
   });
 }
 
-function wrapMethod(holder: Functions, name: string, before: Before): void {
-  const native = holder[name] as (...args: unknown[]) => unknown;
-  defineHidden(holder, name, methodLikeNative(native, before));
+function wrapMethod(owner: Functions, name: string, before: Before): void {
+  const native = owner[name] as (...args: unknown[]) => unknown;
+  defineHidden(owner, name, methodLikeNative(native, before));
 }
 
-function replace(holder: Functions, name: string, wrapper: (...args: never[]) => unknown): void {
-  defineHidden(holder, name, likeNative(wrapper, holder[name]!));
+function replace(owner: Functions, name: string, wrapper: (...args: never[]) => unknown): void {
+  defineHidden(owner, name, likeNative(wrapper, owner[name]!));
 }
 
-function defineHidden(holder: Functions, name: string, value: unknown): void {
-  nativeDefine(holder, name, { value, writable: true, enumerable: false, configurable: true });
+function defineHidden(owner: Functions, name: string, value: unknown): void {
+  nativeDefine(owner, name, { value, writable: true, enumerable: false, configurable: true });
 }

@@ -5,12 +5,11 @@
  * class does not use the table in this way are a cache: they are neither stored nor undone. Some compilers use hidden
  * properties instead of tables.
  */
-import type { ClassRecord, TableEntry } from "../classes/class-registry.ts";
+import type { ClassInfo, ClassRecord, TableEntry } from "../classes/class-record.ts";
 import { shapeIn } from "../objects/mark.ts";
 import { nativeDefineProperty } from "../objects/own-properties.ts";
 import { touch } from "./barrier.ts";
 
-type ClassInfo = NonNullable<ClassRecord["info"]>;
 type Table = WeakMap<object, unknown> | WeakSet<object>;
 
 const map = WeakMap.prototype;
@@ -67,6 +66,7 @@ function hiddenField(name: string, key: string): SideField {
   };
 }
 
+/** `how`: 1 if the values are in cells, 2 if an object may be without entry. */
 function fieldOf(name: string, table: Table, how: unknown): SideField {
   const presence = `${name}?`;
   if (table instanceof WeakSet)
@@ -168,7 +168,7 @@ export function withSideTables(info: ClassInfo): ClassInfo {
   const members = (): SideMembers => (made ??= sideMembers(tables(), privates));
   return {
     ...info,
-    isGuarded: privates !== undefined,
+    heedsReviving: privates !== undefined,
     get privates() {
       return members().privates;
     },

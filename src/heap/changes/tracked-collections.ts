@@ -5,8 +5,13 @@
  * from a prototype between the class and the built-in, so that methods overridden by the class run as written, and
  * their `super` calls are tracked.
  */
-import { trackingPrototypes } from "../classes/class-registry.ts";
-import { nativeSetPrototypeOf, trackingDescriptors, trackingMethods } from "../objects/own-properties.ts";
+import { trackingPrototypes } from "../classes/class-record.ts";
+import {
+  nativeDefineProperties,
+  nativeSetPrototypeOf,
+  trackingDescriptors,
+  trackingMethods,
+} from "../objects/own-properties.ts";
 import { changesOf, touch } from "./barrier.ts";
 
 type Methods = Record<string | symbol, (this: never, ...args: never[]) => unknown>;
@@ -16,10 +21,10 @@ type Methods = Record<string | symbol, (this: never, ...args: never[]) => unknow
  * (async/collection-cursor.ts).
  */
 type DeleteListener = (collection: Map<unknown, unknown> | Set<unknown>, isOne: boolean, key: unknown) => void;
-let tellDelete: DeleteListener | undefined;
+let deleteListener: DeleteListener | undefined;
 
 export function onDelete(listener: DeleteListener): void {
-  tellDelete = listener;
+  deleteListener = listener;
 }
 
 const mapMethods: Methods = {
@@ -30,13 +35,13 @@ const mapMethods: Methods = {
   delete(this: Map<unknown, unknown>, key: unknown) {
     if (Map.prototype.has.call(this, key)) {
       changesOf(this)?.beforeDelete(key);
-      tellDelete?.(this, true, key);
+      deleteListener?.(this, true, key);
     }
     return Map.prototype.delete.call(this, key);
   },
   clear(this: Map<unknown, unknown>) {
     changesOf(this)?.beforeClear();
-    tellDelete?.(this, false, undefined);
+    deleteListener?.(this, false, undefined);
     Map.prototype.clear.call(this);
   },
 };
@@ -49,13 +54,13 @@ const setMethods: Methods = {
   delete(this: Set<unknown>, value: unknown) {
     if (Set.prototype.has.call(this, value)) {
       changesOf(this)?.beforeDelete(value);
-      tellDelete?.(this, true, value);
+      deleteListener?.(this, true, value);
     }
     return Set.prototype.delete.call(this, value);
   },
   clear(this: Set<unknown>) {
     changesOf(this)?.beforeClear();
-    tellDelete?.(this, false, undefined);
+    deleteListener?.(this, false, undefined);
     Set.prototype.clear.call(this);
   },
 };
@@ -103,8 +108,6 @@ export type TrackedKind = keyof typeof collectionMethods;
 export function isTracked(kind: string): kind is TrackedKind {
   return Object.hasOwn(collectionMethods, kind);
 }
-
-const nativeDefineProperties = Object.defineProperties;
 
 /** One method of each kind. An object whose method of this name is ours has all of ours. */
 const witness: Readonly<Record<TrackedKind, string>> = { map: "clear", set: "clear", date: "setTime", regexp: "exec" };

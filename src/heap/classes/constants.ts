@@ -16,7 +16,8 @@ import { builtInOf, isDense } from "../../codec/built-in.ts";
 import { writePrimitive } from "../../codec/primitive.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { Writer } from "../../codec/writer.ts";
-import { classOfInstance, ClassRecord, resolveClass } from "./class-registry.ts";
+import { ClassRecord } from "./class-record.ts";
+import { classOfInstance, resolveClass } from "./class-registry.ts";
 import { isGenuine } from "./genuine.ts";
 import { unusualness } from "./unusual-objects.ts";
 
@@ -68,7 +69,7 @@ export function* noteInstances(classes: readonly ClassRecord[]): Iterable<object
   const paths = new Set(newModules);
   newModules = [];
   for (const path of paths)
-    for (const [name, value] of heldByModule(path))
+    for (const [name, value] of objectsOfModule(path))
       if (
         unusualness(value) === undefined &&
         !Object.isFrozen(value) &&
@@ -101,7 +102,7 @@ export function forgetInstance(object: object): void {
 export interface NamedInstance {
   readonly name: string;
   readonly isStatic: boolean;
-  /** Tells its content when the node started. */
+  /** Identifies its content when the node started. */
   readonly fingerprint: string;
 }
 
@@ -158,7 +159,7 @@ export function staticsBeside(name: string): readonly string[] {
     : [];
 }
 
-function nameOfStatic({ record, key }: { readonly record: ClassRecord; readonly key: string }): string {
+function nameOfStatic({ record, key }: StaticField): string {
   return `${record.name}.${key}`;
 }
 
@@ -198,12 +199,12 @@ function isSingle(object: object): boolean {
 }
 
 /** Everything that the program holds by name: the variables of modules, and the static fields of classes. */
-export function* heldByProgram(): Iterable<readonly [name: string, object: object]> {
+export function* namedObjects(): Iterable<readonly [name: string, object: object]> {
   for (const place of statics.values()) yield [nameOfStatic(place), place.value];
-  for (const path of modules.keys()) yield* heldByModule(path);
+  for (const path of modules.keys()) yield* objectsOfModule(path);
 }
 
-function* heldByModule(path: string): Iterable<readonly [name: string, object: object]> {
+function* objectsOfModule(path: string): Iterable<readonly [name: string, object: object]> {
   for (const [name, read] of Object.entries(modules.get(path)!())) {
     let value: unknown;
     try {
@@ -217,7 +218,7 @@ function* heldByModule(path: string): Iterable<readonly [name: string, object: o
 
 function findFrozen(): FrozenData {
   const found: FrozenData = { names: new WeakMap(), objects: new Map() };
-  for (const [name, object] of heldByProgram())
+  for (const [name, object] of namedObjects())
     if (isSingle(object)) found.objects.set(name, object);
     else addFrozen(name, object, found);
   return found;
@@ -228,7 +229,7 @@ const partsMax = 10_000;
 
 interface Part {
   readonly name: string;
-  readonly holds: object[];
+  readonly children: object[];
   isFixed: boolean;
 }
 
@@ -239,22 +240,27 @@ function addFrozen(root: string, value: object, { names, objects }: FrozenData):
   for (let i = 0; i < queue.length && parts.size < partsMax; i++) {
     const [name, object] = queue[i]!;
     if (parts.has(object)) continue;
-    const part: Part = { name, holds: [], isFixed: isFrozenData(object) };
+    const part: Part = { name, children: [], isFixed: isFrozenData(object) };
     parts.set(object, part);
     if (!part.isFixed) continue;
     for (const key of Object.keys(object)) {
-      const held = (object as Properties)[key];
-      if (typeof held === "function" || typeof held === "symbol") part.isFixed = false;
-      else if (typeof held === "object" && held !== null && !instances.has(held) && refAddress(held) === undefined) {
-        part.holds.push(held);
-        queue.push([`${name}.${key}`, held]);
+      const child = (object as Properties)[key];
+      if (typeof child === "function" || typeof child === "symbol") part.isFixed = false;
+      else if (
+        typeof child === "object" &&
+        child !== null &&
+        !instances.has(child) &&
+        refAddress(child) === undefined
+      ) {
+        part.children.push(child);
+        queue.push([`${name}.${key}`, child]);
       }
     }
   }
   for (let changed = true; changed; ) {
     changed = false;
     for (const part of parts.values()) {
-      if (!part.isFixed || part.holds.every((held) => parts.get(held)?.isFixed === true)) continue;
+      if (!part.isFixed || part.children.every((child) => parts.get(child)?.isFixed === true)) continue;
       part.isFixed = false;
       changed = true;
     }
@@ -279,14 +285,13 @@ function isFrozenData(object: object): boolean {
 
 // ------------------------------------------------------------------------------------------------------------- content
 
-/** Tells different content of an instance apart, as far as its own fields show it. */
+/** Distinguishes different content of an instance, as far as its own fields show it. */
 function hashOfFields(object: object): string {
   const writer = new Writer(64);
   for (const value of fieldValues(object)) writePrimitive(writer, value);
   return hash53(writer.view()).toString(36);
 }
 
-/** Tells different frozen data apart. */
 export function hashOfFrozen(constant: object): string {
   const writer = new Writer(256);
   const numbers = new Map([[constant, 0]]);

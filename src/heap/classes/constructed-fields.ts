@@ -4,7 +4,8 @@
  * which class and field it is. The node's state keeps what constructors made at the last start: nothing else shows that a
  * field is new, and not one that the program has deleted.
  */
-import { allClasses, type ClassRecord } from "./class-registry.ts";
+import type { ClassRecord } from "./class-record.ts";
+import { allClasses } from "./class-registry.ts";
 
 /** The names of the fields, by class. */
 export type ConstructedFields = ReadonlyMap<string, readonly string[]>;

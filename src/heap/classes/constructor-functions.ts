@@ -4,7 +4,8 @@
  * unknown object: by then their modules have loaded, and prototypes are not replaced any more.
  */
 import { builtInOfPrototype } from "../../codec/built-in.ts";
-import { recordOf, registerConstructor } from "./class-registry.ts";
+import { recordOfPrototype } from "./class-record.ts";
+import { registerConstructor } from "./class-registry.ts";
 
 type Declared = () => Readonly<Record<string, unknown>>;
 
@@ -31,7 +32,7 @@ export function registerConstructors(): boolean {
     for (const [name, value] of Object.entries(evaluated(declared))) {
       const prototype = typeof value === "function" ? (value.prototype as unknown) : value;
       if (typeof prototype !== "object" || prototype === null) continue;
-      if (builtInOfPrototype(prototype) !== undefined || recordOf(prototype) !== undefined) continue;
+      if (builtInOfPrototype(prototype) !== undefined || recordOfPrototype.get(prototype) !== undefined) continue;
       registerConstructor(typeof value === "function" ? (value as never) : typeWith(prototype), `${classPath}#${name}`);
     }
   }

@@ -5,7 +5,8 @@
  * no longer calls `persistent` lacks the class of the content, and does not start.
  */
 import { codecOf, encodeValue, installCodecNames, type ValueCodec } from "../../codec/value-codec.ts";
-import { ClassRecord, registerClass, resolveClass } from "./class-registry.ts";
+import { ClassRecord } from "./class-record.ts";
+import { registerClass, resolveClass } from "./class-registry.ts";
 import { unusualness } from "./unusual-objects.ts";
 
 /** An object that the log has in place of a value. */

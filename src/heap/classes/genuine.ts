@@ -3,14 +3,17 @@
  * whose class has private fields may never have got them. Done once for each object, when it first persists.
  */
 import { builtInOfPrototype } from "../../codec/built-in.ts";
-import { type ClassRecord, recordOf } from "./class-registry.ts";
+import { type ClassRecord, recordOfPrototype } from "./class-record.ts";
 import { firstPrototypeOf } from "./unusual-objects.ts";
 
-const mapSize = getter(Map.prototype, "size");
-const setSize = getter(Set.prototype, "size");
-const byteLength = getter(ArrayBuffer.prototype, "byteLength");
-const source = getter(RegExp.prototype, "source");
-const { getTime } = Date.prototype;
+/** By kind: a method of the engine that throws for an object of any other kind. */
+const probes: Readonly<Record<string, (this: never) => unknown>> = {
+  map: getter(Map.prototype, "size"),
+  set: getter(Set.prototype, "size"),
+  date: Date.prototype.getTime,
+  regexp: getter(RegExp.prototype, "source"),
+  arrayBuffer: getter(ArrayBuffer.prototype, "byteLength"),
+};
 
 function getter(prototype: object, name: string): (this: object) => unknown {
   return Object.getOwnPropertyDescriptor(prototype, name)!.get!;
@@ -33,24 +36,13 @@ export function isGenuine(object: object, kind: string, record: ClassRecord | un
     case "typedArray":
       return ArrayBuffer.isView(object);
     default:
-      return answers(
-        kind === "map"
-          ? mapSize
-          : kind === "set"
-            ? setSize
-            : kind === "date"
-              ? getTime
-              : kind === "regexp"
-                ? source
-                : byteLength,
-        object,
-      );
+      return accepts(probes[kind]!, object);
   }
 }
 
 /** Whether objects with this prototype have nothing but properties, so that they may get another prototype. */
 export function isPlainPrototype(prototype: object | null): boolean {
-  const record = prototype === null ? undefined : recordOf(prototype);
+  const record = prototype === null ? undefined : recordOfPrototype.get(prototype);
   const kind = builtInOfPrototype(prototype);
   return record === undefined
     ? kind === "object" || kind === "nullObject"
@@ -63,8 +55,7 @@ export function isDisguised(object: object): boolean {
   return first !== undefined && first !== Object.getPrototypeOf(object) && !isPlainPrototype(first);
 }
 
-/** Whether an engine method accepts the object: it throws for an object of another kind. */
-function answers(method: (this: never) => unknown, object: object): boolean {
+function accepts(method: (this: never) => unknown, object: object): boolean {
   try {
     method.call(object as never);
     return true;

@@ -1,25 +1,26 @@
 /**
  * Finds names under which nothing should be stored, because another version of the program may give them to other
  * classes and fields, which would then get these objects' content. Those that a minifier has chosen are refused. Classes
- * of a module that share a name are told apart by their order, of which the operator learns.
+ * of a module that share a name are distinguished by their order, and the operator gets a note.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { type ClassRecord, isClassName } from "./class-registry.ts";
+import type { ClassRecord } from "./class-record.ts";
+import { isClassName } from "./class-registry.ts";
 
 /** Names of the class and its private members that will not last, as a minifier has chosen them. */
-function passingNames(record: ClassRecord): readonly string[] {
+function minifiedNames(record: ClassRecord): readonly string[] {
   const names = record.info?.minified ?? [];
-  return Object.hasOwn(record.type, "persistentName") ? names.filter((name) => name.startsWith("#")) : names;
+  return record.hasOwnName ? names.filter((name) => name.startsWith("#")) : names;
 }
 
 export function hasLastingNames(record: ClassRecord): boolean {
-  return record.chain.every((each) => passingNames(each).length === 0);
+  return record.chain.every((each) => minifiedNames(each).length === 0);
 }
 
 /** Errors: MK_VALUE_NOT_PERSISTENT. */
 export function demandLastingNames(record: ClassRecord): void {
   for (const each of record.chain) {
-    const names = passingNames(each);
+    const names = minifiedNames(each);
     if (names.length === 0) continue;
     const fields = names.filter((name) => name.startsWith("#"));
     const what = fields.length === names.length ? `private members (${fields.join(", ")})` : "name";

@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { sharedState } from "../../base/other-copy.ts";
 import { builtInOfPrototype } from "../../codec/built-in.ts";
 import { addCodec, codecFor, ValueCodec, type ValueType } from "../../codec/value-codec.ts";
+import { shortName } from "./class-record.ts";
 import { classOf } from "./class-registry.ts";
 import { registerContent } from "./encoded-values.ts";
 
@@ -26,7 +27,7 @@ export function persistent<T, V>(
   codec: { readonly encode: (value: T) => V; readonly decode: (stored: NoInfer<V>) => T },
 ): void {
   const given = checkedType(type);
-  const call = `persistent(${shortName(given)}, …)`;
+  const call = `persistent(${shortName(nameOf(given))}, …)`;
   if (typeof codec?.encode !== "function" || typeof codec.decode !== "function")
     throw new MaceKenError("MK_CODEC_INVALID", `${call} was called without the functions \`encode\` and \`decode\``);
   if (codecFor(given) !== undefined) return;
@@ -68,7 +69,7 @@ function checkedType(type: { readonly prototype: unknown }): ValueType {
   if (typeof prototype !== "object" || prototype === null)
     throw new MaceKenError("MK_CODEC_INVALID", "persistent(…) was called with something else than a class");
   const given = type as ValueType;
-  const name = shortName(given);
+  const name = shortName(nameOf(given));
   // In the next build, a minifier may give this name to another class.
   if (name.length < 2)
     throw new MaceKenError(
@@ -86,9 +87,4 @@ function checkedType(type: { readonly prototype: unknown }): ValueType {
 function nameOf(type: ValueType): string {
   const name = classOf(type)?.name ?? (Object.hasOwn(type, "persistentName") ? type.persistentName : type.name);
   return String(name ?? "");
-}
-
-function shortName(type: ValueType): string {
-  const name = nameOf(type);
-  return name.slice(name.lastIndexOf("#") + 1);
 }

@@ -9,7 +9,7 @@
  *   the first of these, so they do end, even if turns insert faster than slices are written.
  * - Arrays: changes can be relative (shift), so the array is copied before its first change. The parts show it as of T.
  *
- * heap-snapshot.ts uses this for the objects that `isLarge` selects, and heap-loader.ts reads the parts. K1.
+ * heap-snapshot.ts uses this for the objects that `isLarge` selects, and image-reader.ts reads the parts. K1.
  */
 import { ArrayChanges } from "../changes/array-changes.ts";
 import { isSameKey, KeyedChanges, operation } from "../changes/keyed-changes.ts";

@@ -54,10 +54,10 @@ export function writeArrayChanges(patch: ChangeWriter, changes: ArrayChanges): v
 }
 
 /**
- * Whether the recorded changes of an array explain its content. False if an element was deleted, or written beyond the
+ * False if an element was deleted, or written beyond the
  * end, which leaves a hole.
  */
-export function isUntouched({ array, whole, length, front, oldIndexes }: ArrayChanges): boolean {
+export function isStillDense({ array, whole, length, front, oldIndexes }: ArrayChanges): boolean {
   if (whole !== undefined) {
     for (let i = 0; i < array.length; i++) if (array[i] === undefined && !Object.hasOwn(array, i)) return false;
     return true;

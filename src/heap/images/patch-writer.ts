@@ -21,11 +21,12 @@ import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
 import {
   type ChangeWriter,
-  isUntouched,
+  isStillDense,
   writeArrayChanges,
   writeByteChanges,
   writeKeyedChanges,
 } from "./patch-changes.ts";
+import { shapeOf, usualShapeOf } from "./storable-shape.ts";
 
 /** Longer arrays are not kept for the next patch, so that one large patch does not hold memory for ever. */
 const keptMax = 1024;
@@ -131,7 +132,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   }
 
   #writeWhole(object: object, id: number, before: Shape): void {
-    const shape = this.shapeOf(object, false);
+    const shape = shapeOf(this.heap, object, false);
     if (shape.kind !== before.kind) this.#refuseTurned(object, before, shape);
     this.writer.uint(id);
     this.writeShape(shape);
@@ -147,9 +148,9 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       case "map":
       case "set": {
         const changes = before as KeyedChanges;
-        if (changes.untold) return false;
+        if (changes.isIncomplete) return false;
         let now = shape;
-        if (changes.own !== undefined || !isFixed(shape)) now = this.shapeOf(object, false);
+        if (changes.own !== undefined || !isFixed(shape)) now = shapeOf(this.heap, object, false);
         if (now.kind !== shape.kind) this.#refuseTurned(object, shape, now);
         this.writer.uint(id);
         this.writeShape(now);
@@ -161,20 +162,20 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       case "dictionary":
       case "nullDictionary": {
         const changes = before as DictionaryChanges;
-        if (!changes.tellsAll) return false;
+        if (!changes.explainsContent) return false;
         this.#begin(id, "dictionaryChanges");
         writeKeyedChanges(this, changes);
         return true;
       }
       case "denseArray": {
         if (!(before instanceof ArrayChanges)) return false;
-        if (before.untold ? this.shapeOf(object, false) !== shape : !isUntouched(before)) return false;
+        if (before.mayBeSparse ? shapeOf(this.heap, object, false) !== shape : !isStillDense(before)) return false;
         this.#begin(id, "arrayChanges");
         writeArrayChanges(this, before);
         return true;
       }
       case "arrayBuffer": {
-        if (this.shapeOf(object, false) !== shape || !isFixed(shape)) return false;
+        if (shapeOf(this.heap, object, false) !== shape || !isFixed(shape)) return false;
         if ((object as ArrayBuffer).byteLength === 0 && (before as ByteChanges).pages.size > 0)
           throw new Refused(object, "an ArrayBuffer that was transferred away");
         this.#begin(id, "byteChanges");
@@ -243,20 +244,20 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
 
   #writePart(part: object, id: number): void {
     if (!this.heap.logged.parts!.announce(id)) return this.writeId(id);
-    const shape = this.shapeOf(part, true);
+    const shape = shapeOf(this.heap, part, true);
     setShape(part, shape);
     this.#announce(part, id, shape);
   }
 
   protected override writeNew(object: object): void {
-    const usual = this.usualShapeOf(object);
+    const usual = usualShapeOf(this.shapes, object);
     if (usual === undefined) {
       if (refAddress(object) !== undefined) return super.writeNew(object);
       if (this.#writeConstant(object)) return;
       const content = this.#contentOf(object);
       if (content !== undefined) return this.writeSlot(content);
     }
-    const shape = usual ?? this.shapeOf(object, true);
+    const shape = usual ?? shapeOf(this.heap, object, true);
     const id = this.nextId++;
     // Add the tracking methods before the mark, so that adding them does not count as a change.
     if (usual === undefined) this.#prepare(object, shape);
@@ -266,7 +267,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
 
   /** Returns false if the object is no constant of the program. */
   #writeConstant(object: object): boolean {
-    const constant = this.heap.constants.hold(object);
+    const constant = this.heap.constants.getOrCreate(object);
     if (constant === undefined) return false;
     const { id, shape } = constant;
     if (id !== 0 && this.heap.logged.isKnown(id)) {

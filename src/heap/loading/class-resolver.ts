@@ -3,11 +3,13 @@
  * have gets a stand-in and is remembered. Whether that is an error is decided later, when it is known what still refers
  * to its objects.
  */
-import { ClassRecord, resolveClass, StandInRecord } from "../classes/class-registry.ts";
+import { ClassRecord } from "../classes/class-record.ts";
+import { resolveClass, StandInRecord } from "../classes/class-registry.ts";
 import { staticsBeside } from "../classes/constants.ts";
 import { constantOfClasses } from "../objects/constant-definition.ts";
 import { matchPrivates } from "../objects/private-names.ts";
-import type { ClassResolver, Shape, StoredClass } from "../objects/shapes.ts";
+import type { ClassResolver } from "../objects/shape-format.ts";
+import type { Shape, StoredClass } from "../objects/shapes.ts";
 
 export class StoredClasses {
   readonly #standIns = new Map<string, StandInRecord>();
@@ -100,7 +102,7 @@ export function storedPrivates(
 }
 
 /** Assigns the private values in images of a shape to the private fields that the class has now. */
-export class PrivatesPlan {
+class PrivatesPlan {
   /** How many values an image holds. */
   readonly count: number;
   readonly #targets: readonly { readonly record: ClassRecord; readonly from: readonly number[] }[];

@@ -8,19 +8,19 @@ import { CodecFailure, decodeContent } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import type { Content, EncodedValues } from "../classes/encoded-values.ts";
 import type { LoadedObjects } from "./loaded-objects.ts";
-import { allLoaded, eachLoaded, type LoadedPart, replaceInObject, replaceReferences } from "./replace-references.ts";
+import { replaceInObject, replaceReferences } from "./replace-references.ts";
 
 /** Values by their contents. */
 export type DecodedValues = Pick<WeakMap<object, object>, "get" | "has" | "set" | "delete">;
 
 /**
- * Puts the values where the objects of `part` refer to their contents. `values` has those that are decoded already, and gets those whose contents
- * are in `part`. Returns the contents that cannot be decoded: they are left where they are.
+ * Puts the values where all loaded objects, or the new ones, refer to their contents. `values` has those that are decoded already, and gets
+ * the others. Returns the contents that cannot be decoded: they are left where they are.
  */
 export function decodeLoaded(
   encodedValues: EncodedValues,
   loaded: LoadedObjects,
-  part: LoadedPart,
+  which: "all" | "new",
   values: DecodedValues,
 ): ReadonlyMap<object, CodecFailure> {
   const failures = new Map<object, CodecFailure>();
@@ -37,7 +37,7 @@ export function decodeLoaded(
   };
   /** Those that may contain others, and come after them. */
   const composed = new Set<object>();
-  eachLoaded(loaded, part, (object, { record }) => {
+  loaded.each(which, (object, { record }) => {
     if (record?.info?.codec === undefined || values.has(object)) return;
     const { encoded } = object as Content;
     if (typeof encoded === "object" && encoded !== null) composed.add(object);
@@ -45,12 +45,12 @@ export function decodeLoaded(
   });
   // All others have their values already.
   const news = new Set<object>();
-  if (composed.size > 0 && part !== allLoaded) eachLoaded(loaded, part, (object) => news.add(object));
+  if (composed.size > 0 && which === "new") loaded.each(which, (object) => news.add(object));
   const replaceIn: ReplaceIn = (object, replace) => {
-    if (part === allLoaded || news.has(object)) replaceInObject(object, replace);
+    if (which === "all" || news.has(object)) replaceInObject(object, replace);
   };
   decodeReachable(composed, composed, decode, replaceIn, values);
-  replaceReferences(loaded, values, part);
+  replaceReferences(loaded, values, which);
   for (const content of failures.keys()) values.delete(content);
   return failures;
 }

@@ -5,7 +5,8 @@
  * used for nothing. Therefore the instances are made by a function: the engine gives them as much room as its first few
  * instances used.
  */
-import { type ClassRecord, makeBare } from "../classes/class-registry.ts";
+import { makeBare } from "../classes/bare-instances.ts";
+import type { ClassRecord } from "../classes/class-record.ts";
 import { mark } from "../objects/mark.ts";
 import { setOwn } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";

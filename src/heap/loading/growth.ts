@@ -7,10 +7,12 @@
  * Which objects are meant is decided by loaded-growths.ts; unwritten-parts.ts holds the collections, which the log does not have.
  */
 import { track } from "../changes/tracked-collections.ts";
-import { type ClassRecord, makeBare, StandInRecord } from "../classes/class-registry.ts";
+import { makeBare } from "../classes/bare-instances.ts";
+import type { ClassRecord } from "../classes/class-record.ts";
+import { StandInRecord } from "../classes/class-registry.ts";
 import { undeclaredOf } from "../classes/constructed-fields.ts";
 import { isPersistent, mark, unnumbered } from "../objects/mark.ts";
-import { setOwn } from "../objects/own-properties.ts";
+import { type Properties, setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
 import { storedPrivates } from "./class-resolver.ts";
 import { newFields } from "./outdated-objects.ts";
@@ -30,7 +32,6 @@ interface NewPrivates {
   readonly values: readonly unknown[];
 }
 
-type Properties = Record<string, unknown>;
 type Parts = "denseArray" | "map" | "set" | "object";
 
 export class Growth {
@@ -140,7 +141,7 @@ export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
       const isOwn = place < 0 && isEmpty(value) && value !== make!.call(undefined as never);
       if (!isValue(value) && !isOwn) return undefined;
       if (place >= 0) {
-        setPrivates(owner, source, [place], [value]);
+        owner.setPrivate(source, place, value);
         continue;
       }
       source[name] = value;
@@ -154,7 +155,7 @@ export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
   return keepsPrivates(from, to) ? new Growth(from, to, source, shapes) : undefined;
 }
 
-/** Whether images of the shape have only properties and private fields, and nothing must be made anew at a start. */
+/** Whether images of the shape have only properties and private fields, and nothing must be made again at a start. */
 function isOrdinary(shape: Shape, record: ClassRecord): boolean {
   const { integrity, attributes, constant, storedName } = shape;
   return (

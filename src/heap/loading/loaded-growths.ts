@@ -55,16 +55,15 @@ export class LoadedGrowths {
   }
 
   /**
-   * Gives objects what a turn of the log gave them. The first `prepared` of them may have got other fields from a plan: these are taken away, and there
+   * Gives objects what a turn of the log gave them. The prepared ones may have got other fields from a plan: these are taken away, and there
    * is no plan any more. `setClass`: for an object whose former class name means another class today.
    */
   repeat(
     stored: readonly StoredGrowth[],
     loaded: LoadedObjects,
-    prepared: number,
     setClass: (index: number, growth: Growth) => void,
   ): void {
-    const { objects, shapes, imageTurns } = loaded;
+    const { objects, shapes, imageTurns, prepared } = loaded;
     const growths = new Map<Shape, Growth>();
     for (const { from, like } of stored) {
       let index = loaded.size - 1;
@@ -84,11 +83,11 @@ export class LoadedGrowths {
     this.#next = undefined;
   }
 
-  /** For the first turn. The first `prepared` objects have their new fields already. */
-  giveNow(loaded: LoadedObjects, prepared: number): readonly Growth[] {
+  /** For the first turn. Prepared objects have their new fields already. */
+  giveNow(loaded: LoadedObjects): readonly Growth[] {
     const growths = this.plan(loaded);
     if (growths.size === 0) return [];
-    const { objects, shapes } = loaded;
+    const { objects, shapes, prepared } = loaded;
     loaded.eachOf(growths, (index, growth) => {
       growth.objects++;
       if (index >= prepared) growth.give(objects.at(index));

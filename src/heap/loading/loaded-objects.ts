@@ -1,7 +1,7 @@
 /**
  * The objects of a heap that is being loaded, by ID: a hash table of numbers (open addressing, linear probing) over
  * arrays in the order of arrival. Three Maps for the same purpose took a third of a recovery's time at 10^6 objects. It
- * only holds the loader's data about each object; heap-loader.ts makes and fills the objects.
+ * only holds the loader's data about each object; image-reader.ts makes and fills the objects.
  */
 import { assert } from "../../base/assert.ts";
 import { LongList, NumberList } from "../objects/long-list.ts";
@@ -57,6 +57,9 @@ export class LoadedObjects {
    * has no content; `announced` if it has no content yet and a snapshot announced it first.
    */
   readonly imageTurns = new NumberList();
+  /** How many objects `HeapLoader.prepare` has seen, and the indexes of those among them that patches have changed since. */
+  prepared = 0;
+  readonly changed: number[] = [];
   /** The hash table: an object's index + 1, or 0. IDs are mostly consecutive, so their low bits serve as the hash. */
   #slots = new Int32Array(1024);
 
@@ -98,6 +101,13 @@ export class LoadedObjects {
     this.imageTurns.set(index, empty);
   }
 
+  /** Calls `see` with every object, or with those that were loaded or changed since the last `prepare`. */
+  each(which: "all" | "new", see: (object: object, shape: Shape) => void): void {
+    const { objects, shapes } = this;
+    if (which === "new") for (const index of this.changed) see(objects.at(index), shapes.at(index));
+    for (let i = which === "new" ? this.prepared : 0; i < objects.length; i++) see(objects.at(i), shapes.at(i));
+  }
+
   /** Calls `see` with every object whose shape is in `found`, and with what is found there. */
   eachOf<T>(found: ReadonlyMap<Shape, T>, see: (index: number, what: T) => void): void {
     const { shapes, size } = this;
@@ -131,6 +141,7 @@ export class LoadedObjects {
       if (object !== undefined) living.add(this.ids.at(index), object, this.shapes.at(index), noImage);
       if (index % pauseAfter === 0) await pause();
     }
+    living.prepared = living.size;
     return living;
   }
 

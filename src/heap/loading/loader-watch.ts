@@ -1,12 +1,9 @@
-/** Tells tools that describe a log to people what the patches change. */
+/** Lets tools that describe a log to people see what the patches change. */
 import { type KeyedOperation, operation } from "../changes/keyed-changes.ts";
 import type { Shape } from "../objects/shapes.ts";
 import type { KeyedTarget } from "./change-reader.ts";
 
-/**
- * Observes the changes that patches make, for tools that describe them in words. Values are as the log has them: new
- * objects are still empty.
- */
+/** Values are as the log has them: new objects are still empty. */
 export interface LoaderWatch {
   /** Called before an image is applied. `made`: the patch made the object. */
   image(object: object, shape: Shape, made: boolean): void;
@@ -14,7 +11,7 @@ export interface LoaderWatch {
   entry(collection: object, kind: KeyedOperation, key: unknown, value: unknown): void;
 }
 
-/** Tells `watch` of each change before it is made. */
+/** Notifies `watch` of each change before it is made. */
 export function watched(target: KeyedTarget, object: object, watch: LoaderWatch): KeyedTarget {
   return {
     hasValues: target.hasValues,

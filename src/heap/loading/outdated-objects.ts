@@ -7,7 +7,7 @@
  */
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { touch } from "../changes/barrier.ts";
-import type { ClassRecord } from "../classes/class-registry.ts";
+import { type ClassRecord, shortName } from "../classes/class-record.ts";
 import {
   type Constructed,
   constructedBy,
@@ -15,7 +15,7 @@ import {
   lacksSince,
   undeclaredOf,
 } from "../classes/constructed-fields.ts";
-import { nativeFreeze, nativePreventExtensions, nativeSeal, setOwn } from "../objects/own-properties.ts";
+import { setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable, StoredClass } from "../objects/shapes.ts";
 import { currentNameOf, storedPrivates } from "./class-resolver.ts";
 import type { Growth } from "./growth.ts";
@@ -45,10 +45,17 @@ interface NewField {
   readonly place: number;
 }
 
+/** What the objects of one shape lack. `added` and `unset` are as in `ClassChange`. */
+interface MissingFields {
+  readonly added: readonly NewField[];
+  readonly unset: readonly string[];
+}
+
 export class OutdatedObjects {
   readonly #objects: object[] = [];
   readonly #shapes: Shape[] = [];
-  readonly #fields = new Map<Shape, readonly NewField[]>();
+  readonly #missing = new Map<Shape, MissingFields>();
+  readonly #keys = new Map<ClassRecord, ReadonlySet<string>>();
   readonly #table: ShapeTable;
   #afterwards: () => void = () => {};
   /** New fields that many objects have already, and that are not written object by object. */
@@ -70,8 +77,8 @@ export class OutdatedObjects {
 
   /** Takes the object if its class has changed since it was stored. */
   see(object: object, shape: Shape): void {
-    if (shape.isCurrent && this.#fieldsOf(shape).length === 0) {
-      if (this.#unsetOf(shape).length > 0) this.#lacking.set(shape, (this.#lacking.get(shape) ?? 0) + 1);
+    if (shape.isCurrent && this.#missingIn(shape).added.length === 0) {
+      if (this.#missingIn(shape).unset.length > 0) this.#lacking.set(shape, (this.#lacking.get(shape) ?? 0) + 1);
       return;
     }
     this.#objects.push(object);
@@ -80,7 +87,9 @@ export class OutdatedObjects {
 
   /** Whether objects of the shape have to be seen although their class is the same. */
   concerns(shape: Shape): boolean {
-    return shape.record !== undefined && this.#fieldsOf(shape).length + this.#unsetOf(shape).length > 0;
+    if (shape.record === undefined) return false;
+    const { added, unset } = this.#missingIn(shape);
+    return added.length + unset.length > 0;
   }
 
   /**
@@ -102,7 +111,7 @@ export class OutdatedObjects {
   }
 
   #initialise(object: object, shape: Shape): void {
-    for (const { name, record, place } of this.#fieldsOf(shape)) {
+    for (const { name, record, place } of this.#missingIn(shape).added) {
       if (place < 0 && Object.hasOwn(object, name)) continue;
       const make = record.initialisers[name];
       let value: unknown;
@@ -116,16 +125,9 @@ export class OutdatedObjects {
         );
       }
       if (place < 0) setOwn(object, name, value);
-      else {
-        const { privates } = record.info!;
-        const values = privates!.get(object);
-        values[place] = value;
-        privates!.set(object, values);
-      }
+      else record.setPrivate(object, place, value);
     }
   }
-
-  readonly #keys = new Map<ClassRecord, ReadonlySet<string>>();
 
   #keysOf(record: ClassRecord): ReadonlySet<string> {
     let keys = this.#keys.get(record);
@@ -136,31 +138,11 @@ export class OutdatedObjects {
     return keys;
   }
 
-  #fieldsOf(shape: Shape): readonly NewField[] {
-    let fields = this.#fields.get(shape);
-    if (fields === undefined) {
-      const seen = this.#keysOf(shape.record!);
-      const made = newlyConstructed(shape, this.#constructed, seen);
-      fields = [
-        ...newFields(shape, seen, this.#constructed),
-        ...made.flatMap(({ name, record, isSure }) => (isSure ? [{ name, record, place: -1 }] : [])),
-      ];
-      this.#fields.set(shape, fields);
-      const unset = made.flatMap(({ name, isSure }) => (isSure ? [] : [name]));
-      // They are declared, but only the constructor gives them a value.
-      const empty = fields.filter(
-        ({ name, record }) => record.initialisers[name] === undefined && record.info?.constructed?.includes(name),
-      );
-      this.#unset.set(shape, [...empty.map(({ name }) => name), ...unset]);
-    }
-    return fields;
-  }
-
-  readonly #unset = new Map<Shape, readonly string[]>();
-
-  #unsetOf(shape: Shape): readonly string[] {
-    this.#fieldsOf(shape);
-    return this.#unset.get(shape)!;
+  #missingIn(shape: Shape): MissingFields {
+    let missing = this.#missing.get(shape);
+    if (missing === undefined)
+      this.#missing.set(shape, (missing = missingFields(shape, this.#keysOf(shape.record!), this.#constructed)));
+    return missing;
   }
 
   /** The changes that `bringUpToDate` makes, by class. */
@@ -170,7 +152,7 @@ export class OutdatedObjects {
     for (const { from, objects } of this.grown) counts.set(from, objects);
     const merged = new Map<string, ClassChange>();
     for (const [shape, objects] of counts) {
-      const change = describeChange(shape, this.#fieldsOf(shape), this.#unsetOf(shape), objects);
+      const change = describeChange(shape, this.#missingIn(shape), objects);
       const { objects: _, ...same } = change;
       const key = JSON.stringify(same);
       const known = merged.get(key);
@@ -181,10 +163,22 @@ export class OutdatedObjects {
   }
 }
 
-export function restoreIntegrity(object: object, { integrity }: Shape): void {
-  if (integrity === 3) nativeFreeze(object);
-  else if (integrity === 2) nativeSeal(object);
-  else if (integrity === 1) nativePreventExtensions(object);
+/** `seen`: all fields that stored objects of the class ever had. */
+function missingFields(
+  shape: Shape,
+  seen: ReadonlySet<string>,
+  constructed: ConstructedFields | undefined,
+): MissingFields {
+  const made = newlyConstructed(shape, constructed, seen);
+  const added = [
+    ...newFields(shape, seen, constructed),
+    ...made.flatMap(({ name, record, isSure }) => (isSure ? [{ name, record, place: -1 }] : [])),
+  ];
+  // They are declared, but only the constructor gives them a value.
+  const empty = added.filter(
+    ({ name, record }) => record.initialisers[name] === undefined && record.info?.constructed?.includes(name),
+  );
+  return { added, unset: [...empty, ...made.filter(({ isSure }) => !isSure)].map(({ name }) => name) };
 }
 
 /**
@@ -222,12 +216,7 @@ export function newFields(shape: Shape, seen: ReadonlySet<string>, constructed?:
   return fields;
 }
 
-function describeChange(
-  shape: Shape,
-  added: readonly NewField[],
-  unset: readonly string[],
-  objects: number,
-): ClassChange {
+function describeChange(shape: Shape, { added, unset }: MissingFields, objects: number): ClassChange {
   const record = shape.record!;
   // Fields that are volatile now are neither left nor dropped: they are made again at every start.
   const declared = new Set([
@@ -258,10 +247,6 @@ function describeChange(
     left,
     unset,
   };
-}
-
-function shortName(name: string): string {
-  return name.slice(name.lastIndexOf("#") + 1);
 }
 
 /**

@@ -6,31 +6,12 @@ import { replaceBy, type ReplacedBy, replaceInside } from "../../codec/decoded-v
 import { refAddress } from "../../codec/ref-value.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import { ownNames } from "../objects/own-properties.ts";
-import type { Shape } from "../objects/shapes.ts";
 import type { LoadedObjects } from "./loaded-objects.ts";
 
-/** Some of the loaded objects, by index: those in `changed`, and all from `first` on. */
-export interface LoadedPart {
-  readonly changed: readonly number[];
-  readonly first: number;
-}
-
-export const allLoaded: LoadedPart = { changed: [], first: 0 };
-
-/** Calls `see` with each object of the part, and its shape. */
-export function eachLoaded(
-  { objects, shapes }: LoadedObjects,
-  { changed, first }: LoadedPart,
-  see: (object: object, shape: Shape) => void,
-): void {
-  for (const index of changed) see(objects.at(index), shapes.at(index));
-  for (let i = first; i < objects.length; i++) see(objects.at(i), shapes.at(i));
-}
-
 /** For objects that are not frozen yet. */
-export function replaceReferences(loaded: LoadedObjects, others: ReplacedBy, part = allLoaded): void {
+export function replaceReferences(loaded: LoadedObjects, others: ReplacedBy, which: "all" | "new"): void {
   const replace = replaceBy(others);
-  eachLoaded(loaded, part, (object, shape) => {
+  loaded.each(which, (object, shape) => {
     if (shape.isUsual && !shape.hasPrivates) replaceInside(object, shape.keys, replace);
     else replaceInObject(object, replace);
   });

@@ -7,18 +7,12 @@ import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass, partsOfClassName } from "../../base/frame-class.ts";
 import { retiredKey } from "../../base/retired-key.ts";
 import { touch } from "../changes/barrier.ts";
-import {
-  classOf,
-  classOfInstance,
-  ClassRecord,
-  resolveClass,
-  restoreClass,
-  withdrawClasses,
-} from "../classes/class-registry.ts";
+import { type Class, ClassRecord, shortName } from "../classes/class-record.ts";
+import { classOfInstance, resolveClass, restoreClass, withdrawClasses } from "../classes/class-registry.ts";
 import { nativeDefineProperty } from "../objects/own-properties.ts";
 import { matchPrivates } from "../objects/private-names.ts";
 
-const successors = new WeakMap<object, ClassRecord["type"]>();
+const successors = new WeakMap<object, Class>();
 const retiredPaths = new Set<string>();
 
 /** The current class that replaces a class of a retired module; the class itself if there is none. */
@@ -43,7 +37,7 @@ export function retireClasses(classPath: string): void {
     const found = successor instanceof ClassRecord ? successor : record;
     if (found === record) left.push(record);
     else successors.set(record.type, found.type);
-    const className = record.compiledName.slice(record.compiledName.lastIndexOf("#") + 1);
+    const className = shortName(record.compiledName);
     for (const name of [...(record.info?.privates?.names ?? []), ...Object.keys(record.info?.methods ?? {})]) {
       Object.defineProperty(found.type.prototype, Symbol.for(retiredKey(className, name)), {
         configurable: true,
@@ -72,29 +66,21 @@ function followTables(old: ClassRecord, current: ClassRecord): void {
     if (!(table instanceof WeakMap) && !(table instanceof WeakSet)) continue;
     const at = privates.names.findIndex((each) => oldNames.get(each) === name);
     const read = (object: object): unknown => privates.get(object)[at];
-    const write = (object: object, value: unknown): void => {
-      const values = [...privates.get(touch(object))];
-      values[at] = value;
-      privates.set(object, values);
-    };
+    const write = (object: object, value: unknown): void => current.setPrivate(touch(object), at, value);
+    const cellOf = (object: object): object => ({
+      writable: true,
+      get value() {
+        return read(object);
+      },
+      set value(value) {
+        write(object, value);
+      },
+    });
     const methods: Record<string, (object: object, value: unknown) => unknown> = {
       has: (object) =>
         classOfInstance(object)?.chain.includes(current) === true &&
         (at >= 0 || how !== undefined || table instanceof WeakSet),
-      get: (object) =>
-        typeof how === "function"
-          ? how()
-          : how === 1
-            ? {
-                writable: true,
-                get value() {
-                  return read(object);
-                },
-                set value(value) {
-                  write(object, value);
-                },
-              }
-            : read(object),
+      get: (object) => (typeof how === "function" ? how() : how === 1 ? cellOf(object) : read(object)),
       set(object, value) {
         write(object, value);
         return table;
@@ -110,7 +96,7 @@ function accessorOf(
   className: string,
   name: string,
 ): { get(this: object): unknown; set(this: object, value: unknown): void } {
-  const { privates, methods } = classOf(record.type)?.info ?? {};
+  const { privates, methods } = record.info ?? {};
   const at = privates?.names.indexOf(name) ?? -1;
   const missing = (): never => {
     throw new MaceKenError("MK_FRAMES_OUTDATED", `a retired function uses ${name}, which ${className} no longer has`);
@@ -121,9 +107,7 @@ function accessorOf(
     },
     set(value) {
       if (at < 0) missing();
-      const values = [...privates!.get(touch(this))];
-      values[at] = value;
-      privates!.set(this, values);
+      record.setPrivate(touch(this), at, value);
     },
   };
 }

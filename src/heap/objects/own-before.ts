@@ -2,12 +2,10 @@
  * Keeps an object's own properties, private fields and prototype from before a turn changed them, and restores them
  * (K1).
  */
-import type { ClassRecord } from "../classes/class-registry.ts";
+import type { ClassRecord } from "../classes/class-record.ts";
 import { isRedefined, noteGenuine } from "../classes/unusual-objects.ts";
-import { nativeDefineProperty, nativeSetPrototypeOf, restoreKeys } from "./own-properties.ts";
+import { nativeDefineProperty, nativeSetPrototypeOf, type Properties, restoreKeys } from "./own-properties.ts";
 import { hasKeys, type Kind, sameKeys, type Shape } from "./shapes.ts";
-
-type Properties = Record<string, unknown>;
 
 const none: readonly (readonly unknown[])[] = [];
 

@@ -1,12 +1,12 @@
 /**
  * Sets the own data properties of any object exactly: in their order and with their attributes, whatever their names
  * are and whatever the prototype has under the same names. Used to undo changes (own-before.ts) and to load objects
- * from the log (heap-loader.ts).
+ * from the log (image-reader.ts).
  */
-import type { ClassRecord } from "../classes/class-registry.ts";
-import { type Kind, sameKeys } from "./shapes.ts";
+import type { ClassRecord } from "../classes/class-record.ts";
+import { type Kind, sameKeys, type Shape } from "./shapes.ts";
 
-type Properties = Record<string, unknown>;
+export type Properties = Record<string, unknown>;
 
 /**
  * The engine's original functions, for the heap's own writes. native-writers.ts wraps the public ones, to track writes
@@ -14,9 +14,9 @@ type Properties = Record<string, unknown>;
  */
 export const nativeDefineProperty = Object.defineProperty;
 export const nativeSetPrototypeOf = Object.setPrototypeOf;
-export const nativeFreeze = Object.freeze;
-export const nativeSeal = Object.seal;
-export const nativePreventExtensions = Object.preventExtensions;
+export const nativeTrySetPrototypeOf = Reflect.setPrototypeOf;
+export const nativeDefineProperties = Object.defineProperties;
+const { freeze, seal, preventExtensions } = Object;
 
 /**
  * Bits for the attributes of one property. An assignment makes a property without any, which is "0" in a shape's
@@ -38,7 +38,6 @@ export function isIndex(key: string): boolean {
  */
 export const trackingMethods = new WeakSet<object>();
 export const trackingDescriptors = new Map<object | null, PropertyDescriptorMap>();
-const nativeDefineProperties = Object.defineProperties;
 
 /**
  * Names of own properties, without those that every object of this kind has, such as an array's `length`, and without
@@ -142,4 +141,10 @@ function descriptor(value: unknown, bits: number): PropertyDescriptor {
 export function setOwn(object: object, key: string, value: unknown): void {
   if (Object.hasOwn(object, key) || !(key in object)) (object as Properties)[key] = value;
   else nativeDefineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+}
+
+export function restoreIntegrity(object: object, { integrity }: Shape): void {
+  if (integrity === 3) freeze(object);
+  else if (integrity === 2) seal(object);
+  else if (integrity === 1) preventExtensions(object);
 }

@@ -7,8 +7,8 @@
  * does not need the content unless the program has other frozen data under that name. If a turn changes an
  * instance, the constant becomes an ordinary object of that turn's heap.
  */
-import { builtInPrototypes } from "../../codec/built-in.ts";
-import { classOfInstance, type ClassRecord, trackingPrototypes } from "../classes/class-registry.ts";
+import type { ClassRecord } from "../classes/class-record.ts";
+import { classOfInstance } from "../classes/class-registry.ts";
 import {
   fieldValues,
   forgetInstance,
@@ -22,17 +22,17 @@ import { unusualness } from "../classes/unusual-objects.ts";
 import { mark, shapeIn, unmark } from "./mark.ts";
 import { Shape, type ShapeTable } from "./shapes.ts";
 
-interface Held {
+interface Reference {
   /** 0 if the log does not know the constant. */
   id: number;
   readonly shape: Shape;
 }
 
 /** Further constants are stored like other objects: each needs a shape of its own. */
-const mostHeld = 2_000;
+const mostConstants = 2_000;
 
 /** Marks static and single instances, so that the barrier notices when a turn changes one. It is no heap's shape. */
-export const constantShape = new Shape(undefined as never, 0, "object", undefined, [], 0);
+export const constantShape = new Shape(undefined as never, 0, { kind: "object" });
 
 /**
  * Call it for each new heap, with the classes that are new: what the classes and modules of the program hold now, they
@@ -42,48 +42,33 @@ export function markConstants(classes: readonly ClassRecord[]): void {
   for (const object of noteInstances(classes)) if (shapeIn(object) === undefined) mark(object, 0, constantShape);
 }
 
-/** Marks prototypes, which all objects of the process share (shared-objects.ts). It is no heap's shape. */
-export const sharedShape = new Shape(undefined as never, 0, "dictionary", undefined, [], 0);
-
-/** Call it for each new heap, with the classes that are new. */
-export function markPrototypes(classes: readonly ClassRecord[]): void {
-  const ofClasses = classes.map(({ type }) => type.prototype);
-  for (const prototype of [...builtInPrototypes, ...trackingPrototypes.keys(), ...ofClasses])
-    if (shapeIn(prototype) === undefined) mark(prototype, 0, sharedShape);
-}
-
-/** Whether a write to the value with any name may concern other objects. */
-export function isShared(value: unknown): boolean {
-  return typeof value === "function" || (typeof value === "object" && value !== null && shapeIn(value) === sharedShape);
-}
-
-export class HeldConstants {
+export class ReferencedConstants {
   readonly #shapes: ShapeTable;
-  readonly #held = new Map<object, Held>();
+  readonly #references = new Map<object, Reference>();
   /** Those that the open turn has made ordinary objects. */
-  readonly #released = new Map<object, Held>();
+  readonly #released = new Map<object, Reference>();
 
   constructor(shapes: ShapeTable) {
     this.#shapes = shapes;
   }
 
-  get(object: object): Held | undefined {
-    return this.#held.get(object);
+  get(object: object): Reference | undefined {
+    return this.#references.get(object);
   }
 
-  /** For a new reference to the object. Undefined if it is not a constant. */
-  hold(object: object): Held | undefined {
-    const known = this.#held.size === 0 ? undefined : this.#held.get(object);
+  /** Undefined if the object is not a constant. */
+  getOrCreate(object: object): Reference | undefined {
+    const known = this.#references.size === 0 ? undefined : this.#references.get(object);
     if (known !== undefined) return known;
     // Asking a proxy would run code of the program.
     if (unusualness(object) !== undefined) return undefined;
     const isInstance = isConstantInstance(object);
-    if ((!isInstance && Object.isExtensible(object)) || this.#held.size >= mostHeld) return undefined;
+    if ((!isInstance && Object.isExtensible(object)) || this.#references.size >= mostConstants) return undefined;
     const shape = isInstance ? this.#instanceShape(object) : this.#frozenShape(object);
     if (shape === undefined) return undefined;
-    const held = { id: 0, shape };
-    this.#held.set(object, held);
-    return held;
+    const reference = { id: 0, shape };
+    this.#references.set(object, reference);
+    return reference;
   }
 
   #instanceShape(object: object): Shape | undefined {
@@ -112,17 +97,17 @@ export class HeldConstants {
 
   /** Called by recovery. */
   restore(object: object, id: number, shape: Shape): void {
-    this.#held.set(object, { id, shape });
+    this.#references.set(object, { id, shape });
   }
 
   /** The patch that announced the constant is thrown away. Returns false for any other object. */
   takeBack(object: object): boolean {
-    return this.#held.delete(object);
+    return this.#references.delete(object);
   }
 
   /** The constants of this heap that hold the object. */
-  holdersOf(object: object): readonly object[] {
-    return [...this.#held.keys()].filter((each) => fieldValues(each).includes(object));
+  containersOf(object: object): readonly object[] {
+    return [...this.#references.keys()].filter((each) => fieldValues(each).includes(object));
   }
 
   /**
@@ -130,22 +115,22 @@ export class HeldConstants {
    * this heap refers to it: then it is an ordinary object of the heap from now on.
    */
   release(object: object): Shape | undefined {
-    const held = this.#held.get(object);
-    if (held === undefined) {
+    const reference = this.#references.get(object);
+    if (reference === undefined) {
       forgetInstance(object);
       unmark(object);
       return undefined;
     }
-    this.#held.delete(object);
-    this.#released.set(object, held);
-    mark(object, held.id, held.shape);
-    return held.shape;
+    this.#references.delete(object);
+    this.#released.set(object, reference);
+    mark(object, reference.id, reference.shape);
+    return reference.shape;
   }
 
   /** Call it when a turn was undone: the constants that it changed are constants again. */
   undo(): void {
-    for (const [object, held] of this.#released) {
-      this.#held.set(object, held);
+    for (const [object, reference] of this.#released) {
+      this.#references.set(object, reference);
       if (instanceOf(object) !== undefined) mark(object, 0, constantShape);
       else unmark(object);
     }

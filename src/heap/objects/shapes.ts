@@ -4,13 +4,12 @@
  * Numbers below `firstPropertyShape` are fixed kinds that need no definition; they are part of the log's format.
  */
 import { assert } from "../../base/assert.ts";
-import type { Reader } from "../../codec/reader.ts";
 import { isEncoded } from "../../codec/value-codec.ts";
-import type { Writer } from "../../codec/writer.ts";
-import { type ClassRecord, currentPrivates, StandInRecord } from "../classes/class-registry.ts";
+import type { ClassRecord } from "../classes/class-record.ts";
+import { StandInRecord } from "../classes/class-registry.ts";
 import { hasConstantInstances } from "../classes/constants.ts";
 import { demandLastingNames, hasLastingNames, noteOfTwin } from "../classes/lasting-names.ts";
-import { classEntryOf, type Constant, constantOfClasses, constantOfKeys, keysOf } from "./constant-definition.ts";
+import { classEntryOf, type Constant, keysOf } from "./constant-definition.ts";
 
 export type Kind =
   | "denseArray"
@@ -48,26 +47,6 @@ const fixedKinds: readonly Kind[] = [
   "dictionaryChanges",
   "byteChanges",
 ];
-/**
- * The kinds that a defined shape can have. A built-in or dictionary has one if it belongs to a class, has own
- * properties, or is not extensible.
- */
-const definedKinds: readonly Kind[] = [
-  "object",
-  "nullObject",
-  "instance",
-  "denseArray",
-  "array",
-  "map",
-  "set",
-  "date",
-  "regexp",
-  "arrayBuffer",
-  "typedArray",
-  "error",
-  "dictionary",
-  "nullDictionary",
-];
 export type DefinedKind = Exclude<Kind, "arrayChanges" | "dictionaryChanges" | "byteChanges">;
 export const firstPropertyShape = 16;
 
@@ -98,6 +77,20 @@ export interface ShapeOwner {
   /** Notifies the operator of something that the program may not expect. */
   note(note: HeapNote): void;
 }
+
+/** A class as it was when a shape of it was defined. */
+export interface StoredClass {
+  readonly className: string;
+  readonly privates: readonly string[];
+  /** The public fields it declared; an object may have lost some and have others. For classes that have notes: these. */
+  readonly fields: readonly string[];
+}
+
+/** What a shape is made from. `Shape` explains the fields. */
+export type ShapeDefinition = Pick<Shape, "kind"> &
+  Partial<Pick<Shape, "record" | "keys" | "integrity" | "classes" | "storedName" | "attributes" | "constant">>;
+
+const none: readonly string[] = [];
 
 export class Shape {
   /** The one heap whose objects have this shape. */
@@ -141,18 +134,17 @@ export class Shape {
   /** Set if the one object of this shape is a constant of the program (referenced-constants.ts). */
   readonly constant: Constant | undefined;
 
-  constructor(
-    heap: ShapeOwner,
-    number: number,
-    kind: Kind,
-    record: ClassRecord | undefined,
-    keys: readonly string[],
-    integrity: Integrity,
-    classes: readonly StoredClass[] = [],
-    storedName?: string,
-    attributes = "",
-    constant?: Constant,
-  ) {
+  constructor(heap: ShapeOwner, number: number, definition: ShapeDefinition) {
+    const {
+      kind,
+      record,
+      keys = none,
+      integrity = 0,
+      classes = [],
+      storedName,
+      attributes = "",
+      constant,
+    } = definition;
     this.heap = heap;
     this.constant = constant;
     this.number = number;
@@ -226,11 +218,6 @@ export function isFixed(shape: Shape): boolean {
   return shape.number < firstPropertyShape;
 }
 
-/** Whether images of this shape hold values of own properties or private fields beside the content proper. */
-export function holdsOwn(shape: Shape): boolean {
-  return shape.number >= firstPropertyShape;
-}
-
 interface Slot {
   last: Shape | undefined;
   readonly byKeys: Map<string, Shape>;
@@ -252,17 +239,15 @@ export class ShapeTable {
    * Whether the log calls classes as a minified bundle did, though their real names are known by now. Only this bundle
    * can read it, so a snapshot is due.
    */
-  holdsFormerNames = false;
+  hasFormerNames = false;
   /** Whether the log holds minified names already, from before they were refused. Such a program goes on. */
-  #hasPassingNames = false;
+  #hasMinifiedNames = false;
   /** The shapes of the fixed kinds, which need no definition. */
   readonly fixed: Readonly<Record<string, Shape>>;
 
   constructor(heap: ShapeOwner) {
     this.#heap = heap;
-    this.fixed = Object.fromEntries(
-      fixedKinds.map((kind, number) => [kind, new Shape(heap, number, kind, undefined, [], 0)]),
-    );
+    this.fixed = Object.fromEntries(fixedKinds.map((kind, number) => [kind, new Shape(heap, number, { kind })]));
   }
 
   /**
@@ -300,20 +285,10 @@ export class ShapeTable {
     let shape = slot.byKeys.get(text);
     if (shape === undefined) {
       if (mayBeDictionary && this.#shapes.length >= shapesMax) return undefined;
-      if (record !== undefined && !this.#hasPassingNames) demandLastingNames(record);
+      if (record !== undefined && !this.#hasMinifiedNames) demandLastingNames(record);
       const twin = record === undefined || record.isStored ? undefined : noteOfTwin(record);
       if (twin !== undefined) this.#heap.note({ message: twin });
-      const made = new Shape(
-        this.#heap,
-        firstPropertyShape + this.#shapes.length,
-        kind,
-        record,
-        keys.slice(),
-        integrity,
-        classesOf(record),
-        record?.name,
-        attributes,
-      );
+      const made = this.#next({ kind, keys: keys.slice(), integrity, attributes, ...classPartOf(record) });
       shape = asPlanned(made, slot.planned?.get(text));
       this.#shapes.push(shape);
       slot.byKeys.set(text, shape);
@@ -332,7 +307,7 @@ export class ShapeTable {
     const text = slotText(kind, keys, 0, "");
     const known = slot.byKeys.get(text) ?? slot.planned?.get(text);
     if (known !== undefined) return known;
-    const shape = new Shape(this.#heap, Infinity, kind, record, keys, 0, classesOf(record), record?.name);
+    const shape = new Shape(this.#heap, Infinity, { kind, keys, ...classPartOf(record) });
     markPlanned(shape);
     slot.planned ??= new Map();
     slot.planned.set(text, shape);
@@ -346,21 +321,22 @@ export class ShapeTable {
 
   /** Makes the shape of a constant of the program: an instance, or frozen data, whose keys belong to the content. */
   addConstant(constant: Constant, kind: DefinedKind, record: ClassRecord | undefined, keys: readonly string[]): Shape {
-    const isInstance = record !== undefined;
-    const shape = new Shape(
-      this.#heap,
-      firstPropertyShape + this.#shapes.length,
+    const shape = this.#next({
       kind,
       record,
-      isInstance ? keys : keysOf(constant),
-      constant.isStatic || Object.isExtensible(constant.object) ? 0 : 3,
-      isInstance ? [classEntryOf(constant), ...classesOf(record)] : [],
-      record?.name,
-      "",
       constant,
-    );
+      keys: record === undefined ? keysOf(constant) : keys,
+      integrity: constant.isStatic || Object.isExtensible(constant.object) ? 0 : 3,
+      classes: record === undefined ? [] : [classEntryOf(constant), ...classesOf(record)],
+      storedName: record?.name,
+    });
     this.#shapes.push(shape);
     return shape;
+  }
+
+  /** A shape with the next number. The caller adds it. */
+  #next(definition: ShapeDefinition): Shape {
+    return new Shape(this.#heap, firstPropertyShape + this.#shapes.length, definition);
   }
 
   /** Returns the object's shape if it is one of the usual shapes that were found last. */
@@ -406,15 +382,15 @@ export class ShapeTable {
   }
 
   /** Adds a definition from the log. If the number is already known, both definitions must agree. */
-  define(number: number, definition: ShapeDefinition): Shape {
-    const { kind, record, keys, integrity, classes, storedName, attributes, constant } = definition;
+  define(number: number, definition: Required<ShapeDefinition>): Shape {
+    const { kind, record, keys, integrity, classes, storedName, attributes } = definition;
     const known = this.at(number);
     if (known !== undefined) {
       assert(known.kind === kind && sameKeys(known.keys, keys), "a shape number has one meaning");
       return known;
     }
     // A snapshot may define a shape that a later record defines again; between them numbers can be missing for a while.
-    let shape = new Shape(this.#heap, number, kind, record, keys, integrity, classes, storedName, attributes, constant);
+    let shape = new Shape(this.#heap, number, definition);
     // A class that changed since gets a new shape when its objects are written again, and so do new objects if the
     // class has other notes.
     if (shape.isCurrent && (record?.info?.notes === undefined || sameClasses(classes, classesOf(record)))) {
@@ -424,9 +400,9 @@ export class ShapeTable {
       slot.byKeys.set(text, shape);
     }
     this.#shapes[number - firstPropertyShape] = shape;
-    if (record !== undefined && !hasLastingNames(record)) this.#hasPassingNames = true;
+    if (record !== undefined && !hasLastingNames(record)) this.#hasMinifiedNames = true;
     if (storedName !== undefined && record?.info?.former?.names.includes(storedName) === true)
-      this.holdsFormerNames = true;
+      this.hasFormerNames = true;
     return shape;
   }
 
@@ -455,6 +431,11 @@ function asPlanned(made: Shape, planned: Shape | undefined): Shape {
   return planned;
 }
 
+/** What a new shape says about the class of its objects. */
+function classPartOf(record: ClassRecord | undefined): Pick<Shape, "record" | "classes" | "storedName"> {
+  return { record, classes: classesOf(record), storedName: record?.name };
+}
+
 /** The class and its ancestors, those that declare fields or have notes. */
 function classesOf(record: ClassRecord | undefined): StoredClass[] {
   const stored: StoredClass[] = [];
@@ -465,8 +446,6 @@ function classesOf(record: ClassRecord | undefined): StoredClass[] {
   }
   return stored;
 }
-
-const none: readonly string[] = [];
 
 function sameClasses(a: readonly StoredClass[], b: readonly StoredClass[]): boolean {
   return (
@@ -480,9 +459,6 @@ function sameClasses(a: readonly StoredClass[], b: readonly StoredClass[]): bool
   );
 }
 
-/** Shapes are numbered below this in any log: a larger number is damage, not a table to grow. */
-export const shapeNumbersMax = 10_000_000;
-
 function slotText(kind: Kind, keys: readonly string[], integrity: Integrity, attributes: string): string {
   return `${kind}${integrity}${attributes}${JSON.stringify(keys)}`;
 }
@@ -492,99 +468,4 @@ export function sameKeys(a: readonly string[], b: readonly string[]): boolean {
   if (count !== b.length) return false;
   for (let i = 0; i < count; i++) if (a[i] !== b[i]) return false;
   return true;
-}
-
-/** A flag in a definition's first byte: attributes follow the keys. */
-const withAttributes = 0x80;
-
-export function writeShapeDefinition(writer: Writer, shape: Shape): void {
-  const { kind, keys, attributes } = shape;
-  writer.u8(definedKinds.indexOf(kind) * 4 + shape.integrity + (attributes === "" ? 0 : withAttributes));
-  if (mayHaveClass(kind)) {
-    writer.string(shape.storedName ?? "");
-    writer.uint(shape.classes.length);
-    for (const { className, privates, fields } of shape.classes) {
-      writer.string(className);
-      writeStrings(writer, privates);
-      writeStrings(writer, fields);
-    }
-  }
-  writeStrings(writer, keys);
-  for (let i = 0; i < attributes.length; i++) writer.u8(attributes.charCodeAt(i));
-}
-
-/** Whether objects of this kind can belong to a class: all except plain objects. */
-function mayHaveClass(kind: Kind): boolean {
-  return kind !== "object" && kind !== "nullObject" && kind !== "dictionary" && kind !== "nullDictionary";
-}
-
-/** A class as it was when a shape of it was defined. */
-export interface StoredClass {
-  readonly className: string;
-  readonly privates: readonly string[];
-  /** The public fields it declared; an object may have lost some and have others. For classes that have notes: these. */
-  readonly fields: readonly string[];
-}
-
-export interface ShapeDefinition {
-  readonly kind: Kind;
-  readonly integrity: Integrity;
-  readonly record: ClassRecord | undefined;
-  readonly storedName: string | undefined;
-  readonly classes: readonly StoredClass[];
-  readonly keys: readonly string[];
-  readonly attributes: string;
-  readonly constant: Constant | undefined;
-}
-
-/** `resolve` finds the classes that names in the log mean. */
-export function readShapeDefinition(reader: Reader, resolve: ClassResolver): ShapeDefinition {
-  const head = reader.u8();
-  const kind = definedKinds[(head & ~withAttributes) >> 2];
-  if (kind === undefined) return reader.fail("unknown kind of shape");
-  let storedName: string | undefined;
-  const classes: StoredClass[] = [];
-  if (mayHaveClass(kind)) {
-    const name = reader.string();
-    if (name === "" && kind === "instance") return reader.fail("an instance without a class");
-    const count = reader.count();
-    for (let i = 0; i < count; i++) {
-      const className = reader.string();
-      const privates = currentPrivates(className, readStrings(reader));
-      classes.push({ className, privates, fields: readStrings(reader) });
-    }
-    if (name !== "") storedName = name;
-  }
-  const keys = readStrings(reader);
-  const constant = constantOfClasses(classes) ?? constantOfKeys(keys, kind);
-  const isMissing = constant?.isStatic === true && constant.object === undefined;
-  const record =
-    storedName === undefined ? undefined : resolve(isMissing ? constant.name : storedName, classes, kind, keys);
-  let attributes = "";
-  if (head >= withAttributes) for (let i = 0; i < keys.length; i++) attributes += String.fromCharCode(reader.u8());
-  if (!/^[0-7]*$/.test(attributes)) return reader.fail("unknown attributes of a property");
-  return { kind, integrity: (head & 3) as Integrity, record, storedName, classes, keys, attributes, constant };
-}
-
-/**
- * Finds the class that a name in the log means. `kind` is the kind of its instances, such as "map" if the class extends
- * Map.
- */
-export type ClassResolver = (
-  name: string,
-  classes: readonly StoredClass[],
-  kind: Kind,
-  keys: readonly string[],
-) => ClassRecord;
-
-function writeStrings(writer: Writer, strings: readonly string[]): void {
-  writer.uint(strings.length);
-  for (const string of strings) writer.string(string);
-}
-
-function readStrings(reader: Reader): string[] {
-  const strings: string[] = [];
-  const count = reader.count();
-  for (let i = 0; i < count; i++) strings.push(reader.string());
-  return strings;
 }

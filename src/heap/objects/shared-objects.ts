@@ -8,9 +8,25 @@
 import { MaceKenError } from "../../base/error.ts";
 import { builtInPrototypes } from "../../codec/built-in.ts";
 import { checkNames } from "../../codec/turned-objects.ts";
+import { type ClassRecord, trackingPrototypes } from "../classes/class-record.ts";
+import { mark, shapeIn } from "./mark.ts";
+import { nativeDefineProperty, nativeSetPrototypeOf } from "./own-properties.ts";
+import { Shape } from "./shapes.ts";
 
-/** The engine's own: native-writers.ts wraps the public ones. */
-const { defineProperty, setPrototypeOf } = Object;
+/** Marks prototypes, which all objects of the process share. It is no heap's shape. */
+export const sharedShape = new Shape(undefined as never, 0, { kind: "dictionary" });
+
+/** Call it for each new heap, with the classes that are new. */
+export function markPrototypes(classes: readonly ClassRecord[]): void {
+  const ofClasses = classes.map(({ type }) => type.prototype);
+  for (const prototype of [...builtInPrototypes, ...trackingPrototypes.keys(), ...ofClasses])
+    if (shapeIn(prototype) === undefined) mark(prototype, 0, sharedShape);
+}
+
+/** Whether a write to the value with any name may concern other objects. */
+export function isShared(value: unknown): boolean {
+  return typeof value === "function" || (typeof value === "object" && value !== null && shapeIn(value) === sharedShape);
+}
 
 type Descriptors = ReadonlyMap<string, PropertyDescriptor>;
 
@@ -28,10 +44,10 @@ let engineFunctions: ReadonlySet<unknown> | undefined;
 /** Whether names lead from any value to the function. */
 function isOfEngine(method: object): boolean {
   if (engineFunctions === undefined) {
-    const holders = [...builtInPrototypes, Function.prototype].flatMap((each) => [each, each.constructor]);
+    const owners = [...builtInPrototypes, Function.prototype].flatMap((each) => [each, each.constructor]);
     engineFunctions = new Set([
-      ...holders,
-      ...holders.flatMap((each) => Array.from(descriptorsOf(each).values(), ({ value }) => value as unknown)),
+      ...owners,
+      ...owners.flatMap((each) => Array.from(descriptorsOf(each).values(), ({ value }) => value as unknown)),
     ]);
   }
   return engineFunctions.has(method);
@@ -42,7 +58,7 @@ function descriptorsOf(object: object): Descriptors {
   return new Map(
     Object.getOwnPropertyNames(object).map((key) => [
       key,
-      setPrototypeOf(Object.getOwnPropertyDescriptor(object, key)!, null) as PropertyDescriptor,
+      nativeSetPrototypeOf(Object.getOwnPropertyDescriptor(object, key)!, null) as PropertyDescriptor,
     ]),
   );
 }
@@ -61,7 +77,7 @@ export function restoreShared(): SharedProperty | undefined {
     for (const key of new Set([...now.keys(), ...before.keys()])) {
       if (!isData(now.get(key), before.get(key))) continue;
       found ??= { object, key };
-      if (before.has(key)) defineProperty(object, key, before.get(key)!);
+      if (before.has(key)) nativeDefineProperty(object, key, before.get(key)!);
       else delete (object as Record<string, unknown>)[key];
     }
   }

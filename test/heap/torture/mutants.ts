@@ -25,8 +25,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: "pop is no mutator to the compiler",
     file: "compile/writes/barrier-contract.js",
-    text: '"push", "pop", "shift"',
-    fault: '"push", "shift"',
+    text: '"pop",',
+    fault: "",
   },
   {
     name: "Object.assign is not wrapped",
@@ -43,8 +43,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: "undo of a Map takes out instead of putting back",
     file: "heap/changes/keyed-changes.js",
-    text: "this.undoValues.push(present ? this.get(key) : absent);",
-    fault: "this.undoValues.push(absent);",
+    text: "present ? this.get(key) : absent",
+    fault: "absent",
   },
   {
     name: "undo leaves keys at the end of the order",
@@ -55,8 +55,8 @@ export const mutants: readonly Mutant[] = [
   {
     name: "clear keeps no copy",
     file: "heap/changes/keyed-changes.js",
-    text: "this.takeCopy();\n        this.#tell(operation.clear, undefined);",
-    fault: "this.#tell(operation.clear, undefined);",
+    text: "this.takeCopy();\n        this.#record(operation.clear, undefined);",
+    fault: "this.#record(operation.clear, undefined);",
   },
   {
     name: "a patch keeps an object's last shape",
@@ -96,7 +96,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "recovery forgets that a prototype changed",
-    file: "heap/heap-loader.js",
+    file: "heap/loading/image-reader.js",
     text: "nativeSetPrototypeOf(object, shape.prototype);",
     fault: ";",
   },

@@ -1,0 +1,201 @@
+/**
+ * What the heap knows about one class: what the compiler says about it, and what follows from that and from its
+ * ancestors. Facts are worked out when they are first asked for, because a class is registered before its static fields
+ * and the rest of its module exist.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { Rejection } from "../../base/rejection.ts";
+import { builtInOfPrototype } from "../../codec/built-in.ts";
+import type { ValueCodec } from "../../codec/value-codec.ts";
+
+export type Class = (abstract new (
+  ...args: never[]
+) => object) & { readonly prototype: object; readonly persistentName?: string };
+
+/** A WeakMap or WeakSet with state of a class: compile/writes/barrier-contract.ts. */
+export type TableEntry = readonly [name: string, table: unknown, how?: 1 | 2 | (() => object)];
+
+/** Makes the value of a field for the object that it gets as `this`. */
+type Initialiser = (this: object) => unknown;
+
+/** What the compiler says about the members of a class. compile/writes/barrier-contract.ts has the other side. */
+export interface ClassInfo {
+  readonly privates?:
+    | {
+        readonly names: readonly string[];
+        /** What paths to a value show, if not the names. */
+        readonly labels?: readonly string[];
+        has(object: object): boolean;
+        get(object: object): unknown[];
+        set(object: object, values: readonly unknown[]): void;
+      }
+    | undefined;
+  readonly methods?: Readonly<Record<string, (object: object) => (...args: never[]) => unknown>>;
+  readonly volatiles?: Readonly<Record<string, Initialiser>>;
+  /** Declared instance fields that persist, in order, private ones with "#". */
+  readonly fields?: readonly string[] | undefined;
+  /** Some fields have computed names, which may be symbols. */
+  readonly computed?: true;
+  /** For a class that declares no fields: texts that the log keeps with it, for programs that no longer have it. */
+  readonly notes?: () => readonly string[];
+  /** Names that a minifier has chosen (lasting-names.ts). */
+  readonly minified?: readonly string[];
+  /** What earlier versions of MaceKen called the class and its private fields. */
+  readonly former?: { readonly names: readonly string[]; readonly privates: Readonly<Record<string, string>> };
+  /** The initialisers of the fields that have one. */
+  readonly initialisers?: () => Readonly<Record<string, Initialiser>>;
+  /** The fields whose initialisers give every object the same value, or an empty collection of its own. */
+  readonly uniform?: readonly string[];
+  /** A function makes the class. */
+  readonly local?: true;
+  /** The instances hold the contents of values that this codec has encoded (encoded-values.ts). */
+  readonly codec?: ValueCodec;
+  /** Public fields that the constructor makes by statements, in order. */
+  readonly assigned?: readonly string[];
+  /** Fields that the constructor sets, without an initialiser in the class (constructed-fields.ts). */
+  readonly constructed?: readonly string[];
+  /** The methods that the constructor calls on the object. */
+  readonly calls?: readonly string[];
+  /** Further fields that methods set, by the method's name. */
+  readonly sets?: Readonly<Record<string, readonly string[]>>;
+  readonly tables?: () => readonly TableEntry[];
+  /** Adds the private members that are in tables and hold no state (side-tables.ts). */
+  readonly revive?: (object: object) => void;
+  /** Names of hidden properties that hold private fields. */
+  readonly hidden?: readonly string[];
+  /** Whether the constructor heeds `reviving` (bare-instances.ts). Only given if `privates` does not show it. */
+  readonly heedsReviving?: boolean;
+}
+
+export const recordOfPrototype = new WeakMap<object, ClassRecord>();
+
+export class ClassRecord {
+  readonly type: Class;
+  readonly compiledName: string;
+  readonly info: ClassInfo | undefined;
+  /** How many classes were defined before. */
+  readonly number: number;
+  /** Whether a heap of this process has had instances of the class. */
+  isStored = false;
+  #base: Base | undefined;
+  #isPlain: boolean | undefined;
+  #assignsFields: boolean | undefined;
+  #withPrivates: readonly ClassRecord[] | undefined;
+  #volatiles: ReadonlyMap<string, Initialiser> | undefined;
+  #omitted: ReadonlySet<string> | undefined;
+  #initialisers: Readonly<Record<string, Initialiser>> | undefined;
+
+  constructor(type: Class, compiledName: string, info?: ClassInfo, number = 0) {
+    this.type = type;
+    this.compiledName = compiledName;
+    this.info = info;
+    this.number = number;
+  }
+
+  /** `persistentName` if the class itself has one, otherwise the compiler's name. */
+  get name(): string {
+    return this.hasOwnName ? String(this.type.persistentName) : this.compiledName;
+  }
+
+  get hasOwnName(): boolean {
+    return Object.hasOwn(this.type, "persistentName");
+  }
+
+  /** This record and those of its compiled ancestors, the oldest first. */
+  get chain(): readonly ClassRecord[] {
+    const chain: ClassRecord[] = [];
+    for (let at: object | null = this.type.prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {
+      const record = recordOfPrototype.get(at);
+      if (record !== undefined) chain.unshift(record);
+    }
+    return chain;
+  }
+
+  /** The built-in that the class extends, directly or through its ancestors. */
+  get base(): Base {
+    return (this.#base ??= baseOf(this.type.prototype));
+  }
+
+  /**
+   * Whether the class extends no built-in and has no private or volatile members. An empty object with its prototype is
+   * then an instance.
+   */
+  get isPlain(): boolean {
+    return (this.#isPlain ??=
+      this.base.kind === "object" &&
+      this.volatiles.size === 0 &&
+      this.chain.every(({ info }) => info?.privates === undefined && info?.methods === undefined));
+  }
+
+  /** Whether a constructor of the chain makes public fields that its class does not declare. */
+  get assignsFields(): boolean {
+    return (this.#assignsFields ??= this.chain.some(({ info }) => info?.assigned !== undefined));
+  }
+
+  /** The records of the chain that have private fields to persist. */
+  get withPrivates(): readonly ClassRecord[] {
+    return (this.#withPrivates ??= this.chain.filter(({ info }) => (info?.privates?.names.length ?? 0) > 0));
+  }
+
+  /** The fields of the chain that do not persist, with the functions that make them again. */
+  get volatiles(): ReadonlyMap<string, Initialiser> {
+    return (this.#volatiles ??= new Map(this.chain.flatMap(({ info }) => Object.entries(info?.volatiles ?? {}))));
+  }
+
+  /** Names of properties that are not part of an object's image: volatile fields, and hidden ones with private fields. */
+  get omitted(): ReadonlySet<string> {
+    return (this.#omitted ??= new Set([
+      ...this.volatiles.keys(),
+      ...this.chain.flatMap(({ info }) => info?.hidden ?? []),
+    ]));
+  }
+
+  /** The initialisers of the class's own fields by name; private ones with "#". */
+  get initialisers(): Readonly<Record<string, Initialiser>> {
+    return (this.#initialisers ??= this.info?.initialisers?.() ?? {});
+  }
+
+  /** Sets one of the private fields that the class itself declares. The barrier does not notice it. */
+  setPrivate(object: object, place: number, value: unknown): void {
+    const privates = this.info!.privates!;
+    const values = privates.get(object);
+    values[place] = value;
+    privates.set(object, values);
+  }
+}
+
+/** `Order` of `shop/app#Order`. */
+export function shortName(className: string): string {
+  return className.slice(className.lastIndexOf("#") + 1);
+}
+
+/**
+ * The built-in that a class extends, with its constructor; "object" for most classes, "foreign" when an ancestor is a
+ * class the heap does not know.
+ */
+export interface Base {
+  readonly kind: "object" | "error" | "array" | "map" | "set" | "date" | "foreign";
+  readonly type: ErrorConstructor | ArrayConstructor | MapConstructor | SetConstructor | DateConstructor | undefined;
+  readonly foreign: string | undefined;
+}
+
+/** Prototypes that tracked-collections.ts puts between a class and the built-in it extends. */
+export const trackingPrototypes = new Map<object, "map" | "set" | "date">();
+
+const extensible: ReadonlySet<string | undefined> = new Set(["error", "array", "map", "set", "date"]);
+
+function baseOf(prototype: object): Base {
+  for (let at: object | null = prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {
+    if (recordOfPrototype.has(at) || trackingPrototypes.has(at)) continue;
+    // Of another copy of maceken, which the loader has not compiled.
+    if (at instanceof Rejection || at instanceof MaceKenError) continue;
+    const kind = builtInOfPrototype(at);
+    if (kind === "object") break;
+    // An object from which a library makes others, and no class.
+    if (kind === undefined && !Object.hasOwn(at, "constructor")) continue;
+    const type = (at as { constructor?: unknown }).constructor;
+    if (extensible.has(kind)) return { kind: kind as "map", type: type as MapConstructor, foreign: undefined };
+    return { kind: "foreign", type: undefined, foreign: typeof type === "function" ? type.name : "something" };
+  }
+  return { kind: "object", type: undefined, foreign: undefined };
+}

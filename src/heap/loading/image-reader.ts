@@ -1,0 +1,419 @@
+/**
+ * Reads what images/ writes: the chunks of a snapshot and the patches of later turns. Makes the objects and applies each
+ * image in place. If an object's snapshot image is at least as new as the patch, the patch's image is read and dropped
+ * (heap-snapshot.ts). No code of the program runs here, and the objects get no marks: heap-loader.ts does both.
+ */
+import { errors, makeView, setSparseLength, typedArrays } from "../../codec/built-in.ts";
+import { notPrimitive, readPrimitive } from "../../codec/primitive.ts";
+import type { Reader } from "../../codec/reader.ts";
+import { refTo } from "../../codec/ref-value.ts";
+import { tag } from "../../codec/tags.ts";
+import { recompile } from "../changes/before-image.ts";
+import { StandInRecord } from "../classes/class-registry.ts";
+import { entryFlag } from "../images/heap-snapshot.ts";
+import { nativeSetPrototypeOf, type Properties, restoreKeys, setOwn } from "../objects/own-properties.ts";
+import { readShapeDefinition, shapeNumbersMax } from "../objects/shape-format.ts";
+import { isFixed, type Kind, type Shape, type ShapeTable } from "../objects/shapes.ts";
+import {
+  keyedTarget,
+  type KeyedTarget,
+  readArrayChanges,
+  readByteChanges,
+  readKeyedChanges,
+  readPart,
+} from "./change-reader.ts";
+import { StoredClasses } from "./class-resolver.ts";
+import type { DecodedValues } from "./decode-loaded.ts";
+import { EmptyObjects, fillsPlainly } from "./empty-objects.ts";
+import type { Growth } from "./growth.ts";
+import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-objects.ts";
+import { type LoaderWatch, watched } from "./loader-watch.ts";
+import { replaceReferences } from "./replace-references.ts";
+
+export class ImageReader {
+  watch: LoaderWatch | undefined;
+  loaded = new LoadedObjects();
+  /** The program's classes for the class names in the log. */
+  readonly classes = new StoredClasses();
+  /** The values that are in the state already, because it was shown. */
+  shown: DecodedValues | undefined;
+  highestId = 0;
+  /** Whether there may be values that are stored as something else. */
+  hasEncoded = false;
+  hasVolatiles = false;
+  readonly #shapes: ShapeTable;
+  readonly #empty = new EmptyObjects();
+  #root: object | undefined;
+  #rootId = 0;
+  #begun = false;
+  #readsPatches = false;
+  /** Of the patch that is read. */
+  #turn = 0;
+  /** Objects announced in the patch being read, whose contents follow. */
+  readonly #made: number[] = [];
+  /**
+   * The shapes they were announced with, which their contents in the patch have. An object that a snapshot already made
+   * may have a later shape.
+   */
+  readonly #madeShapes: Shape[] = [];
+  /**
+   * Objects in whose place the heap has others: constants that turns have changed, and objects that lack private members. Other objects may still refer to
+   * them.
+   */
+  readonly #released = new Map<object, object>();
+
+  constructor(shapes: ShapeTable) {
+    this.#shapes = shapes;
+  }
+
+  get root(): object | undefined {
+    return this.#root ?? this.loaded.object(this.#rootId);
+  }
+
+  /** Call it before `loaded` lets go of its objects. */
+  keepRoot(): void {
+    this.#root = this.root;
+  }
+
+  snapshotChunk(reader: Reader): void {
+    if (!this.#begun) {
+      this.#begun = true;
+      this.#rootId = reader.uint();
+      const shapes = reader.count();
+      for (let i = 0; i < shapes; i++) this.#readShape(reader);
+    }
+    for (let id = reader.uint(); id !== 0; id = reader.uint()) {
+      const turn = reader.uint();
+      const shape = this.#readShape(reader);
+      const flags = reader.u8();
+      if (flags === entryFlag.shape) continue;
+      if ((flags & entryFlag.announced) !== 0 && reader.u8() === tag.newObject) this.#readAnnouncement(reader);
+      const index = this.#indexOf(reader, id);
+      if ((flags & entryFlag.part) !== 0) this.#readPart(reader, index, shape);
+      else this.#readContent(reader, index, shape, true);
+      this.loaded.imageTurns.set(index, turn);
+    }
+    this.#made.length = 0;
+    this.#madeShapes.length = 0;
+  }
+
+  patch(reader: Reader, turn: number): void {
+    this.#readsPatches = true;
+    this.#turn = turn;
+    if (reader.u8() === 1) {
+      this.#root = this.#readSlot(reader) as object;
+      this.#rootId = this.#made[0]!;
+    }
+    for (let id = reader.uint(); id !== 0; id = reader.uint()) {
+      const shape = this.#readShape(reader);
+      const index = this.#indexOf(reader, id);
+      const applies = this.loaded.imageTurns.at(index) < turn;
+      if (applies) this.watch?.image(this.loaded.objects.at(index), shape, false);
+      this.#readContent(reader, index, shape, applies);
+      if (index < this.loaded.prepared) this.loaded.changed.push(index);
+    }
+    for (let i = 0; i < this.#made.length; i++) {
+      const index = this.#indexOf(reader, this.#made[i]!);
+      if (index < this.loaded.prepared) this.loaded.changed.push(index);
+      this.watch?.image(this.loaded.objects.at(index), this.#madeShapes[i]!, true);
+      this.#readContent(reader, index, this.#madeShapes[i]!, this.loaded.imageTurns.at(index) < turn);
+    }
+    this.#made.length = 0;
+    this.#madeShapes.length = 0;
+  }
+
+  /** For an object whose former class name means another class today. Of its own class, it has the properties. */
+  setClass(index: number, { from, to }: Growth): void {
+    const { objects, imageTurns } = this.loaded;
+    const before = objects.at(index) as Properties;
+    if (!lacksPrivates(from, to)) return void nativeSetPrototypeOf(before, to.prototype);
+    const turn = imageTurns.at(index);
+    this.#release(index, to);
+    imageTurns.set(index, turn);
+    for (const key of from.keys) setOwn(objects.at(index), key, before[key]);
+  }
+
+  #indexOf(reader: Reader, id: number): number {
+    const index = this.loaded.find(id);
+    return index === notLoaded ? reader.fail(`object ${id} is not known`) : index;
+  }
+
+  #readShape(reader: Reader): Shape {
+    const head = reader.uint();
+    const number = Math.floor(head / 2);
+    if (number > shapeNumbersMax) reader.fail("shape number out of range");
+    if (head % 2 === 1) {
+      const shape = this.#shapes.define(number, readShapeDefinition(reader, this.classes.resolve));
+      this.hasEncoded ||= shape.record?.info?.codec !== undefined;
+      this.hasVolatiles ||= (shape.record?.volatiles.size ?? 0) > 0;
+      return shape;
+    }
+    return this.#shapes.at(number) ?? reader.fail(`shape ${number} is not defined`);
+  }
+
+  #readSlot(reader: Reader): unknown {
+    const first = reader.u8();
+    const primitive = readPrimitive(reader, first);
+    if (primitive !== notPrimitive) return primitive;
+    switch (first) {
+      case tag.object_:
+        return this.#inState(this.#indexOf(reader, reader.uint()));
+      case tag.newObject:
+        return this.#readAnnouncement(reader);
+      case tag.ref:
+        return refTo(reader.name()) ?? reader.fail("ref to something that is not an address");
+      default:
+        return reader.fail(`unknown tag ${first}`);
+    }
+  }
+
+  /** The object itself, or the value that is stored as this object. */
+  #inState(index: number): object {
+    const object = this.loaded.objects.at(index);
+    return this.shown?.get(object) ?? object;
+  }
+
+  #readAnnouncement(reader: Reader): object {
+    const id = reader.uint();
+    const shape = this.#readShape(reader);
+    this.#made.push(id);
+    this.#madeShapes.push(shape);
+    if (id > this.highestId) this.highestId = id;
+    let make: (() => object) | undefined;
+    if (shape.kind === "arrayBuffer") {
+      const length = reader.uint();
+      make = () => new ArrayBuffer(length);
+    } else if (shape.kind === "typedArray") {
+      const number = reader.u8();
+      const byteOffset = reader.uint();
+      const length = reader.uint();
+      if (number >= typedArrays.length) reader.fail("unknown typed array");
+      const buffer = this.#readSlot(reader);
+      make = () => makeView(number, buffer as ArrayBuffer, byteOffset, length);
+    } else if (shape.kind === "error") {
+      const constructor = errors[reader.u8()] ?? reader.fail("unknown error class");
+      make = () => bareError(constructor);
+    }
+    const index = this.loaded.find(id);
+    if (index !== notLoaded && !this.#isGivenAgain(index)) return this.#inState(index);
+    // After a restart, the program has a constant again that a turn had changed.
+    if (isProgramConstant(shape) && this.#released.has(shape.constant!.object!)) this.replaceReleased();
+    const object = make === undefined ? this.#empty.make(shape) : make();
+    if (index === notLoaded) this.loaded.add(id, object, shape, this.#readsPatches ? empty : announced);
+    else this.loaded.replace(index, object, shape);
+    return object;
+  }
+
+  /**
+   * Whether a patch uses the ID again for another object. After a recovery from a snapshot, the IDs of objects that
+   * were unreachable then are given out again. An ID that was only announced in a snapshot is the same object: a
+   * snapshot may refer to objects that a later patch makes.
+   */
+  #isGivenAgain(index: number): boolean {
+    const { imageTurns } = this.loaded;
+    if (!this.#readsPatches) return false;
+    // A snapshot that began after the patch has the same object.
+    if (imageTurns.at(index) >= 0) return imageTurns.at(index) < this.#turn;
+    if (imageTurns.at(index) !== announced) return true;
+    imageTurns.set(index, empty);
+    return false;
+  }
+
+  /** Reads one object's content. It is dropped unless it `isNewer` than what the object has. */
+  #readContent(reader: Reader, index: number, shape: Shape, isNewer: boolean): void {
+    // The program has the content of its constants.
+    const applies = isNewer && !isProgramConstant(shape);
+    const current = this.loaded.shapes.at(index);
+    if (applies && (isProgramConstant(current) || lacksPrivates(current, shape))) this.#release(index, shape);
+    const object = this.loaded.objects.at(index);
+    if (this.#readChangesOnly(reader, object, shape, applies)) return;
+    if (applies) {
+      const before = this.loaded.shapes.at(index);
+      const isEmpty = this.loaded.imageTurns.at(index) <= empty;
+      this.loaded.imageTurns.set(index, noImage);
+      if (isEmpty && before === shape && fillsPlainly(shape)) {
+        const { keys } = shape;
+        for (let i = 0; i < keys.length; i++) (object as Properties)[keys[i]!] = this.#readSlot(reader);
+        return;
+      }
+      const losesOwn = before.kind === shape.kind && !isFixed(before) && isFixed(shape) && shape.kind !== "denseArray";
+      if (before.kind === "array" || before.attributes !== "" || losesOwn)
+        restoreKeys(object, before.kind, undefined, [], []);
+      const isArray = before.kind === "array" || shape.kind === "array";
+      if (!isArray && (before.kind !== shape.kind || before.record !== shape.record))
+        nativeSetPrototypeOf(object, shape.prototype);
+      this.loaded.shapes.set(index, shape);
+    }
+    this.#readProper(reader, object, shape, applies);
+    if (!isFixed(shape)) this.#readOwn(reader, object, shape, applies);
+  }
+
+  /** From now on, another object is in this one's place. */
+  #release(index: number, shape: Shape): void {
+    const before = this.loaded.objects.at(index);
+    const object = this.#empty.make(shape);
+    this.loaded.replace(index, object, shape);
+    this.#released.set(before, object);
+  }
+
+  /** Makes all loaded objects refer to the objects that are in the place of released ones. */
+  replaceReleased(): void {
+    if (this.#released.size === 0) return;
+    for (const [before, object] of this.#released) {
+      let last = object;
+      for (let next = this.#released.get(last); next !== undefined; next = this.#released.get(next)) last = next;
+      if (last !== object) this.#released.set(before, last);
+    }
+    replaceReferences(this.loaded, this.#released, "all");
+    this.#released.clear();
+  }
+
+  #readPart(reader: Reader, index: number, shape: Shape): void {
+    const object = this.loaded.objects.at(index);
+    this.loaded.shapes.set(index, shape);
+    readPart(reader, this.#slot(reader), object, shape.kind);
+    if (reader.u8() === 1 && !isFixed(shape)) this.#readOwn(reader, object, shape, true);
+  }
+
+  /**
+   * Reads the changes that a turn made in an object that keeps its shape. Returns false if the whole content follows
+   * instead.
+   */
+  #readChangesOnly(reader: Reader, object: object, { kind }: Shape, applies: boolean): boolean {
+    if (kind === "arrayChanges") {
+      if (!Array.isArray(object)) reader.fail("elements of something that is no array");
+      readArrayChanges(reader, this.#slot(reader), applies ? (object as unknown[]) : undefined);
+    } else if (kind === "dictionaryChanges")
+      readKeyedChanges(reader, this.#slot(reader), applies ? keyedTarget(object) : undefined, true);
+    else if (kind === "byteChanges") {
+      if (!(object instanceof ArrayBuffer)) reader.fail("bytes of something that is no buffer");
+      readByteChanges(reader, applies ? (object as ArrayBuffer) : undefined);
+    } else return false;
+    return true;
+  }
+
+  #target(object: object): KeyedTarget {
+    const target = keyedTarget(object);
+    return this.watch === undefined ? target : watched(target, object, this.watch);
+  }
+
+  #slot(reader: Reader): () => unknown {
+    return () => this.#readSlot(reader);
+  }
+
+  /** Reads the content proper of a built-in or dictionary, such as the entries of a Map. */
+  #readProper(reader: Reader, object: object, shape: Shape, applies: boolean): void {
+    switch (shape.kind) {
+      case "denseArray": {
+        const values = this.#readValues(reader, reader.count());
+        if (!applies) return;
+        const array = object as unknown[];
+        array.length = values.length;
+        for (let i = 0; i < values.length; i++) array[i] = values[i];
+        return;
+      }
+      case "array": {
+        const length = reader.uint();
+        const [keys, values] = this.#readKeyed(reader);
+        if (!applies) return;
+        (object as unknown[]).length = 0;
+        restoreKeys(object, "array", undefined, keys, values);
+        setSparseLength(object as unknown[], length);
+        return;
+      }
+      case "error": {
+        if (!isFixed(shape)) return;
+        const [keys, values] = this.#readKeyed(reader);
+        const attributes = keys.map((key) => (usuallyHidden.has(key) ? "1" : "0")).join("");
+        if (applies) restoreKeys(object, "error", undefined, keys, values, attributes);
+        return;
+      }
+      case "dictionary":
+      case "nullDictionary": {
+        const [keys, values] = this.#readKeyed(reader);
+        if (applies) restoreKeys(object, shape.kind, undefined, keys, values);
+        return;
+      }
+      case "map":
+      case "set":
+        readKeyedChanges(reader, this.#slot(reader), applies ? this.#target(object) : undefined, shape.kind === "map");
+        return;
+      case "date": {
+        const time = reader.f64();
+        if (applies) setTime.call(object, time);
+        return;
+      }
+      case "regexp": {
+        const source = reader.string();
+        const flags = reader.string();
+        const lastIndex = this.#readSlot(reader) as number;
+        if (!applies) return;
+        recompile(object as RegExp, source, flags);
+        (object as RegExp).lastIndex = lastIndex;
+        return;
+      }
+      case "arrayBuffer": {
+        const bytes = reader.blob();
+        if (applies) new Uint8Array(object as ArrayBuffer).set(bytes);
+        return;
+      }
+    }
+  }
+
+  #readValues(reader: Reader, count: number): unknown[] {
+    const values: unknown[] = [];
+    for (let i = 0; i < count; i++) values.push(this.#readSlot(reader));
+    return values;
+  }
+
+  #readKeyed(reader: Reader): [string[], unknown[]] {
+    const count = reader.count(2);
+    const keys: string[] = [];
+    const values: unknown[] = [];
+    for (let i = 0; i < count; i++) {
+      keys.push(reader.string());
+      values.push(this.#readSlot(reader));
+    }
+    return [keys, values];
+  }
+
+  #readOwn(reader: Reader, object: object, shape: Shape, applies: boolean): void {
+    const values = this.#readValues(reader, shape.keys.length);
+    const { record } = shape;
+    const withPrivates = record !== undefined && (shape.hasPrivates || record.withPrivates.length > 0);
+    const plan = withPrivates ? this.classes.privatesOf(shape) : undefined;
+    const privates = plan === undefined ? undefined : this.#readValues(reader, plan.count);
+    if (!applies) return;
+    if (!propertiesAreContent.has(shape.kind))
+      restoreKeys(object, shape.kind, record, shape.keys, values, shape.attributes);
+    plan?.apply(object, privates!);
+  }
+}
+
+/**
+ * Whether an object of the shape `before` cannot get the other shape: its class name has meant another class since, and no object gets the private members
+ * of a class later.
+ */
+function lacksPrivates(before: Shape, { kind, record }: Shape): boolean {
+  if (before.record === record || before.kind !== "instance" || kind !== "instance") return false;
+  return !record!.isPlain && !(record instanceof StandInRecord);
+}
+
+/** Whether the shape's object is a constant that the program has. */
+export function isProgramConstant({ constant }: Shape): boolean {
+  return constant?.object !== undefined;
+}
+
+/** The object may have a method of ours in its place. */
+const { setTime } = Date.prototype;
+
+const propertiesAreContent: ReadonlySet<Kind> = new Set(["array", "denseArray", "dictionary", "nullDictionary"]);
+
+/** Properties of errors that the engine hides. */
+const usuallyHidden: ReadonlySet<string> = new Set(["stack", "message", "cause", "errors"]);
+
+function bareError(constructor: ErrorConstructor): Error {
+  const error = Reflect.construct(constructor, constructor === (AggregateError as unknown) ? [[]] : []) as Error;
+  for (const name of Object.getOwnPropertyNames(error)) delete (error as unknown as Properties)[name];
+  return error;
+}
