@@ -19,7 +19,7 @@ import { takeJob, type Job } from "../async/ready-jobs.ts";
 import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
 
 /** In the turn that has put it back. `id`: of the timer, call or message to itself. `letter`: null for a cancelled call. */
-export function noteReturned({ state }: ActiveTurn, id: number, letter: DeadLetter | null): void {
+function noteReturned({ state }: ActiveTurn, id: number, letter: DeadLetter | null): void {
   if (state.returned === undefined) touch(state).returned = new Map();
   state.returned!.set(id, letter);
 }

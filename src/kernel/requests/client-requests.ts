@@ -232,7 +232,7 @@ function inDigits(hash: number): string {
 const renewalsWhileKept = 24;
 
 /** Runs inside a turn: forgets a session's answers up to the number that the client has acknowledged. */
-export function acknowledgeSession(
+function acknowledgeSession(
   state: NodeState,
   session: NonNullable<ExternalRequest["session"]>,
   now: number,

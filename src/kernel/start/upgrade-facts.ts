@@ -68,7 +68,7 @@ function describeUnset({ name, unset, objects }: ClassChange): string {
 }
 
 /** `Bank: new notes, #seq; dropped #old (1 object)`. */
-export function describeClassChange({ name, storedName, objects, added, dropped, left }: ClassChange): string {
+function describeClassChange({ name, storedName, objects, added, dropped, left }: ClassChange): string {
   const parts = [
     ...(added.length > 0 ? [`new ${added.join(", ")}`] : []),
     ...(dropped.length > 0 ? [`dropped ${dropped.join(", ")}`] : []),

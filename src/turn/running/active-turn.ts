@@ -450,7 +450,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const entry = this.state.keys.get(key);
     if (entry === undefined) return false;
     if (!hasTraces && !bindsKey(outcome)) this.state.keys.delete(key);
-    else if (copiedLength() > longAnswerBytes) {
+    else if (!needsNoCopy(outcome) && copiedLength() > longAnswerBytes) {
       keepLongAnswer(this.state, entry, encodeAnswer(outcome, copiedBytes()));
       return true;
     } else touch(entry).outcome = outcome;
@@ -545,11 +545,17 @@ function bytesByNode(sends: readonly PendingSend[]): Map<string, number> {
   return bytes;
 }
 
+/** Most answers are such: nobody can change them, and any message has room for them. */
+function needsNoCopy({ ok, value }: Outcome<unknown>): boolean {
+  return ok && (value === undefined || value === null || typeof value === "number" || typeof value === "boolean");
+}
+
 /**
  * A copy through the message codec. An outcome that leaves a turn shares nothing with the heap, and one that cannot be
  * sent is refused here.
  */
 function copyOutcome(outcome: Outcome<unknown>, what: string): Outcome<unknown> {
+  if (needsNoCopy(outcome)) return outcome;
   const value = copyValue(outcome.ok ? outcome.value : outcome.error, `${what}: ${nameOfOutcome(outcome)}`);
   if (outcome.ok) return { ok: true, value };
   const error = value as MaceKenError;

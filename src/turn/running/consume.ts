@@ -15,7 +15,7 @@ import type { TurnInput } from "./turn-input.ts";
  */
 export function consume(turn: ActiveTurn, input: TurnInput, settledCall: number): RequestMessage | undefined {
   const { state } = turn;
-  state.calls.delete(settledCall);
+  if (settledCall !== 0) state.calls.delete(settledCall);
   switch (input.kind) {
     case "request": {
       const { origin } = input.request;

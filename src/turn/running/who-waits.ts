@@ -10,7 +10,7 @@ type Frame = Waiter & { readonly $result: DurablePromise; readonly $this?: unkno
 type Link = Waiter & Partial<Frame> & { readonly sender?: unknown; readonly what?: string };
 
 /** The first waiter of the promise, the first one of what that settles, and so on outwards. */
-export function* waitersAbove(promise: DurablePromise): Iterable<Link> {
+function* waitersAbove(promise: DurablePromise): Iterable<Link> {
   const seen = new Set<DurablePromise>();
   for (let at: DurablePromise | undefined = promise; at !== undefined && !seen.has(at); ) {
     seen.add(at);
