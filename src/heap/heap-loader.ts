@@ -20,10 +20,9 @@ import { LoadedGrowths } from "./loading/loaded-growths.ts";
 import { LoadedObjects } from "./loading/loaded-objects.ts";
 import type { LoaderWatch } from "./loading/loader-watch.ts";
 import { OutdatedObjects } from "./loading/outdated-objects.ts";
-import type { Constant } from "./objects/constant-definition.ts";
 import { mark } from "./objects/mark.ts";
 import { restoreIntegrity, setOwn } from "./objects/own-properties.ts";
-import type { Shape } from "./objects/shapes.ts";
+import type { Constant, Shape } from "./objects/shapes.ts";
 
 type Type = abstract new (...args: never[]) => object;
 

@@ -1,6 +1,6 @@
 /**
  * The persistent heap of one node: ordinary objects reachable from one root. A turn opens it, changes objects, and either
- * commits, which writes the turn's patch, or undoes, which leaves no trace (K1). Not thread-safe; one turn at a time.
+ * commits, which writes the turn's patch, or undoes, which leaves no trace (K1). One turn at a time.
  * Does not know services or messages, and does no I/O: the patch is bytes for the caller to log.
  */
 import { assert } from "../base/assert.ts";

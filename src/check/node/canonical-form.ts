@@ -8,7 +8,7 @@
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { trackingMethods } from "../../heap/objects/own-properties.ts";
+import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
 import { DeadLetter, EffectState, NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 
@@ -125,7 +125,7 @@ class Form {
     for (const key of keys) {
       const value = (object as Record<string | symbol, unknown>)[key];
       if (key === left || volatiles?.has(String(key)) === true) continue;
-      if (typeof value === "function" && trackingMethods.has(value)) continue;
+      if (typeof value === "function" && isTrackingMethod(value)) continue;
       if (key === "error" && object instanceof DeadLetter) {
         parts.push(` error:${this.#slot(object.error.split("\n    at ", 1)[0])}`);
         continue;

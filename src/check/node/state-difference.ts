@@ -6,7 +6,7 @@ import { DurablePromise } from "../../async/durable-promise.ts";
 import { propertyLabel } from "../../codec/value-path.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
-import { trackingMethods } from "../../heap/objects/own-properties.ts";
+import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/words/print-view.ts";
 import { rhythmOf } from "../../observe/state/timers.ts";
 import { defaultBounds, viewOf } from "../../observe/words/view.ts";
@@ -97,8 +97,7 @@ function isContainer(value: unknown): value is object {
 function childrenByLabel(object: object): Map<string, unknown> {
   const children = new Map<string, unknown>();
   for (const [label, value] of childrenOfObject(object)) {
-    if (label.startsWith(".keys(") || trackingMethods.has(value as object) || label === propertyLabel("length"))
-      continue;
+    if (label.startsWith(".keys(") || isTrackingMethod(value) || label === propertyLabel("length")) continue;
     children.set(label, value);
   }
   return children;

@@ -1,5 +1,5 @@
 /**
- * Tells which files the loader does not compile: this package's own build, which implements the barrier and must not
+ * The files that the loader does not compile: this package's own build, which implements the barrier and must not
  * run through it, and the packages that the compiler uses. The service library is part of the build, which has already
  * compiled it.
  */

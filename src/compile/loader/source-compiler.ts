@@ -115,7 +115,7 @@ export function withoutWarnings<T>(load: () => T): T {
   }
 }
 
-/** Tells most versions of a file apart, so that they do not take each other's place in the cache. */
+/** Distinguishes most versions of a file, so that they do not take each other's place in the cache. */
 function sampleOf(source: string): string {
   const middle = source.length >> 1;
   return `${source.length} ${source.slice(middle, middle + 20)} ${source.slice(-20)}`;

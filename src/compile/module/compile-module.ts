@@ -14,7 +14,7 @@ import { compileError, Refusal } from "../text/compile-error.ts";
 import type { Decorators } from "../text/decorators.ts";
 import { Edits } from "../text/edits.ts";
 import { Lines } from "../text/lines.ts";
-import { isDependency, isTypeScript } from "../text/module-format.ts";
+import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
 import { notUtf8, refuseUtf16, replacement } from "../text/source-encoding.ts";
 import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip-types.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
@@ -102,7 +102,7 @@ export function compileModule({
     if (!typeless.includes("async") || !isOwnModule(filename, typeless)) return undefined;
     return makeDurable({
       code: typeless,
-      program: written.program as unknown as Node,
+      program: written.program,
       classPath,
       lineOf: lineFinder(typeless, stripped?.map),
     });
@@ -113,25 +113,14 @@ export function compileModule({
       : { version: 3 as const, sources: [filename], names: [], mappings: durable.mappings as unknown as string };
 
   const current = durable?.code ?? typeless;
-  const script = isRetired
-    ? retireModule(current, parse(current, filename, format).program as unknown as Node)
-    : current;
+  const script = isRetired ? retireModule(current, parse(current, filename, format).program) : current;
   const parsed = script === typeless ? written : parse(script, filename, format);
   const edits = new Edits(script);
   const placeInScript = (offset: number): number =>
     place(durableMap === undefined ? offset : originalOffset(typeless, script, offset, durableMap));
+  const owner = isRetired || isRestored ? "unknown" : isOwnModule(filename, typeless) ? "program" : "library";
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, placeInScript, () =>
-    writeBarrier(
-      {
-        code: script,
-        program: parsed.program as unknown as Node,
-        format,
-        classPath,
-        comments: () => parsed.comments,
-        owner: isRetired || isRestored ? "unknown" : isOwnModule(filename, typeless) ? "program" : "library",
-      },
-      edits,
-    ),
+    writeBarrier({ code: script, format, classPath, owner, ...parsed }, edits),
   );
   const loadRuntime =
     barrier.prelude === "" || runtimeModule === undefined
@@ -141,10 +130,9 @@ export function compileModule({
         : requiresRuntime
           ? `require(${JSON.stringify(runtimeModule)});`
           : "";
-  const warningAt = (offset: number, message: string): string =>
-    `${filename}:${text.slice(0, offset).split("\n").length}: ${message}`;
+  const warningAt = (offset: number, message: string): string => `${filename}:${lineAt(text, offset)}: ${message}`;
   const warnings = new Set(barrier.warnings.map(({ offset, message }) => warningAt(placeInScript(offset), message)));
-  const lost = isMisread ? lostCharacter(typeless, written.comments) : undefined;
+  const lost = isMisread ? lostCharacter(typeless, written.comments()) : undefined;
   if (lost !== undefined)
     warnings.add(warningAt(place(lost), "characters are lost here, because the file is not saved as UTF-8"));
   const prelude = loadRuntime + (stripped?.helper ?? "") + barrier.prelude + warningText(warnings);
@@ -183,11 +171,21 @@ function warningText(warnings: ReadonlySet<string>): string {
     .join("");
 }
 
-function parse(script: string, filename: string, format: "module" | "commonjs"): ReturnType<typeof parseSync> {
+interface Parsed {
+  readonly program: Node;
+  /** A function, because the parser makes the list only if it is asked for. */
+  readonly comments: () => readonly TextRange[];
+}
+
+function parse(script: string, filename: string, format: ModuleFormat): Parsed {
   const parsed = parseSync("script.js", script, { lang: "js", sourceType: format });
   const failure = parsed.errors.find(({ severity }) => severity === "Error");
   if (failure !== undefined) throw compileError(filename, script, failure.labels[0]?.start ?? 0, failure.message);
-  return parsed;
+  return { program: parsed.program as unknown as Node, comments: () => parsed.comments };
+}
+
+function lineAt(text: string, offset: number): number {
+  return text.slice(0, offset).split("\n").length;
 }
 
 /** Turns a Refusal that `work` throws into an error with its place in the original file. */
@@ -206,7 +204,7 @@ function refusing<T>(
         filename,
         text,
         place(error.offset),
-        error.describe((offset) => text.slice(0, place(offset)).split("\n").length),
+        error.describe((offset) => lineAt(text, place(offset))),
         code,
         // The syntax is right here, so the usual remedy of MK_COMPILE_FAILED (fix the syntax error) would mislead.
         error.remedy ?? (code === "MK_COMPILE_FAILED" ? "Write what the message names in another way." : undefined),
@@ -219,15 +217,10 @@ function refusing<T>(
  * The text with the original names, if it is a minified bundle. Packages are left alone: their text, and with it a
  * minifier's names, only changes with their version.
  */
-function restored(
-  code: string,
-  parsed: ReturnType<typeof parseSync>,
-  filename: string,
-  classPath: string,
-): StrippedModule | undefined {
-  if (!code.includes("class") || isDependency(filename)) return undefined;
-  const program = parsed.program as unknown as Node;
-  return restoreNames({ code, filename, classPath, program, comments: () => parsed.comments });
+function restored(code: string, parsed: Parsed, filename: string, classPath: string): StrippedModule | undefined {
+  return code.includes("class") && !isDependency(filename)
+    ? restoreNames({ code, filename, classPath, ...parsed })
+    : undefined;
 }
 
 /**

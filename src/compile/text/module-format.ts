@@ -1,6 +1,6 @@
 /**
  * Determines the format of a module as Node does: by its extension, then by the nearest package.json, then by its
- * syntax (source-compiler.ts handles the last case). Also tells which files the compiler can compile.
+ * syntax (source-compiler.ts handles the last case). Also says which files the compiler can compile.
  */
 import { dirname, extname } from "node:path";
 import { nearestPackage } from "./class-path.ts";

@@ -142,10 +142,9 @@ export interface ClassInfo {
   readonly sets?: Readonly<Record<string, readonly string[]>>;
   /**
    * Variables of the module that may hold a WeakMap or WeakSet with an entry for each instance: the name of the private
-   * field and the table. Instead of a table it can be the name of a hidden property; the name of the field is empty then if
-   * it is volatile. `how` is 1 if the values are in cells,
-   * 2 if an instance may be without entry, and a function that makes the entry (or the property's descriptor) if that is no
-   * state. Call it when the module has run.
+   * field and the table. Instead of a table it can be the name of a hidden property; the name of the field is empty
+   * then if it is volatile. `how` is 1 if the values are in cells, 2 if an instance may be without entry, and a
+   * function that makes the entry (or the property's descriptor) if that is no state. Call it when the module has run.
    */
   readonly tables?: () => readonly (readonly [name: string, table: unknown, how?: 1 | 2 | (() => object)])[];
 }

@@ -1,5 +1,5 @@
 /**
- * Tells the heap which part of an object will change, where the text shows it: `a[i] = v` becomes `k(a,i)[i] = v`, and
+ * Announces to the heap which part of an object will change, where the text shows it: `a[i] = v` becomes `k(a,i)[i] = v`, and
  * `list.splice(at, 1)` becomes `a(list,"splice",at,1).splice(at, 1)`. Large arrays, dictionaries and buffers are undone
  * and logged in such parts. The heap notices the write itself even without this information.
  */

@@ -5,9 +5,8 @@
  * which announces the change and then does the same. Compiled code calls `borrowed` to get the twin before `.call`,
  * `.apply` and `.bind`.
  */
-import { nativeDefineProperty } from "../objects/own-properties.ts";
 import { arrayMutators, touch, touchArray } from "./barrier.ts";
-import { likeNative } from "./engine-look.ts";
+import { copyNameAndLength, replaceNative } from "./engine-look.ts";
 import { collectionMethods } from "./tracked-collections.ts";
 
 type Callable = (this: unknown, ...list: unknown[]) => unknown;
@@ -24,8 +23,7 @@ const { bind, call, apply } = Function.prototype;
 
 function addTwin(native: unknown, twin: Callable): void {
   if (typeof native !== "function") return;
-  nativeDefineProperty(twin, "name", { value: native.name, configurable: true });
-  nativeDefineProperty(twin, "length", { value: native.length, configurable: true });
+  copyNameAndLength(native, twin);
   twins.set(native, twin);
 }
 
@@ -72,6 +70,5 @@ addTwin(bind, function (this: unknown, ...list) {
 export function installBorrowedApply(): void {
   const wrapper = (target: unknown, self: unknown, list: ArrayLike<unknown>): unknown =>
     nativeApply(borrowed(target) as Callable, self, list);
-  const value = likeNative(wrapper, nativeApply);
-  nativeDefineProperty(Reflect, "apply", { value, writable: true, enumerable: false, configurable: true });
+  replaceNative(Reflect, "apply", wrapper);
 }

@@ -11,23 +11,34 @@ const { bind } = Function.prototype;
 const { apply } = Reflect;
 const EngineProxy = Proxy;
 
-/** `wrapper` gets no `this`. The engine gives the text of native functions to bound ones. */
-export function likeNative(wrapper: AnyFunction, native: AnyFunction): AnyFunction {
+/** Puts `wrapper` in the place of a function of the engine. It gets no `this`. */
+export function replaceNative(owner: object, name: string, wrapper: AnyFunction): void {
+  // The engine gives the text of native functions to bound ones.
   const bound = apply(bind, wrapper, [undefined]) as AnyFunction;
-  nativeDefineProperty(bound, "name", { value: native.name, configurable: true });
-  nativeDefineProperty(bound, "length", { value: native.length, configurable: true });
-  return bound;
+  copyNameAndLength(Reflect.get(owner, name) as AnyFunction, bound);
+  defineHidden(owner, name, bound);
 }
 
-/** Calls `before` with `this` and the arguments, and then the native method. Slower than `likeNative`. */
-export function methodLikeNative(
-  native: AnyFunction,
+/** Makes a method of the engine call `before` first, with `this` and the arguments. Slower than `replaceNative`. */
+export function precedeMethod(
+  owner: object,
+  name: string,
   before: (self: unknown, list: readonly unknown[]) => unknown,
-): AnyFunction {
-  return new EngineProxy(native, {
+): void {
+  const method = new EngineProxy(Reflect.get(owner, name) as AnyFunction, {
     apply(target, self, list: unknown[]) {
       before(self, list);
       return apply(target, self, list);
     },
   });
+  defineHidden(owner, name, method);
+}
+
+export function copyNameAndLength(from: Function, to: Function): void {
+  nativeDefineProperty(to, "name", { value: from.name, configurable: true });
+  nativeDefineProperty(to, "length", { value: from.length, configurable: true });
+}
+
+function defineHidden(owner: object, name: string, value: unknown): void {
+  nativeDefineProperty(owner, name, { value, writable: true, enumerable: false, configurable: true });
 }

@@ -9,52 +9,48 @@ import { hadPrototype } from "../../codec/turned-objects.ts";
 import { isPlainPrototype } from "../classes/genuine.ts";
 import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
 import { isPersistent } from "../objects/mark.ts";
-import { isMemo, nativeDefineProperty as nativeDefine } from "../objects/own-properties.ts";
+import { isMemo, nativeDefineProperty } from "../objects/own-properties.ts";
 import { isShared } from "../objects/shared-objects.ts";
 import { touch, touchKey } from "./barrier.ts";
-import { likeNative, methodLikeNative } from "./engine-look.ts";
+import { precedeMethod, replaceNative } from "./engine-look.ts";
 
 let installed = false;
 
 export function installNativeWriters(): void {
   if (installed) return;
   installed = true;
-  const object = Object as unknown as Functions;
-  const reflect = Reflect as unknown as Functions;
-  wrap(object, "assign", beforeAssign);
+  wrap(Object, "assign", beforeAssign);
   wrapCaptureStackTrace();
   for (const name of ["freeze", "seal", "preventExtensions"])
-    wrap(object, name, (target) => refuseClosing(target, name));
-  wrap(reflect, "preventExtensions", (target) => refuseClosing(target, "preventExtensions"));
-  for (const owner of [object, reflect]) {
+    wrap(Object, name, (target) => refuseClosing(target, name));
+  wrap(Reflect, "preventExtensions", (target) => refuseClosing(target, "preventExtensions"));
+  for (const owner of [Object, Reflect]) {
     wrap(owner, "defineProperty", beforeDefine);
     wrap(owner, "setPrototypeOf", beforeSetPrototype);
   }
-  wrap(object, "defineProperties", beforeDefineAll);
+  wrap(Object, "defineProperties", beforeDefineAll);
   wrap(
-    object,
+    Object,
     "create",
     () => {},
     (created, [, descriptors]) => {
       if (descriptors !== undefined) noteUnusual(created);
     },
   );
-  wrap(reflect, "deleteProperty", (target, [, key]) => touchKey(target, key, 1));
+  wrap(Reflect, "deleteProperty", (target, [, key]) => touchKey(target, key, 1));
   // Reflect.set writes to its receiver when it is given one.
-  wrap(reflect, "set", (target, list) => touchKey(list.length > 3 ? list[3] : target, list[1]));
+  wrap(Reflect, "set", (target, list) => touchKey(list.length > 3 ? list[3] : target, list[1]));
   for (const name of ["__defineGetter__", "__defineSetter__"])
-    wrapMethod(Object.prototype as unknown as Functions, name, (target) => noteUnusual(touch(target)));
+    precedeMethod(Object.prototype, name, (target) => noteUnusual(touch(target)));
   wrapProxy();
   for (const name of ["add", "and", "compareExchange", "exchange", "or", "store", "sub", "xor"])
-    wrap(Atomics as unknown as Functions, name, (target, [, at]) => touchKey(target, at));
+    wrap(Atomics, name, (target, [, at]) => touchKey(target, at));
   // Functions that only Node has (crypto, files) are not wrapped, because they would have to be loaded for it. The
   // audit finds their writes.
   const { TextEncoder } = globalThis as { TextEncoder?: { prototype: object } };
   if (TextEncoder !== undefined)
-    wrapMethod(TextEncoder.prototype as Functions, "encodeInto", (_, [, target]) => void touch(target));
+    precedeMethod(TextEncoder.prototype, "encodeInto", (_, [, target]) => void touch(target));
 }
-
-type Functions = Record<string, (...args: never[]) => unknown>;
 
 function beforeDefine(target: unknown, [, key, descriptor]: readonly unknown[]): void {
   const isObject = typeof target === "object" && target !== null;
@@ -127,13 +123,12 @@ function refuse(what: string): never {
  * (`bindings` finds native addons in this way), so it must not begin with the wrapper.
  */
 function wrapCaptureStackTrace(): void {
-  const owner = Error as unknown as Functions;
-  const native = owner["captureStackTrace"] as (target: unknown, from: unknown) => unknown;
+  const native = Reflect.get(Error, "captureStackTrace") as (target: unknown, from: unknown) => unknown;
   const captureStackTrace = (target: unknown, from: unknown): unknown => {
     noteUnusual(touch(target));
     return native(target, typeof from === "function" ? from : captureStackTrace);
   };
-  replace(owner, "captureStackTrace", captureStackTrace);
+  replaceNative(Error, "captureStackTrace", captureStackTrace);
 }
 
 /** Notes each new proxy: it looks like its target, but its behaviour cannot be stored. */
@@ -150,42 +145,29 @@ function wrapProxy(): void {
       ? (native as unknown as (target: object, handler: object) => object)(target, handler)
       : note(new native(target, handler));
   };
-  replace(globalThis as unknown as Functions, "Proxy", construct as never);
-  nativeDefine(Proxy, "revocable", { value: revocable, writable: true, configurable: true });
-  replace(Proxy as unknown as Functions, "revocable", ((target: object, handler: object) => {
+  replaceNative(globalThis, "Proxy", construct);
+  nativeDefineProperty(Proxy, "revocable", { value: revocable, writable: true, configurable: true });
+  replaceNative(Proxy, "revocable", (target: object, handler: object) => {
     const made = revocable(target, handler);
     note(made.proxy);
     return made;
-  }) as never);
+  });
 }
 
 type Before = (target: unknown, list: readonly unknown[]) => unknown;
 
 /** For functions that do not look at `this`. */
 function wrap(
-  owner: Functions,
+  owner: object,
   name: string,
   before: Before,
   after?: (result: unknown, list: readonly unknown[]) => void,
 ): void {
-  const native = owner[name] as (...args: unknown[]) => unknown;
-  replace(owner, name, (...list: unknown[]) => {
+  const native = Reflect.get(owner, name) as (...args: unknown[]) => unknown;
+  replaceNative(owner, name, (...list: unknown[]) => {
     before(list[0], list);
     const result = native(...list);
     after?.(result, list);
     return result;
   });
-}
-
-function wrapMethod(owner: Functions, name: string, before: Before): void {
-  const native = owner[name] as (...args: unknown[]) => unknown;
-  defineHidden(owner, name, methodLikeNative(native, before));
-}
-
-function replace(owner: Functions, name: string, wrapper: (...args: never[]) => unknown): void {
-  defineHidden(owner, name, likeNative(wrapper, owner[name]!));
-}
-
-function defineHidden(owner: Functions, name: string, value: unknown): void {
-  nativeDefine(owner, name, { value, writable: true, enumerable: false, configurable: true });
 }

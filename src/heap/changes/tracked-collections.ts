@@ -96,6 +96,11 @@ function descriptorsOf(methods: Methods): PropertyDescriptorMap {
   return descriptors;
 }
 
+/** Whether the value of an own property is one of these methods, and so no part of the program's state. */
+export function isTrackingMethod(value: unknown): boolean {
+  return trackingMethods.has(value as object);
+}
+
 export const collectionMethods = {
   map: { builtIn: Map.prototype as object, descriptors: descriptorsOf(mapMethods) },
   set: { builtIn: Set.prototype as object, descriptors: descriptorsOf(setMethods) },
@@ -103,7 +108,7 @@ export const collectionMethods = {
   regexp: { builtIn: RegExp.prototype as object, descriptors: descriptorsOf(regexpMethods) },
 };
 
-export type TrackedKind = keyof typeof collectionMethods;
+type TrackedKind = keyof typeof collectionMethods;
 
 export function isTracked(kind: string): kind is TrackedKind {
   return Object.hasOwn(collectionMethods, kind);

@@ -5,7 +5,7 @@
  *   It is the program's: a later version may give it other content.
  * - *single*: an instance that a variable of a module holds which is never assigned again, such as the `none` behind
  *   effect's `Option.none()`. It is only the same object as long as it has the same content (`fingerprint`).
- * - *frozen*: data that cannot change, held by such a variable, by a static field, or by other frozen data. For its
+ * - *frozen*: data that cannot change, in such a variable, in a static field, or in other frozen data. For its
  *   content, the same holds.
  *
  * Compiled modules register their variables; the statics of classes are read when a heap is made. Both mean what there

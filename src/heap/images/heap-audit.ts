@@ -3,7 +3,7 @@
  * the last check must have the same content. Otherwise something changed it without the barrier: code that was not
  * compiled, or the engine itself. K1 depends on the barrier, and the audit watches the barrier. It keeps a checksum of
  * 31 bits for each object, and no image. Between turns, it walks the graph from the root in slices of any size, again
- * and again. heap.ts and kernel/kernel.ts decide when it runs and what follows from its findings.
+ * and again. heap.ts and the kernel decide when it runs and what follows from its findings.
  *
  * Values for which the program called `persistent` should never change. The audit checks this only in tests, because it
  * has to encode them.
@@ -24,7 +24,7 @@ import { checksumOf, idOf, isPersistent, setState, shapeIn } from "../objects/ma
 import { ownNames } from "../objects/own-properties.ts";
 import { isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
-import type { PartsWatch } from "./large-image.ts";
+import { type PartsWatch, sizeOf } from "./large-image.ts";
 
 export interface UntrackedWrite {
   readonly object: object;
@@ -38,7 +38,7 @@ export interface UntrackedWrite {
  * Slices skip the content of objects with more elements or bytes than this, because a slice must be short. `everything`
  * and snapshots check them.
  */
-const largeMin = 100_000;
+const skippedFrom = 100_000;
 /** Looking at this many of their elements takes as long as checking an object. */
 const elementsAtOnce = 20;
 /** At most this many fields of each object are remembered. */
@@ -108,7 +108,7 @@ export class HeapAudit extends ImageWriter {
 
   /** Compares one object with its content at the last check. */
   check(object: object, shape: Shape): void {
-    if (this.#skipsLarge && sizeOf(object, shape) > largeMin) {
+    if (this.#skipsLarge && sizeOf(object, shape) > skippedFrom) {
       this.#elements ??= this.#elementsOf(object, shape);
       return;
     }
@@ -169,8 +169,8 @@ export class HeapAudit extends ImageWriter {
     writer.reset();
     const { kind } = shape;
     const isMap = kind === "map";
-    if (kind === "map" || kind === "set") writer.u32((object as Map<unknown, unknown>).size);
-    else writer.uint(kind === "arrayBuffer" ? (object as ArrayBuffer).byteLength : (object as unknown[]).length);
+    if (kind === "map" || kind === "set") writer.u32(sizeOf(object, shape));
+    else writer.uint(sizeOf(object, shape));
     absorb();
     let isKey = true;
     return {
@@ -266,20 +266,6 @@ function hasChanged(value: object, before: unknown): boolean {
   } catch (error) {
     if (error instanceof MaceKenError) return false;
     throw error;
-  }
-}
-
-function sizeOf(object: object, { kind }: Shape): number {
-  switch (kind) {
-    case "map":
-    case "set":
-      return (object as Map<unknown, unknown>).size;
-    case "denseArray":
-      return (object as unknown[]).length;
-    case "arrayBuffer":
-      return (object as ArrayBuffer).byteLength;
-    default:
-      return 0;
   }
 }
 

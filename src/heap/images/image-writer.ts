@@ -190,8 +190,6 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
       case "arrayBuffer":
         writer.blob(new Uint8Array(object as ArrayBuffer));
         return;
-      case "typedArray":
-        return;
     }
   }
 

@@ -26,16 +26,22 @@ export interface PartsWatch {
 export const largeMin = { elements: 1024, bytes: 64 * 1024 } as const;
 
 export function isLarge(object: object, shape: Shape): boolean {
-  switch (shape.kind) {
+  if (shape.kind === "denseArray" && !isFixed(shape)) return false;
+  return sizeOf(object, shape) > (shape.kind === "arrayBuffer" ? largeMin.bytes : largeMin.elements);
+}
+
+/** The number of entries, elements or bytes; 0 for a kind that cannot be written in parts. */
+export function sizeOf(object: object, { kind }: Shape): number {
+  switch (kind) {
     case "map":
     case "set":
-      return (object as Map<unknown, unknown>).size > largeMin.elements;
+      return (object as Map<unknown, unknown>).size;
     case "denseArray":
-      return isFixed(shape) && (object as unknown[]).length > largeMin.elements;
+      return (object as unknown[]).length;
     case "arrayBuffer":
-      return (object as ArrayBuffer).byteLength > largeMin.bytes;
+      return (object as ArrayBuffer).byteLength;
     default:
-      return false;
+      return 0;
   }
 }
 

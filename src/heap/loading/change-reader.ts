@@ -114,13 +114,15 @@ function readPiece(reader: Reader, readSlot: ReadSlot, array: unknown[] | undefi
 
 export function readByteChanges(reader: Reader, buffer: ArrayBuffer | undefined): void {
   const count = reader.count(2);
-  for (let i = 0; i < count; i++) {
-    const start = reader.uint();
-    const bytes = reader.blob();
-    if (buffer === undefined) continue;
-    if (start + bytes.length > buffer.byteLength) reader.fail("bytes behind the end");
-    new Uint8Array(buffer).set(bytes, start);
-  }
+  for (let i = 0; i < count; i++) readBytes(reader, buffer);
+}
+
+function readBytes(reader: Reader, buffer: ArrayBuffer | undefined): void {
+  const start = reader.uint();
+  const bytes = reader.blob();
+  if (buffer === undefined) return;
+  if (start + bytes.length > buffer.byteLength) reader.fail("bytes behind the end");
+  new Uint8Array(buffer).set(bytes, start);
 }
 
 /** Reads a part of a large object's image (large-image.ts). */
@@ -135,10 +137,6 @@ export function readPart(reader: Reader, readSlot: ReadSlot, object: object, kin
   } else if (kind === "denseArray") {
     const count = reader.u32();
     for (let i = 0; i < count; i++) (object as unknown[]).push(readSlot());
-  } else if (kind === "arrayBuffer") {
-    const start = reader.uint();
-    const bytes = reader.blob();
-    if (start + bytes.length > (object as ArrayBuffer).byteLength) reader.fail("bytes behind the end");
-    new Uint8Array(object as ArrayBuffer).set(bytes, start);
-  } else reader.fail("a part of something that has no parts");
+  } else if (kind === "arrayBuffer") readBytes(reader, object as ArrayBuffer);
+  else reader.fail("a part of something that has no parts");
 }

@@ -7,29 +7,14 @@
  *   effect, and their values are undefined.
  */
 import { constantNamed, instanceOf, staticNamed } from "../classes/constants.ts";
-
-export interface Constant {
-  readonly name: string;
-  readonly fingerprint: string;
-  readonly isStatic: boolean;
-  /** Undefined if the program has no such constant, or has other content there and the constant is not static. */
-  readonly object: object | undefined;
-  /** Whether the program has other content under this name than when the constant was first stored. */
-  readonly hasChanged: boolean;
-}
-
-interface Entry {
-  readonly className: string;
-  readonly privates: readonly string[];
-  readonly fields: readonly string[];
-}
+import type { Constant, StoredClass } from "./shapes.ts";
 
 /** No class is called so, and dictionaries and arrays have no keys in their shapes. */
 const marker = "=";
 const staticMarker = "=static";
 
 /** For the list of an instance's classes. */
-export function classEntryOf({ name, fingerprint, isStatic }: Constant): Entry {
+export function classEntryOf({ name, fingerprint, isStatic }: Constant): StoredClass {
   return { className: isStatic ? staticMarker : marker, privates: [], fields: [name, fingerprint] };
 }
 
@@ -39,7 +24,7 @@ export function keysOf({ name, fingerprint }: Constant): readonly string[] {
 }
 
 /** The constant that the list of a shape's classes names. */
-export function constantOfClasses([first]: readonly Entry[]): Constant | undefined {
+export function constantOfClasses([first]: readonly StoredClass[]): Constant | undefined {
   const isStatic = first?.className === staticMarker;
   return isStatic || first?.className === marker ? find(first!.fields, isStatic) : undefined;
 }

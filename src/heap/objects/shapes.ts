@@ -9,7 +9,7 @@ import type { ClassRecord } from "../classes/class-record.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import { hasConstantInstances } from "../classes/constants.ts";
 import { demandLastingNames, hasLastingNames, noteOfTwin } from "../classes/lasting-names.ts";
-import { classEntryOf, type Constant, keysOf } from "./constant-definition.ts";
+import { classEntryOf, keysOf } from "./constant-definition.ts";
 
 export type Kind =
   | "denseArray"
@@ -84,6 +84,17 @@ export interface StoredClass {
   readonly privates: readonly string[];
   /** The public fields it declared; an object may have lost some and have others. For classes that have notes: these. */
   readonly fields: readonly string[];
+}
+
+/** A constant of the program (constants.ts), as a shape names it (constant-definition.ts). */
+export interface Constant {
+  readonly name: string;
+  readonly fingerprint: string;
+  readonly isStatic: boolean;
+  /** Undefined if the program has no such constant, or has other content there and the constant is not static. */
+  readonly object: object | undefined;
+  /** Whether the program has other content under this name than when the constant was first stored. */
+  readonly hasChanged: boolean;
 }
 
 /** What a shape is made from. `Shape` explains the fields. */

@@ -2,7 +2,7 @@
  * The changes that new code makes to stored data when a node starts, and the notes that report them to an operator.
  * These are only facts: nothing is decided here.
  */
-import type { Constant } from "../../heap/objects/constant-definition.ts";
+import type { Constant } from "../../heap/objects/shapes.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Note } from "../contract/kernel-effect.ts";

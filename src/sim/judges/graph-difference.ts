@@ -6,7 +6,7 @@
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
-import { trackingMethods } from "../../heap/objects/own-properties.ts";
+import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
 
 interface Pair {
   readonly path: string;
@@ -112,7 +112,7 @@ function propertiesOf(a: object, b: object, compare: Compare): string | undefine
   const keysOf = (object: object): (string | symbol)[] =>
     Reflect.ownKeys(object).filter(
       (key) =>
-        volatiles?.has(String(key)) !== true && !trackingMethods.has((object as Record<string | symbol, object>)[key]!),
+        volatiles?.has(String(key)) !== true && !isTrackingMethod((object as Record<string | symbol, object>)[key]!),
     );
   const [keys, others] = [keysOf(a), keysOf(b)];
   if (keys.length !== others.length || keys.some((key, at) => key !== others[at]))
