@@ -5,7 +5,7 @@
  * class does not use the table in this way are a cache: they are neither stored nor undone. Some compilers use hidden
  * properties instead of tables.
  */
-import type { ClassInfo, ClassRecord, TableEntry } from "../classes/class-record.ts";
+import type { ClassMembers, ClassRecord, TableEntry } from "../classes/class-record.ts";
 import { shapeIn } from "../objects/mark.ts";
 import { nativeDefineProperty } from "../objects/own-properties.ts";
 import { touch } from "./barrier.ts";
@@ -104,14 +104,14 @@ function fieldOf(name: string, table: Table, how: unknown): SideField {
 
 interface SideMembers {
   /** The private fields of the class, those in tables included. Undefined if it has no private members at all. */
-  readonly privates: ClassInfo["privates"];
+  readonly privates: ClassMembers["privates"];
   /** Names of hidden properties that hold such fields. */
   readonly hidden: readonly string[];
   /** Adds what each object has in a table and no turn changes: marks for private methods, accessors. */
   revive(object: object): void;
 }
 
-function sideMembers(tables: readonly TableEntry[], own: ClassInfo["privates"]): SideMembers {
+function sideMembers(tables: readonly TableEntry[], own: ClassMembers["privates"]): SideMembers {
   const fields: SideField[] = [];
   const constants: ((object: object) => void)[] = [];
   const hidden: string[] = [];
@@ -160,7 +160,7 @@ function sideMembers(tables: readonly TableEntry[], own: ClassInfo["privates"]):
 }
 
 /** Returns the information about a class with the entries of its tables among its private fields. */
-export function withSideTables(info: ClassInfo): ClassInfo {
+export function withSideTables(info: ClassMembers): ClassMembers {
   const { tables, privates, fields } = info;
   if (tables === undefined) return info;
   let made: SideMembers | undefined;

@@ -18,8 +18,8 @@ export type TableEntry = readonly [name: string, table: unknown, how?: 1 | 2 | (
 /** Makes the value of a field for the object that it gets as `this`. */
 type Initialiser = (this: object) => unknown;
 
-/** What the compiler says about the members of a class. compile/writes/barrier-contract.ts has the other side. */
-export interface ClassInfo {
+/** What the compiler says about the members of a class. It is `ClassInfo` in compile/writes/barrier-contract.ts. */
+export interface ClassMembers {
   readonly privates?:
     | {
         readonly names: readonly string[];
@@ -72,7 +72,7 @@ export const recordOfPrototype = new WeakMap<object, ClassRecord>();
 export class ClassRecord {
   readonly type: Class;
   readonly compiledName: string;
-  readonly info: ClassInfo | undefined;
+  readonly info: ClassMembers | undefined;
   /** How many classes were defined before. */
   readonly number: number;
   /** Whether a heap of this process has had instances of the class. */
@@ -85,7 +85,7 @@ export class ClassRecord {
   #omitted: ReadonlySet<string> | undefined;
   #initialisers: Readonly<Record<string, Initialiser>> | undefined;
 
-  constructor(type: Class, compiledName: string, info?: ClassInfo, number = 0) {
+  constructor(type: Class, compiledName: string, info?: ClassMembers, number = 0) {
     this.type = type;
     this.compiledName = compiledName;
     this.info = info;

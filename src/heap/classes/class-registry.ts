@@ -6,7 +6,7 @@
 import { compileRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
-import { type Class, type ClassInfo, ClassRecord, recordOfPrototype, shortName } from "./class-record.ts";
+import { type Class, type ClassMembers, ClassRecord, recordOfPrototype, shortName } from "./class-record.ts";
 import { candidatesFor, candidatesWithoutEnding, moved, packageOf } from "./renamed-classes.ts";
 
 let classes = 0;
@@ -26,7 +26,7 @@ const functionsByName = new Map<string, [ClassRecord]>();
 // ---- registering
 
 /** Called for each class as it is defined. */
-export function registerClass(type: Class, name: string, info?: ClassInfo): void {
+export function registerClass(type: Class, name: string, info?: ClassMembers): void {
   const record = new ClassRecord(type, name, info, classes++);
   recordOfPrototype.set(type.prototype, record);
   unindexed.push(record);
