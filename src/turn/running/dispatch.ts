@@ -48,7 +48,8 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
         );
     }
   }
-  if (type.exclusive !== undefined && isLockedOut(state, type, request.service, request.method)) return { kind: "defer", service: service! };
+  if (type.exclusive !== undefined && isLockedOut(state, type, request.service, request.method))
+    return { kind: "defer", service: service! };
   const handler = methodOf(service!, request.method)!;
   return { kind: "run", service: service!, handler, args, isReadOnly: entry.readOnly === true };
 }
