@@ -6,9 +6,8 @@
 import type { Coarse } from "./node/search-notes.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { LossKind } from "./world/app-model.ts";
-import type { SearchEnd } from "./search/breadth-first.ts";
+import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
-import type { SearchFigures } from "./search/searches.ts";
 import type { StoredNode } from "./node/stored-node.ts";
 import type { PropertyViolation } from "./world/trace.ts";
 

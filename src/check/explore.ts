@@ -4,11 +4,14 @@
  */
 import { seededChance } from "../sim/time/seeded-chance.ts";
 import { installTraps } from "../sim/time/turn-traps.ts";
-import { hasToBeReached, type WorldDefinition } from "../sim/world/world-definition.ts";
+import { type WorldDefinition, unreachedOf } from "../sim/world/world-definition.ts";
 import { AppModel } from "./world/app-model.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
-import { canBeShared, SearchOnCores, type Cores } from "./cores/cores.ts";
-import { EveryState, Walks, type Found, type SearchFigures } from "./search/searches.ts";
+import { canBeShared, SearchOnCores } from "./cores/cores.ts";
+import type { Cores } from "./cores/core-helper.ts";
+import { EveryState } from "./search/searches.ts";
+import { Walks } from "./search/walks.ts";
+import type { Found } from "./search/trace-walk.ts";
 import { stateDifference } from "./node/state-difference.ts";
 import { traceOf } from "./world/trace.ts";
 
@@ -111,15 +114,7 @@ async function onOneCore(
     walk === undefined
       ? new EveryState(model, { maxStates, maxDepth })
       : new Walks(model, { maxSteps: 1000, ...walk, choose: seededChance(walk.seed) });
-  const turns = (which: "executed" | "lookedUp"): number =>
-    model.nodes.reduce((sum, { turns }) => sum + turns[which], 0);
-  const progress = (): CheckProgress =>
-    progressOf(
-      search.figures(),
-      { seconds: watch.seconds, turnsExecuted: turns("executed"), turnsLookedUp: turns("lookedUp") },
-      model,
-      1,
-    );
+  const progress = (): CheckProgress => progressOf({ ...search.figures(), ...model.turnCounts() }, watch, model, 1);
   let end: CheckResult["end"] | undefined;
   while (end === undefined) {
     if (search.figures().states >= mostStates) return undefined;
@@ -139,10 +134,7 @@ async function onCores(
   const settings = { persistence, faults, crashes, closely };
   const search = new SearchOnCores(definition, settings, { maxStates, maxDepth }, cores);
   try {
-    const progress = (): CheckProgress => {
-      const { turnsExecuted, turnsLookedUp, ...figures } = search.figures();
-      return progressOf(figures, { seconds: watch.seconds, turnsExecuted, turnsLookedUp }, search.model, cores.count);
-    };
+    const progress = (): CheckProgress => progressOf(search.figures(), watch, search.model, cores.count);
     const end = await search.run(() => watch.look(progress));
     return resultOf(end, progress(), end === "violated" ? await search.found() : undefined, search.model, options);
   } finally {
@@ -151,12 +143,13 @@ async function onCores(
 }
 
 function progressOf(
-  figures: SearchFigures,
-  done: Pick<CheckProgress, "seconds" | "turnsExecuted" | "turnsLookedUp">,
-  model: AppModel,
+  { turnsExecuted, turnsLookedUp, ...figures }: ReturnType<SearchOnCores["figures"]>,
+  { seconds }: Watch,
+  { nodes }: AppModel,
   cores: number,
 ): CheckProgress {
-  return { ...figures, ...done, nodeStates: model.nodes.reduce((sum, { states }) => sum + states.count, 0), cores };
+  const nodeStates = nodes.reduce((sum, { states }) => sum + states.count, 0);
+  return { ...figures, seconds, turnsExecuted, turnsLookedUp, nodeStates, cores };
 }
 
 /** Below this number of states of one node, nothing has grown. */
@@ -186,12 +179,9 @@ function resultOf(
   model: AppModel,
   { closely }: CheckOptions,
 ): CheckResult {
-  const reached = model.notes.noted("reached");
   const noted = {
     coarse: model.notes.coarse,
-    unreached: model.definition.properties.flatMap(({ kind, name }) =>
-      hasToBeReached(kind) && !reached.has(name) ? [name] : [],
-    ),
+    unreached: unreachedOf(model.definition.properties, model.notes.noted("reached")),
     neverRan: model.neverRan(),
   };
   if (found === undefined)

@@ -19,7 +19,7 @@ import type { Tampering } from "./machines/simulated-process.ts";
 import type { TraceLine } from "./time/timeline.ts";
 import { World, type Seen, type Violation } from "./world.ts";
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
-import { hasToBeReached, type ClientCall, type WorldDefinition } from "./world/world-definition.ts";
+import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
 
 /**
  * Which runs `simulate` makes, and what goes wrong in them.
@@ -246,7 +246,7 @@ function unseen(
   { reached, ran, handlers }: Seen,
 ): Pick<SimulationResult, "unreached" | "neverRan"> {
   return {
-    unreached: properties.flatMap(({ kind, name }) => (hasToBeReached(kind) && !reached.has(name) ? [name] : [])),
+    unreached: unreachedOf(properties, reached),
     neverRan: [...handlers].filter((handler) => !ran.has(handler)),
   };
 }

@@ -174,9 +174,9 @@ export class World {
           machine: (node) => this.machines.get(node),
           violated: (property, what) => this.violated(property, what),
           settled: () => this.#properties.look(),
-          lives: () => this.#properties.startedAgain(),
+          started: () => this.#properties.startedAgain(),
           ran: this.#options.seen?.ran,
-          channelsHold: () => !this.#isBackInTime,
+          areChannelsIntact: () => !this.#isBackInTime,
         }),
       runEffect: (process, key, effect, args) => this.#runEffect(process, key, effect, args),
       ended: (process) => {

@@ -17,7 +17,7 @@ import { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { SimulatedNetwork } from "../sim/machines/simulated-network.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
-import type { WorldDefinition } from "../sim/world/world-definition.ts";
+import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
 import { handlerOf } from "../turn/running/turn-input.ts";
 import { findService } from "../turn/state/service-table.ts";
 import { FakedEffects, type NodeFakes } from "./faked-effects.ts";
@@ -26,7 +26,7 @@ import type { Progress } from "./progress.ts";
 import type { SentMessages } from "./sent-messages.ts";
 import type { FailedWork } from "./system-types.ts";
 import type { ThrownErrors } from "./thrown-errors.ts";
-import { noHandlerThrows, RuleBroken } from "./watched-world.ts";
+import { RuleBroken } from "./watched-world.ts";
 
 export interface NodeSettings {
   readonly name: string;
@@ -119,7 +119,7 @@ export class NodeUnderTest {
       // The clocks of this machine are right, and it is never suspended.
       longestAlarmMs: Infinity,
       listener: (machine) => ({
-        lives: (kernel) => void (machine.kernel = kernel),
+        started: (kernel) => void (machine.kernel = kernel),
         recovered: (lastTurn) => sent.cut(name, lastTurn),
         begins: (input, _, { turnNumber }) => sent.begins(name, turnNumber, input),
         ran: ({ clock, outputs }) => sent.ran(name, clock.turnNumber, outputs, machine.kernel!.state),

@@ -7,10 +7,10 @@ import { basename } from "node:path";
 import { performance } from "node:perf_hooks";
 import type { PlannedFault } from "../sim/faults/fault-plan.ts";
 import type { SimulateOptions, SimulationViolation } from "../sim/simulate.ts";
-import type { WorldDefinition } from "../sim/world/world-definition.ts";
+import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
 import { systemOf, type SystemUnderTest } from "./system-under-test.ts";
 import { valueInCode } from "./value-in-code.ts";
-import { noHandlerThrows, RuleBroken } from "./watched-world.ts";
+import { RuleBroken } from "./watched-world.ts";
 
 interface Step {
   readonly atMs: number;

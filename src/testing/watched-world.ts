@@ -4,8 +4,6 @@ import { pendingWork } from "../sim/judges/pending-work.ts";
 import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 
-export const noHandlerThrows = "no handler throws";
-
 /** What a property or another rule of a world says about a run of it. */
 export class RuleBroken extends Error {
   override readonly name = "RuleBroken";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { describe, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import type { WorldDefinition } from "#maceken/check/check.js";
-import type { Cores, HelperThread } from "#maceken/check/cores/cores.js";
+import type { Cores, HelperThread } from "#maceken/check/cores/core-helper.js";
 import { explore as exploreShared } from "#maceken/check/explore.js";
 import { traceOf } from "#maceken/check/world/trace.js";
 import { AppModel } from "#maceken/check/world/app-model.js";

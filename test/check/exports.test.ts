@@ -5,9 +5,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { violationInWords } from "#maceken/check/check.js";
-import { messagePaths, type Counterexample } from "#maceken/check/trace/counterexample.js";
+import {
+  messagePaths,
+  type Counterexample,
+  readTrace,
+  writeTrace,
+  type TraceFile,
+} from "#maceken/check/trace/counterexample.js";
 import { replayTrace } from "#maceken/check/trace/replay.js";
-import { readTrace, writeTrace, type TraceFile } from "#maceken/check/trace/trace-file.js";
 import { traceAsMermaid } from "#maceken/check/trace/trace-mermaid.js";
 import { clockedEvents, traceAsShiviz, type ClockedEvent } from "#maceken/check/trace/trace-shiviz.js";
 import { traceTable } from "#maceken/check/trace/trace-table.js";
@@ -95,7 +100,7 @@ test("a trace of the first release, which words answers differently, is replayed
       ...trace,
       steps: steps.map((step) => ({ ...step, what: step.what.replace("told true", what) })),
     });
-  assert.equal(replay("told true").taken.length, steps.length);
+  assert.equal(replay("told true").steps.length, steps.length);
   assert.throws(() => replay("told false"), { code: "MK_NONDETERMINISTIC" });
 });
 

@@ -12,7 +12,7 @@ import { inOneLine } from "#maceken/cli/check/check-progress.js";
 import { progressLine } from "#maceken/cli/command/progress-line.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { ReplayScreen } from "#maceken/cli/check/replay-screen.js";
-import type { TraceFile } from "#maceken/check/trace/trace-file.js";
+import type { TraceFile } from "#maceken/check/trace/counterexample.js";
 import { Folder } from "./harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));

@@ -1,6 +1,6 @@
 /** Explores one of the worlds of the table and holds what it found against what is expected. Prints nothing. */
 import { check, type CheckResult, WorldDefinition } from "#maceken/check/check.js";
-import type { Cores } from "#maceken/check/cores/cores.js";
+import type { Cores } from "#maceken/check/cores/core-helper.js";
 import { explore as exploreShared } from "#maceken/check/explore.js";
 import { BreadthFirst } from "#maceken/check/search/breadth-first.js";
 import { join } from "node:path";

@@ -36,6 +36,27 @@ export type FromHelper =
       readonly remedy: string | undefined;
     };
 
+/** A worker thread, as in `node:worker_threads`. */
+export interface HelperThread {
+  postMessage(message: AskForPath): void;
+  on(event: "message", listener: (message: FromHelper) => void): unknown;
+  on(event: "error", listener: (error: unknown) => void): unknown;
+  on(event: "exit", listener: (code: number) => void): unknown;
+  terminate(): Promise<unknown>;
+}
+
+export interface Cores {
+  /** The number of cores, including the one that runs this thread. */
+  readonly count: number;
+  /**
+   * The search first finds this many states on one core: one that is over by then is not worth the threads. Default
+   * 50,000.
+   */
+  readonly from?: number;
+  /** Starts a thread that loads the same world and calls `helpSearch`. */
+  start(start: HelperStart): HelperThread;
+}
+
 /** The thread's end of its channel to the main thread, as in `node:worker_threads`. */
 export interface HelperPort {
   postMessage(message: FromHelper): void;

@@ -5,37 +5,15 @@
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
-import type { SearchBounds, SearchEnd } from "../search/breadth-first.ts";
-import { errorOf, type AskForPath, type FromHelper, type HelperStart } from "./core-helper.ts";
+import type { SearchBounds, SearchEnd, SearchFigures } from "../search/breadth-first.ts";
+import { errorOf, type FromHelper, type HelperStart, type Cores, type HelperThread } from "./core-helper.ts";
 import { CoreRounds } from "./core-rounds.ts";
 import { SharedNames } from "../tables/naming.ts";
 import { PartExchange } from "./part-exchange.ts";
 import { PartSearch, type PartMemory, type PartViolation } from "./part-search.ts";
-import type { Found, SearchFigures } from "../search/searches.ts";
+import { type Found, walkActions } from "../search/trace-walk.ts";
 import { SharedLog } from "../tables/shared-log.ts";
 import { AppModel, type ModelOptions } from "../world/app-model.ts";
-import { walkActions } from "../search/trace-walk.ts";
-
-/** A worker thread, as in `node:worker_threads`. */
-export interface HelperThread {
-  postMessage(message: AskForPath): void;
-  on(event: "message", listener: (message: FromHelper) => void): unknown;
-  on(event: "error", listener: (error: unknown) => void): unknown;
-  on(event: "exit", listener: (code: number) => void): unknown;
-  terminate(): Promise<unknown>;
-}
-
-export interface Cores {
-  /** The number of cores, including the one that runs this thread. */
-  readonly count: number;
-  /**
-   * The search first finds this many states on one core: one that is over by then is not worth the threads. Default
-   * 50,000.
-   */
-  readonly from?: number;
-  /** Starts a thread that loads the same world and calls `helpSearch`. */
-  start(start: HelperStart): HelperThread;
-}
 
 /**
  * Whether several cores can search this world. They cannot if nodes are interchangeable (`symmetric`) or start with
@@ -70,7 +48,7 @@ class Helper {
 export class SearchOnCores {
   readonly #names: SharedNames;
   readonly #part: PartSearch;
-  readonly #model: AppModel;
+  readonly model: AppModel;
   readonly #helpers: readonly Helper[];
   #failure: { readonly error: unknown } | undefined;
   #isEnded = false;
@@ -84,8 +62,8 @@ export class SearchOnCores {
       rounds: CoreRounds.memory(cores.count),
     };
     const names = (this.#names = new SharedNames(new SharedLog(memory.names)));
-    this.#model = new AppModel(definition, options, names);
-    this.#part = new PartSearch(this.#model, names, bounds, memory, 0);
+    this.model = new AppModel(definition, options, names);
+    this.#part = new PartSearch(this.model, names, bounds, memory, 0);
     this.#helpers = Array.from({ length: cores.count - 1 }, (_, at) =>
       this.#start(cores, { part: at + 1, memory, bounds, options }),
     );
@@ -129,10 +107,6 @@ export class SearchOnCores {
     };
   }
 
-  get model(): AppModel {
-    return this.#model;
-  }
-
   /**
    * Calls `look` after each round, and stops the search if it returns `true`. Errors: those of `check`, and
    * MK_CORE_FAILED.
@@ -163,7 +137,7 @@ export class SearchOnCores {
       const at = violations.findIndex((violation) => violation !== undefined);
       if (at < 0) return undefined;
       const { property, what, state } = violations[at]!;
-      return { property, what, steps: walkActions(this.#model, await this.#actionsTo(at, state)) };
+      return { property, what, steps: walkActions(this.model, await this.#actionsTo(at, state)) };
     });
   }
 

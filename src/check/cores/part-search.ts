@@ -113,14 +113,12 @@ export class PartSearch {
 
   #say(): void {
     const layers = this.#layers;
-    const { nodes } = this.#model;
     this.rounds.say({
       next: layers.nextLength,
       violated: layers.violation === undefined ? 0 : 1,
       states: layers.visited.count,
       transitions: layers.transitions,
-      turnsExecuted: nodes.reduce((sum, { turns }) => sum + turns.executed, 0),
-      turnsLookedUp: nodes.reduce((sum, { turns }) => sum + turns.lookedUp, 0),
+      ...this.#model.turnCounts(),
     });
   }
 }

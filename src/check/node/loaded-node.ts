@@ -22,7 +22,7 @@ import {
   ReplyState,
   type TimerState,
 } from "../../turn/state/node-state.ts";
-import { trapTurn, type TrappedTurn } from "../../sim/time/turn-traps.ts";
+import { type TrappedTurn, runTrapped } from "../../sim/time/turn-traps.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";
@@ -84,13 +84,13 @@ export class LoadedNode {
   readonly #nodes: readonly string[];
   readonly #isClose: boolean;
   /** The values that a handler gets from `Date` and `Math.random`, which it should not use (turn-traps.ts). */
-  readonly #guarded: TrappedTurn;
+  readonly #trapped: TrappedTurn;
 
   private constructor({ name, nodes, app, chance, notes, isClose }: NodePorts, floor: number) {
     this.#nodes = nodes;
     this.#isClose = isClose;
     const now = (): number => this.#now;
-    this.#guarded = {
+    this.#trapped = {
       get wallMs() {
         return now();
       },
@@ -132,7 +132,7 @@ export class LoadedNode {
     const root = new NodeState(ports.app.version, ports.name);
     if (ports.isClose)
       root.clock = { boot: "", uptimeMs: 0, now: standingTimeMs, aheadMs: 0, wasSet: false, jumps: [] };
-    const result = node.#watched(() =>
+    const result = runTrapped(node.#trapped, () =>
       node.#executor.birth(root, writer, {
         now: standingTimeMs,
         turnNumber: 1,
@@ -240,7 +240,7 @@ export class LoadedNode {
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
     const options = { mustRecord: false };
     writer.reset();
-    let result: TurnResult = this.#watched(() => this.#executor.run(input, writer, clock, options));
+    let result: TurnResult = runTrapped(this.#trapped, () => this.#executor.run(input, writer, clock, options));
     if (result.kind === "read")
       return { outputs: result.outputs, error: undefined, wrote: false, record: writer.view() };
     if (result.kind === "committed")
@@ -256,16 +256,6 @@ export class LoadedNode {
     result = this.#executor.park(input, outcome, writer, clock, parking);
     assert(result.kind !== "failed", "parking runs no user code");
     return { outputs: result.outputs, error, wrote: result.kind === "committed", record: writer.view() };
-  }
-
-  /** Runs code of the app, with clocks and random numbers under control. */
-  #watched(turn: () => TurnResult): TurnResult {
-    trapTurn(this.#guarded);
-    try {
-      return turn();
-    } finally {
-      trapTurn(undefined);
-    }
   }
 
   /**

@@ -4,14 +4,13 @@
  * Ken also the crash of a peer.
  */
 import type { Outcome } from "../../base/rejection.ts";
-import { readMessageValue } from "../../codec/message-reader.ts";
-import { Reader } from "../../codec/reader.ts";
-import { outcomeInWords, valuesInWords } from "../../sim/world/value-words.ts";
+import { outcomeInWords, valuesInWords, receivedInWords } from "../../sim/world/value-words.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../kernel/waiting/deferred-requests.ts";
 import { handlerOf, messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
-import { encodeArguments, readPayload } from "../../turn/state/payload.ts";
+import { readPayload } from "../../turn/state/payload.ts";
 import type { LoadedNode } from "./loaded-node.ts";
+import { valuesOf, bytesOf } from "../../sim/world/message-copies.ts";
 
 export type NodeEvent =
   | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
@@ -24,6 +23,23 @@ export type NodeEvent =
   | { readonly kind: "effect"; readonly place: number; readonly outcome: Outcome<unknown> }
   /** A peer has restarted with other data: calls that wait for its answer fail. */
   | { readonly kind: "lost"; readonly peer: string };
+
+/** Gives numbers to events. Those with equal keys get the same number. */
+export class EventTable {
+  readonly all: NodeEvent[] = [];
+  /** By number. The key of an event is the same on every core; its number may differ. */
+  readonly keys: string[] = [];
+  readonly #numbers = new Map<string, number>();
+
+  numberOf(event: NodeEvent, key: string): number {
+    let number = this.#numbers.get(key);
+    if (number === undefined) {
+      this.#numbers.set(key, (number = this.all.push(event) - 1));
+      this.keys.push(key);
+    }
+    return number;
+  }
+}
 
 export type EffectOutcomes = (name: string, args: readonly unknown[]) => readonly Outcome<unknown>[];
 
@@ -84,7 +100,7 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
 
 /** A copy, made from bytes as in production, so that no two turns get the same objects. */
 function copyOf(value: unknown): unknown {
-  return (readMessageValue(new Reader(encodeArguments([value], "a value"))) as unknown[])[0];
+  return valuesOf(bytesOf([value], "a value"))[0];
 }
 
 /**
@@ -100,12 +116,8 @@ export function eventInWords(event: NodeEvent, node: LoadedNode): string {
   const input = inputOf(event, node);
   const handler = handlerOf(input, node.state);
   switch (event.kind) {
-    case "message": {
-      const payload = readPayload(event.payload);
-      if (payload.kind === "request") return `${handler}(${valuesInWords(payload.args)}) from ${event.from}`;
-      if (payload.kind === "failure") return `${event.from}: ${payload.what} failed`;
-      return `${handler} gets ${outcomeInWords(payload.outcome)} from ${event.from}`;
-    }
+    case "message":
+      return receivedInWords(handler, event.payload, event.from);
     case "call":
       return `${handler}(${valuesInWords(event.call.args)}) from client ${event.client}`;
     case "timer":

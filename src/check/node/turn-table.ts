@@ -11,13 +11,20 @@ import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } fro
 import { callOfInput, handlerOf } from "../../turn/running/turn-input.ts";
 import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
-import type { LoadedNode } from "./loaded-node.ts";
 import type { MessageTable } from "./messages.ts";
 import type { Name, Naming } from "../tables/naming.ts";
-import { eventInWords, inputOf, isRetried, type NodeEvent } from "./node-events.ts";
+import {
+  eventInWords,
+  inputOf,
+  isRetried,
+  type NodeEvent,
+  type EventTable,
+  type EffectOutcomes,
+} from "./node-events.ts";
 import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import { stateDifference } from "./state-difference.ts";
+import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 
 /** What one turn leads to. */
 export interface TurnEffect {
@@ -33,15 +40,15 @@ export interface TurnEffect {
   readonly drawn: string;
 }
 
-/** What a table of turns needs besides the states of its node. */
+/** What all nodes of a model share. */
 export interface TurnParts {
   readonly messages: MessageTable;
   readonly clients: ClientStates;
+  readonly events: EventTable;
   readonly chance: Chance;
+  /** -1 for a node that the world does not have: messages to it wait for ever. */
   nodeNumber(name: string): number;
-  event(number: number): NodeEvent;
-  /** A key of the event that is the same on every core. The event's number may differ between cores. */
-  eventKey(number: number): string;
+  readonly outcomesOf: EffectOutcomes;
 }
 
 export class TurnTable {
@@ -86,7 +93,7 @@ export class TurnTable {
    * the same time.
    */
   #agreed(state: number, event: number, name: Name): number {
-    const key = `${state} ${this.#parts.eventKey(event)}`;
+    const key = `${state} ${this.#parts.events.keys[event]}`;
     const find = (): number | undefined => this.#shared.get(key);
     this.#naming!.catchUp();
     const known = find();
@@ -100,7 +107,7 @@ export class TurnTable {
 
   *#runAll(state: number, number: number): Iterable<TurnEffect> {
     const { chance } = this.#parts;
-    const event = this.#parts.event(number);
+    const event = this.#parts.events.all[number]!;
     chance.begin();
     do {
       const effect = this.#run(state, event);
@@ -164,7 +171,7 @@ export class TurnTable {
   }
 
   /** Messages and answers as numbers. */
-  outputs(outputs: ReturnType<LoadedNode["run"]>["outputs"]): Pick<TurnEffect, "sent" | "answered"> {
+  outputs(outputs: TurnOutputs): Pick<TurnEffect, "sent" | "answered"> {
     const { messages, clients } = this.#parts;
     const sent: number[] = [];
     for (const { node, payload } of outputs.messages)

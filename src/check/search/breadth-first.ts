@@ -17,6 +17,15 @@ export interface SearchBounds {
 
 export type SearchEnd = "complete" | "violated" | "states" | "depth";
 
+export interface SearchFigures {
+  /** The number of different states found. 0 for random walks, which do not count them. */
+  readonly states: number;
+  readonly transitions: number;
+  readonly depth: number;
+  readonly waiting: number;
+  readonly bytesPerState: number;
+}
+
 export class BreadthFirst {
   readonly #model: Model;
   readonly #bounds: SearchBounds;
@@ -50,11 +59,6 @@ export class BreadthFirst {
   /** States found and not expanded yet. */
   get waiting(): number {
     return this.#layers.layerLength + this.#layers.nextLength;
-  }
-
-  /** Memory that the waiting states take, in bytes for each state found so far. */
-  get waitingBytesPerState(): number {
-    return this.#layers.waitingBytes / Math.max(1, this.visited.count);
   }
 
   /** Expands at most this many states. Returns undefined while there are more to do. */

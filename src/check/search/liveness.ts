@@ -1,8 +1,8 @@
 /**
- * Checks liveness properties exactly, on the whole graph of a finite world. A path that violates
- * one either ends in a state where nothing more can happen, or repeats a circle for ever and is fair: it does not pass
- * over any source of actions that could always act. (Components as in Lichtenstein and Pnueli, POPL 1985. Fairness is
- * weak and by source: model.ts.)
+ * Checks a liveness property exactly, on the graph of a world's states. A path violates the property if it ends where
+ * nothing more can happen, or if it repeats a circle for ever and is fair. Fair means that no source of actions that
+ * could always act is passed over (`Source` in model.ts). Circles are found as strongly connected components
+ * (Lichtenstein and Pnueli, POPL 1985).
  */
 import { assert } from "../../base/assert.ts";
 import { unfair } from "../tables/model.ts";
@@ -83,15 +83,9 @@ function reach(
   from: readonly number[],
   isPart: (state: number) => boolean,
 ): { readonly states: readonly number[]; pathTo(state: number): number[] } {
-  const before = new Map<number, number>();
-  const states: number[] = [];
-  for (const state of from) {
-    if (before.has(state)) continue;
-    before.set(state, -1);
-    states.push(state);
-  }
-  for (let at = 0; at < states.length; at++) {
-    const state = states[at]!;
+  const before = new Map(from.map((state) => [state, -1]));
+  const states = [...before.keys()];
+  for (const state of states) {
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
       const target = graph.target(transition);
       if (before.has(target) || !isPart(target)) continue;
@@ -170,12 +164,7 @@ function circleThrough(
     circle.push(...steps);
     at = circle.at(-1)!;
   };
-  const left = new Set(sources);
-  for (const source of sources) {
-    if (!left.has(source)) continue;
-    walk((transition) => graph.source(transition) === source);
-    left.delete(source);
-  }
+  for (const source of sources) walk((transition) => graph.source(transition) === source);
   if (circle.length === 0 || at !== start) walk((transition) => graph.target(transition) === start);
   return circle;
 }
@@ -191,8 +180,7 @@ function pathWithin(
 ): number[] {
   const before = new Map<number, number>();
   const queue = [from];
-  for (let at = 0; at < queue.length; at++) {
-    const state = queue[at]!;
+  for (const state of queue) {
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
       const target = graph.target(transition);
       if (!members.has(target)) continue;
@@ -232,18 +220,8 @@ function backwards(graph: StateGraph, states: number, isGoal: (state: number) =>
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++)
       (into[graph.target(transition)] ??= []).push(state);
   const found = new Set<number>();
-  const queue: number[] = [];
-  for (let state = 0; state < states; state++) {
-    if (!isGoal(state)) continue;
-    found.add(state);
-    queue.push(state);
-  }
-  for (let at = 0; at < queue.length; at++) {
-    for (const state of into[queue[at]!] ?? []) {
-      if (found.has(state)) continue;
-      found.add(state);
-      queue.push(state);
-    }
-  }
+  for (let state = 0; state < states; state++) if (isGoal(state)) found.add(state);
+  // The loop also visits the states that it adds.
+  for (const state of found) for (const before of into[state] ?? []) found.add(before);
   return found;
 }

@@ -117,11 +117,6 @@ export class StateLayers<W extends Paths> {
     return this.#next.length;
   }
 
-  /** Memory that the waiting states take, in bytes. */
-  get waitingBytes(): number {
-    return this.#layer.byteLength + this.#next.byteLength;
-  }
-
   /** Goes on to the next layer. To be called when the current one is over. */
   nextLayer(): void {
     [this.#layer, this.#next] = [this.#next, this.#layer];
@@ -162,9 +157,9 @@ export class StateLayers<W extends Paths> {
   }
 
   #judgeSteps(state: number, judge: (to: Int32Array) => string | undefined): void {
-    const { count, width, rows, actions } = this.#successors;
+    const { count, actions } = this.#successors;
     for (let i = 0; i < count && this.violation === undefined; i++) {
-      const what = judge(rows.slice(i * width, (i + 1) * width));
+      const what = judge(this.#successors.row(i));
       if (what !== undefined) this.violation = { what, state, action: actions[i]! };
     }
   }

@@ -1,9 +1,19 @@
 /**
- * Takes given actions in a world, one after the other, in a new model: this is how a trace is replayed. Does not search
- * and checks no properties.
+ * A search keeps only the actions or only the states of a path. This file takes the path again to get both, which is
+ * what a trace is made from. Does not search and checks no properties.
  */
 import { Successors, type Model } from "../tables/model.ts";
 import type { StepTaken } from "../world/trace.ts";
+import { assert } from "../../base/assert.ts";
+
+/** A violation, with the path that leads to it. */
+export interface Found {
+  readonly property: string;
+  readonly what: string;
+  readonly steps: readonly StepTaken[];
+  readonly circleFrom?: number | undefined;
+  readonly criticalAt?: number | undefined;
+}
 
 /**
  * Takes these actions and returns the steps. These are fewer than the actions if one does not exist, because the world
@@ -19,7 +29,33 @@ export function walkActions(model: Model, actions: readonly number[]): StepTaken
     successors.begin(state, 0, 0);
     model.expand(state, successors);
     if (action >= successors.count) break;
-    state = successors.rows.slice(action * model.width, (action + 1) * model.width);
+    state = successors.row(action);
+    steps.push({ state, action });
+  }
+  return steps;
+}
+
+/**
+ * A path of `length` states with the actions between them. `isNext` says whether a state is the one at index `at` of
+ * the path.
+ */
+export function walkThrough(
+  model: Model,
+  length: number,
+  isNext: (at: number, state: Int32Array) => boolean,
+): StepTaken[] {
+  const initial = model.initial();
+  const first = initial.findIndex((state) => isNext(0, state));
+  let state = initial[first]!;
+  const steps: StepTaken[] = [{ state, action: first }];
+  const successors = new Successors(model.width);
+  for (let at = 1; at < length; at++) {
+    successors.begin(state, 0, 0);
+    model.expand(state, successors);
+    const rows = Array.from({ length: successors.count }, (_, row) => successors.row(row));
+    const action = rows.findIndex((row) => isNext(at, row));
+    assert(action >= 0, "each state of a path leads to the next");
+    state = rows[action]!;
     steps.push({ state, action });
   }
   return steps;

@@ -32,10 +32,6 @@ export class Frontier {
     this.#most = headLength + mostPacked(width);
   }
 
-  get byteLength(): number {
-    return (this.#pieces.length + this.#spare.length) * this.#pieceLength * Int32Array.BYTES_PER_ELEMENT;
-  }
-
   get #pieceLength(): number {
     return Math.max(pieceLength, this.#most);
   }

@@ -140,6 +140,11 @@ export class Successors {
     this.actions[index] = this.#actions++;
   }
 
+  /** A copy of the successor with this index. */
+  row(index: number): Int32Array {
+    return this.rows.slice(index * this.width, (index + 1) * this.width);
+  }
+
   /** The newest successor's value at a place. */
   at(place: number): number {
     return this.rows[this.#row + place]!;

@@ -31,10 +31,6 @@ export class StateGraph {
     this.#sources[this.#count++] = source;
   }
 
-  get transitions(): number {
-    return this.#count;
-  }
-
   /** False for states from which the search did not go on: what comes after them is not known. */
   isExpanded(state: number): boolean {
     return this.#expanded[state] === true;

@@ -1,8 +1,10 @@
 /**
- * A violation with everything that tables, diagrams and exports need to show it, and which step sent and which consumed
- * each of its messages. Only data: trace-table.ts, trace-html.ts and others show it.
+ * A violation as plain data, from which tables and diagrams are made, and the JSON file in which it is kept for a
+ * replay. Everything that is read from such a file is checked, because the file may come from anybody. No I/O.
  */
-import type { SentMessage, TraceStep } from "../world/trace.ts";
+import type { TraceStep } from "../world/trace.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { LossKind } from "../world/app-model.ts";
 
 export interface Counterexample {
   readonly nodes: readonly string[];
@@ -41,9 +43,7 @@ export function messagePaths(steps: readonly TraceStep[]): MessagePath[] {
     else known.push(at);
   });
   return steps.flatMap(({ node, sent }, sentAt) =>
-    sent.map((message) => {
-      const { to, what } = message;
-      const from = senderOf(message, node);
+    sent.map(({ from = node, to, what }) => {
       const consumedAt = consumers.get(channel(sentAt, from, to))?.shift();
       const isLost =
         consumedAt === undefined &&
@@ -57,6 +57,111 @@ function channel(step: number, from: string, to: string): string {
   return `${step} ${from} ${to}`;
 }
 
-function senderOf({ from }: SentMessage, node: string): string {
-  return from ?? node;
+export const traceFormat = 1;
+
+export interface TraceFile extends Counterexample {
+  readonly kind: "maceken trace";
+  readonly format: typeof traceFormat;
+  /** The version of MaceKen that wrote the file. */
+  readonly maceken: string;
+  /** The path of the world's file, relative to the folder of the trace, with `/` between folders. */
+  readonly world: string;
+  /** As in CheckOptions. */
+  readonly persistence?: "none";
+  readonly faults?: readonly LossKind[];
+  readonly crashes?: number;
+  /** Data directories by node, relative to the folder of the trace. */
+  readonly from?: Readonly<Record<string, string>>;
 }
+
+/** The text of the file. Each step has a line, so that two traces can be compared line by line. */
+export function writeTrace({ steps, ...rest }: TraceFile): string {
+  const head = JSON.stringify(rest, null, 2).replace(/\n\}$/, "");
+  return `${head},\n  "steps": [\n${steps.map((step) => `    ${JSON.stringify(step)}`).join(",\n")}\n  ]\n}\n`;
+}
+
+/** Reads and checks the text of a file. `name`: the file's name in error messages. Errors: MK_TRACE_INVALID. */
+export function readTrace(text: string, name: string): TraceFile {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    throw new MaceKenError("MK_TRACE_INVALID", `${name} is not JSON: ${(error as Error).message}`);
+  }
+  const wrong = (what: string): MaceKenError => new MaceKenError("MK_TRACE_INVALID", `${name} is not a trace: ${what}`);
+  if (!isRecord(value) || value["kind"] !== "maceken trace") throw wrong('it does not say `"kind": "maceken trace"`');
+  if (value["format"] !== traceFormat)
+    throw new MaceKenError(
+      "MK_TRACE_INVALID",
+      `${name} has format ${JSON.stringify(value["format"])}, but this version reads format ${traceFormat}`,
+    );
+  for (const [field, isRight] of Object.entries(fields))
+    if (!isRight(value[field])) throw wrong(`\`${field}\` is missing or has a wrong value`);
+  const trace = value as unknown as TraceFile;
+  const count = trace.steps.length;
+  if (count === 0) throw wrong("it has no steps");
+  for (const mark of ["circleFrom", "criticalAt"] as const)
+    if ((trace[mark] ?? 0) >= count) throw wrong(`\`${mark}\` is not the number of a step`);
+  trace.steps.forEach((step, at) => {
+    const bad = Object.entries(stepFields).find(([field, isRight]) => !isRight(step[field as keyof TraceStep]))?.[0];
+    if (bad !== undefined) throw wrong(`\`${bad}\` of step ${at} is missing or has a wrong value`);
+    if ((step.sentBy ?? -1) >= at) throw wrong(`step ${at} consumes a message that was not sent before`);
+    for (const node of [step.node, step.from, ...step.sent.map(({ to }) => to)])
+      if (node !== undefined && node !== "" && !trace.nodes.includes(node))
+        throw wrong(`step ${at} names ${JSON.stringify(node)}, which is not a node`);
+  });
+  return trace;
+}
+
+type Test = (value: unknown) => boolean;
+
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+const isText: Test = (value) => typeof value === "string";
+const isCount: Test = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
+const list =
+  (of: Test): Test =>
+  (value) =>
+    Array.isArray(value) && value.every(of);
+const maybe =
+  (of: Test): Test =>
+  (value) =>
+    value === undefined || of(value);
+const record =
+  (of: Readonly<Record<string, Test>>): Test =>
+  (value) =>
+    isRecord(value) && Object.entries(of).every(([field, isRight]) => isRight(value[field]));
+
+const fields: Readonly<Record<string, Test>> = {
+  maceken: isText,
+  world: isText,
+  property: isText,
+  what: isText,
+  nodes: list(isText),
+  clients: list(isText),
+  circleFrom: maybe(isCount),
+  criticalAt: maybe(isCount),
+  persistence: maybe((value) => value === "none"),
+  faults: maybe(list((value) => value === "lost disk" || value === "restored backup")),
+  crashes: maybe(isCount),
+  closely: maybe((value) => value === true),
+  from: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
+  steps: list(isRecord),
+};
+
+const stepFields: Readonly<Record<keyof TraceStep, Test>> = {
+  node: isText,
+  what: isText,
+  action: isCount,
+  of: isCount,
+  from: maybe(isText),
+  sentBy: maybe(isCount),
+  client: maybe(isText),
+  isCrash: maybe((value) => value === true),
+  threw: maybe(isText),
+  drawn: maybe(isText),
+  sent: list(record({ from: maybe(isText), to: isText, what: isText })),
+  answered: list(record({ client: isText, what: isText })),
+  changes: list(isText),
+  digest: isText,
+};

@@ -1,43 +1,109 @@
 /**
- * Repeats a recorded trace and checks that every step is the same as then. If one differs, the app or the world has
- * changed, or something that the world does not control decides what happens. Prints nothing.
+ * Takes given steps in a world, without a search: those that somebody chooses, those of a violation, or those of a
+ * trace file. A step of a file must do the same as when it was recorded. If it does not, the app or the world has
+ * changed, or a handler depends on something that the world does not control. Prints nothing.
  */
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
-import { installTraps } from "../../sim/time/turn-traps.ts";
-import { AppModel } from "../world/app-model.ts";
-import type { StoredNode } from "../node/stored-node.ts";
-import { traceOf, type StepTaken, type TraceStep } from "../world/trace.ts";
-import type { TraceFile } from "./trace-file.ts";
+import { AppModel, type ModelOptions } from "../world/app-model.ts";
+import { traceOf, type StepTaken, type TraceStep, type PropertyViolation } from "../world/trace.ts";
+import type { TraceFile } from "./counterexample.ts";
 import { walkActions } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { withTraps } from "../../sim/time/turn-traps.ts";
 
-export interface Replayed {
-  readonly model: AppModel;
-  /** The states after each step of the trace. */
-  readonly taken: readonly StepTaken[];
+export interface Explored {
+  readonly steps: readonly TraceStep[];
+  /** The property that the last step violates, and how. */
+  readonly property: string;
+  readonly what: string;
 }
 
-/** Errors: MK_NONDETERMINISTIC, MK_WORLD_INVALID, MK_START_FAILED. */
-export function replayTrace(
-  definition: WorldDefinition,
-  trace: TraceFile,
-  from?: ReadonlyMap<string, StoredNode>,
-): Replayed {
-  const remove = installTraps();
-  try {
-    return replayTrapped(definition, trace, from);
-  } finally {
-    remove();
+/** Walks through a world by hand: says what can happen after a step, and takes one of these turns. */
+export class Explorer {
+  readonly #model: AppModel;
+  #taken: readonly StepTaken[];
+
+  constructor(model: AppModel, taken: readonly StepTaken[]) {
+    this.#model = model;
+    this.#taken = taken;
+  }
+
+  /** Begins after these actions. By default, that is where every node is born. */
+  static after(definition: WorldDefinition, options: ModelOptions, actions: readonly number[] = [0]): Explorer {
+    return withTraps(() => {
+      const model = new AppModel(definition, options);
+      return new Explorer(model, walkActions(model, actions));
+    });
+  }
+
+  /** Only to be read. */
+  stateOf(step: number, node: string): NodeState {
+    const { number, states } = this.#model.nodes.find(({ name }) => name === node)!;
+    return states.view(this.#taken[step]!.state[number]!).state;
+  }
+
+  get steps(): readonly TraceStep[] {
+    return traceOf(this.#model, this.#taken);
+  }
+
+  /** The turns that can come next after a step. */
+  next(step: number): string[] {
+    return withTraps(() => {
+      const { state } = this.#taken[step]!;
+      if (this.#model.failureIn(state) !== undefined) return [];
+      return Array.from(
+        this.#model.actions(state),
+        ({ node, words, effect }) => `${node}  ${words}${effect.drawn === "" ? "" : `, ${effect.drawn}`}`,
+      );
+    });
+  }
+
+  /** Takes the turn with this place in `next`, and forgets the steps that came after. */
+  take(step: number, place: number): Explored {
+    return withTraps(() => {
+      const kept = this.#taken.slice(0, step + 1);
+      this.#taken = walkActions(this.#model, [...kept.map(({ action }) => action), place]);
+      const rules = new WorldRules(this.#model);
+      const { state } = this.#taken.at(-1)!;
+      const what = rules.stepsFrom?.(kept.at(-1)!.state)(state) ?? rules.violation(state) ?? "";
+      return { steps: this.steps, property: rules.broken, what };
+    });
   }
 }
 
-function replayTrapped(
+/**
+ * Returns the violation with the trace that a replay will produce. A search treats states that differ only in the order
+ * of a Map's keys as one, and shows the one that it met first. Taking the steps of the trace again shows the states
+ * that they really lead to.
+ */
+export function walkedAgain(
   definition: WorldDefinition,
-  trace: TraceFile,
-  from?: ReadonlyMap<string, StoredNode>,
-): Replayed {
+  options: ModelOptions,
+  violation: PropertyViolation,
+): PropertyViolation {
+  const found = violation.trace;
+  const actions = found.map(({ action }) => action);
+  const trace = withTraps(() => Explorer.after(definition, { ...options, closely: violation.closely }, actions).steps);
+  const isSame =
+    trace.length === found.length &&
+    trace.every(
+      ({ node, what, of }, at) => node === found[at]!.node && what === found[at]!.what && of === found[at]!.of,
+    );
+  return isSame ? { ...violation, trace } : violation;
+}
+
+/**
+ * Takes the steps of a trace file again, and returns an explorer that has taken them. Errors: MK_NONDETERMINISTIC when
+ * a step differs, MK_WORLD_INVALID, MK_START_FAILED.
+ */
+export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?: ModelOptions["from"]): Explorer {
+  return withTraps(() => replayTrapped(definition, trace, from));
+}
+
+function replayTrapped(definition: WorldDefinition, trace: TraceFile, from: ModelOptions["from"]): Explorer {
   const { persistence, faults, crashes, closely, steps, circleFrom, property } = trace;
   const names = [...definition.nodes.keys()];
   if (!isDeepStrictEqual(names, trace.nodes))
@@ -64,7 +130,7 @@ function replayTrapped(
     if (what === undefined || rules.broken !== property)
       throw different(`${JSON.stringify(property)} is no longer violated after step ${steps.length - 1}`);
   }
-  return { model, taken };
+  return new Explorer(model, taken);
 }
 
 /**

@@ -4,8 +4,7 @@
  */
 import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { WorldNames, type MessageView, type WorldView } from "../../sim/world/world-definition.ts";
-import { readPayload } from "../../turn/state/payload.ts";
+import { WorldNames, type MessageView, type WorldView, messageView } from "../../sim/world/world-definition.ts";
 import type { AppModel } from "./app-model.ts";
 import { findService } from "../../turn/state/service-table.ts";
 
@@ -34,7 +33,7 @@ export class AppView implements WorldView {
   get places(): { readonly nodes: readonly number[]; readonly clients: readonly number[] } {
     return {
       nodes: this.nodes.map((_, node) => node),
-      clients: this.#model.clientNames.map((_, client) => this.#model.placeOfClient(client)),
+      clients: this.#model.clients.names.map((_, client) => this.#model.layout.client(client)),
     };
   }
 
@@ -70,7 +69,7 @@ export class AppView implements WorldView {
     const found: MessageView[] = [];
     for (let from = 0; from < nodes; from++) {
       for (let to = 0; to < nodes; to++) {
-        const queue = this.#state[model.placeOfQueue(from, to)]!;
+        const queue = this.#state[model.layout.queue(from, to)]!;
         if (queue !== 0)
           for (const message of model.messages.inQueue(queue)) found.push(this.#message(from, to, message));
       }
@@ -80,29 +79,22 @@ export class AppView implements WorldView {
 
   #message(from: number, to: number, message: number): MessageView {
     const known = (this.#messages[from * this.nodes.length + to] ??= []);
-    return (known[message] ??= viewOf(this.nodes[from]!, this.nodes[to]!, this.#model.messages.payloadOf(message)));
+    return (known[message] ??= frozen(
+      messageView(this.nodes[from]!, this.nodes[to]!, this.#model.messages.payloadOf(message)),
+    ));
   }
 
   answers(client: string): readonly Outcome<unknown>[] {
     if (this.looked < looked.answers) this.looked = looked.answers;
     this.#names.demandClient(client);
-    const number = this.#model.clientNames.indexOf(client);
-    return this.#model.clients.answersOf(this.#state[this.#model.placeOfClient(number)]!);
+    const number = this.#model.clients.names.indexOf(client);
+    return this.#model.clients.states.answersOf(this.#state[this.#model.layout.client(number)]!);
   }
 
   get isQuiet(): boolean {
     this.looked = looked.all;
     return this.#model.isQuiet(this.#state);
   }
-}
-
-function viewOf(from: string, to: string, payload: Uint8Array): MessageView {
-  const read = readPayload(payload);
-  if (read.kind === "request")
-    return frozen({ from, to, kind: "request", service: read.service, method: read.method, args: read.args });
-  return frozen(
-    read.kind === "outcome" ? { from, to, kind: "outcome", outcome: read.outcome } : { from, to, kind: "failure" },
-  );
 }
 
 /** Freezes plain objects and arrays, and those that they contain. */

@@ -45,7 +45,8 @@ export class Symmetry {
           `client ${client} calls ${called.node}, so ${called.node} is not interchangeable with the other nodes in \`symmetric\``,
         );
     }
-    const groups = symmetric.map((group) => group.map((name) => model.nodes.findIndex((node) => node.name === name)));
+    const names = model.nodes.map(({ name }) => name);
+    const groups = symmetric.map((group) => group.map((name) => names.indexOf(name)));
     const identity = model.nodes.map(({ number }) => number);
     let all: number[][] = [identity];
     for (const group of groups) {
@@ -58,13 +59,7 @@ export class Symmetry {
       throw invalidWorld(
         `the nodes in \`symmetric\` can be swapped in ${all.length} ways; at most ${mostPermutations} are supported`,
       );
-    this.#permutations = all.map((to) => ({
-      to,
-      rename: renaming(
-        model.nodes.map(({ name }) => name),
-        to,
-      ),
-    }));
+    this.#permutations = all.map((to) => ({ to, rename: renaming(names, to) }));
     this.#nodeStates = model.nodes.map(() => new PairTable());
     this.#demandAlike(model.initial()[0]!);
   }
@@ -105,61 +100,58 @@ export class Symmetry {
       yield [to[number]!, this.#nodeState(number, rows[from + number]!, permutation)];
     for (let sender = 0; sender < length; sender++) {
       for (let receiver = 0; receiver < length; receiver++) {
-        const queue = rows[from + model.placeOfQueue(sender, receiver)]!;
-        if (queue !== 0) yield [model.placeOfQueue(to[sender]!, to[receiver]!), this.#queue(queue, permutation)];
+        const queue = rows[from + model.layout.queue(sender, receiver)]!;
+        if (queue !== 0) yield [model.layout.queue(to[sender]!, to[receiver]!), this.#queue(queue, permutation)];
       }
     }
-    for (let client = 0; client < model.clientNames.length; client++)
-      yield [model.placeOfClient(client), this.#client(rows[from + model.placeOfClient(client)]!, permutation)];
-    for (let place = model.placeOfClient(model.clientNames.length); place < model.width; place++)
-      yield [place, rows[from + place]!];
+    for (let client = 0; client < model.clients.names.length; client++)
+      yield [model.layout.client(client), this.#client(rows[from + model.layout.client(client)]!, permutation)];
+    for (let place = model.layout.linear(0); place < model.width; place++) yield [place, rows[from + place]!];
   }
 
   #nodeState(node: number, state: number, permutation: number): number {
-    const table = this.#nodeStates[node]!;
-    return remembered(table, permutation, state, () =>
-      this.#class(
-        `n ${canonicalForm(this.#model.nodes[node]!.states.view(state).state, { rename: this.#permutations[permutation]!.rename }).text}`,
-      ),
-    );
+    const { states } = this.#model.nodes[node]!;
+    return this.#classOf(this.#nodeStates[node]!, permutation, state, (form) => `n ${form(states.view(state).state)}`);
   }
 
   #queue(queue: number, permutation: number): number {
-    return remembered(this.#queues, permutation, queue, () =>
-      this.#class(
-        `q ${Array.from(this.#model.messages.inQueue(queue), (message) => this.#message(message, permutation)).join(" ")}`,
-      ),
-    );
+    return this.#classOf(this.#queues, permutation, queue, () => {
+      const messages = this.#model.messages.inQueue(queue);
+      return `q ${Array.from(messages, (message) => this.#message(message, permutation)).join(" ")}`;
+    });
   }
 
   #message(message: number, permutation: number): number {
-    return remembered(this.#messages, permutation, message, () =>
-      this.#class(
-        `m ${canonicalForm(readPayload(this.#model.messages.payloadOf(message)), { rename: this.#permutations[permutation]!.rename }).text}`,
-      ),
-    );
+    const payload = this.#model.messages.payloadOf(message);
+    return this.#classOf(this.#messages, permutation, message, (form) => `m ${form(readPayload(payload))}`);
   }
 
   #client(state: number, permutation: number): number {
-    const { clients } = this.#model;
-    return remembered(this.#clients, permutation, state, () =>
-      this.#class(
-        `c ${clients.madeBy(state)} ${canonicalForm([...clients.answersOf(state)], { rename: this.#permutations[permutation]!.rename }).text}`,
-      ),
+    const { states } = this.#model.clients;
+    return this.#classOf(
+      this.#clients,
+      permutation,
+      state,
+      (form) => `c ${states.madeBy(state)} ${form([...states.answersOf(state)])}`,
     );
   }
 
-  #class(text: string): number {
-    let number = this.#classes.get(text);
-    if (number === undefined) this.#classes.set(text, (number = this.#classes.size + 1));
-    return number;
+  /** `describe` is called only the first time. It gets a function that writes an object with exchanged names. */
+  #classOf(
+    table: PairTable,
+    permutation: number,
+    number: number,
+    describe: (form: (root: object) => string) => string,
+  ): number {
+    const known = table.get(permutation, number);
+    if (known >= 0) return known;
+    const { rename } = this.#permutations[permutation]!;
+    const text = describe((root) => canonicalForm(root, { rename }).text);
+    const found = this.#classes.get(text) ?? this.#classes.size + 1;
+    this.#classes.set(text, found);
+    table.set(permutation, number, found);
+    return found;
   }
-}
-
-function remembered(table: PairTable, first: number, second: number, make: () => number): number {
-  let value = table.get(first, second);
-  if (value < 0) table.set(first, second, (value = make()));
-  return value;
 }
 
 /**

@@ -112,7 +112,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
   const underWay = model.nodes.flatMap((from) =>
     model.nodes.flatMap((to) =>
       Array.from(
-        model.messages.inQueue(born.state[model.placeOfQueue(from.number, to.number)]!),
+        model.messages.inQueue(born.state[model.layout.queue(from.number, to.number)]!),
         (message): SentMessage => ({
           from: from.name,
           to: to.name,
@@ -160,9 +160,9 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
     }
     const answered = [];
     for (let i = 0; i < effect.answered.length; i += 2) {
-      const outcome = model.clients.outcome(effect.answered[i + 1]!);
+      const outcome = model.clients.states.outcome(effect.answered[i + 1]!);
       payloads.push(outcomePayload(0, outcome, "an answer"));
-      answered.push({ client: model.clientNames[effect.answered[i]! - 1]!, what: outcomeInWords(outcome) });
+      answered.push({ client: model.clients.names[effect.answered[i]! - 1]!, what: outcomeInWords(outcome) });
     }
     const sentBy = from === undefined ? undefined : senders.get(`${from} ${node}`)!.shift()!;
     trace.push({

@@ -1,6 +1,7 @@
 /**
- * The rules of a world for single states, as a search needs them: its `always` properties, the rule that no handler
- * throws, and its constraint. Remembers which property the last violation broke.
+ * Checks a world's properties in the states and steps that a search finds, and that no handler throws and nobody waits
+ * for ever. Liveness properties need whole paths, so they are only notified here. Remembers which property was broken
+ * first.
  */
 import type { AppModel } from "./app-model.ts";
 import { AppView } from "./app-view.ts";
@@ -14,6 +15,7 @@ import {
   type Predicate,
   type StateProperty,
   type StepProperty,
+  noHandlerThrows,
 } from "../../sim/world/world-definition.ts";
 
 /** Is notified of each state, in order, to check liveness properties. */
@@ -70,7 +72,7 @@ export class WorldRules implements SearchRules {
     const failure = this.#model.failureIn(state);
     if (failure !== undefined) {
       this.#paths?.skip();
-      return this.#broke("no handler throws", failure);
+      return this.#broke(noHandlerThrows, failure);
     }
     const memory = this.#memory;
     memory.turnTo(state);
@@ -81,11 +83,10 @@ export class WorldRules implements SearchRules {
       this.#model.notes.note("reached", property.name);
       this.#unreached = this.#unreached.filter((each) => each !== property);
     }
-    const { linear } = this.#model;
+    const { linear } = this.#model.clients;
     for (let property = 0; property < linear.length; property++) {
-      const unexplained = linear[property]!.violation(state[this.#model.placeOfLinear(property)]!);
-      if (unexplained === undefined) continue;
-      return this.#broke(linear[property]!.name, unexplained);
+      const unexplained = linear[property]!.violation(state[this.#model.layout.linear(property)]!);
+      if (unexplained !== undefined) return this.#broke(linear[property]!.name, unexplained);
     }
     const what = this.#model.waitsForEver(state);
     if (what === undefined) return undefined;

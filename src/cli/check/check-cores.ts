@@ -3,7 +3,7 @@
  */
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
-import type { Cores } from "../../check/cores/cores.ts";
+import type { Cores } from "../../check/cores/core-helper.ts";
 
 /** There is a limit because each thread keeps its own tables of turns. */
 export const mostCores = 64;

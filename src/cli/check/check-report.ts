@@ -3,7 +3,7 @@ import { styleText } from "node:util";
 import type { CheckOptions, CheckResult } from "../../check/check.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
-import { everythingEnds, type WorldDefinition } from "../../sim/world/world-definition.ts";
+import { everythingEnds, type WorldDefinition, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import { sharePercent, whole } from "./check-progress.ts";
 
 export interface ReportFacts {
@@ -123,7 +123,7 @@ function propertyList({ definition: { properties, mayWaitForever } }: ReportFact
     leadsTo: "leads to",
     eventuallyAlways: "eventually always",
   } as const;
-  const always = ["no handler throws", ...(mayWaitForever ? [] : [everythingEnds])];
+  const always = [noHandlerThrows, ...(mayWaitForever ? [] : [everythingEnds])];
   return [
     ...properties.map(({ kind, name }) => `  ${kinds[kind]}: ${name}\n`),
     ...always.map((name) => `  always: ${name}\n`),

@@ -6,7 +6,6 @@ import { randomInt } from "node:crypto";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
-import type { StoredNode } from "../../check/node/stored-node.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { chanceHidden, reportOf } from "./check-report.ts";
 import { coresFor, mostCores } from "./check-cores.ts";
@@ -99,15 +98,15 @@ async function run(input: CommandInput): Promise<number> {
   const { explore } = await import("../../check/explore.ts");
   const definition = await loadWorld(file);
   const directories = new Map<string, string>();
-  const from = new Map<string, StoredNode>();
+  const from = new Map<string, ReturnType<typeof readDirectory>>();
   for (const directory of input.lists["from"]!) {
-    const { kernel, nowMs } = await whileRunning(directory, () => readDirectory(directory));
-    const { name } = kernel.options;
+    const stored = await whileRunning(directory, () => readDirectory(directory));
+    const { name } = stored.kernel.options;
     if (from.has(name)) throw usage(command, `--from: two of the directories belong to node ${name}`);
-    from.set(name, { kernel, nowMs });
+    from.set(name, stored);
     directories.set(name, directory);
   }
-  const exploring: CheckOptions = { ...options, ...(from.size === 0 ? {} : { from }) };
+  const exploring: CheckOptions = { ...options, from };
   if (input.flags["explore"] === true) return exploreByHand(definition, exploring);
   const progress = progressLine(process.stderr);
   const found = await explore(
@@ -120,10 +119,11 @@ async function run(input: CommandInput): Promise<number> {
     coresFor(file, cores),
   );
   progress.clear();
-  const result =
-    found.violation === undefined || found.violation.trace.length === 0
-      ? found
-      : { ...found, violation: await walkedAgain(definition, exploring, found.violation) };
+  let result = found;
+  if (found.violation !== undefined && found.violation.trace.length > 0) {
+    const { walkedAgain } = await import("../../check/trace/replay.ts");
+    result = { ...found, violation: walkedAgain(definition, exploring, found.violation) };
+  }
 
   if (json)
     await printJson({
@@ -162,10 +162,10 @@ async function run(input: CommandInput): Promise<number> {
 async function exploreByHand(definition: WorldDefinition, options: CheckOptions): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) throw usage(command, "--explore needs a terminal");
   const [{ Explorer }, { stepThrough }] = await Promise.all([
-    import("../../check/trace/explorer.ts"),
+    import("../../check/trace/replay.ts"),
     import("./step-through.ts"),
   ]);
-  const explorer = Explorer.from(definition, options);
+  const explorer = Explorer.after(definition, options);
   await stepThrough({ nodes: [...definition.nodes.keys()], steps: explorer.steps, property: "", what: "" }, explorer);
   return exitCode.ok;
 }
@@ -228,41 +228,6 @@ function interrupted(): AbortSignal {
       controller.abort();
     });
   return controller.signal;
-}
-
-/**
- * Returns the violation with the trace that a replay will produce. A search treats states that differ only in the order
- * of a Map's keys as one, and shows the one that it met first. Taking the steps of the trace again shows the states
- * that they really lead to.
- */
-async function walkedAgain(
-  definition: WorldDefinition,
-  options: CheckOptions,
-  violation: PropertyViolation,
-): Promise<PropertyViolation> {
-  const [{ traceOf }, { AppModel }, { walkActions }, { installTraps }] = await Promise.all([
-    import("../../check/world/trace.ts"),
-    import("../../check/world/app-model.ts"),
-    import("../../check/search/trace-walk.ts"),
-    import("../../sim/time/turn-traps.ts"),
-  ]);
-  const remove = installTraps();
-  const model = new AppModel(definition, { ...options, closely: violation.closely === true });
-  const trace = traceOf(
-    model,
-    walkActions(
-      model,
-      violation.trace.map(({ action }) => action),
-    ),
-  );
-  remove();
-  const isSame =
-    trace.length === violation.trace.length &&
-    trace.every(
-      ({ node, what, of }, at) =>
-        node === violation.trace[at]!.node && what === violation.trace[at]!.what && of === violation.trace[at]!.of,
-    );
-  return isSame ? { ...violation, trace } : violation;
 }
 
 function counterexampleOf(definition: WorldDefinition, { trace, ...violation }: PropertyViolation): Counterexample {

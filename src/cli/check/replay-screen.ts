@@ -3,7 +3,7 @@
  * writes nothing.
  */
 import type { Counterexample } from "../../check/trace/counterexample.ts";
-import type { Explorer } from "../../check/trace/explorer.ts";
+import type { Explorer } from "../../check/trace/replay.ts";
 import { stepOutcome, whatOf } from "../../check/trace/trace-table.ts";
 
 /** A key press, as Node's readline reports it. */

@@ -4,8 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import type { StoredNode } from "../../check/node/stored-node.ts";
-import { readTrace } from "../../check/trace/trace-file.ts";
+import { readTrace } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -36,19 +35,15 @@ async function run(input: CommandInput): Promise<number> {
   const trace = readTrace(readFileSync(demandFile(file), "utf8"), file);
   demandWritable(input.values);
   const folder = dirname(resolve(file));
-  const [{ replayTrace }, { Explorer }] = await Promise.all([
-    import("../../check/trace/replay.ts"),
-    import("../../check/trace/explorer.ts"),
-  ]);
+  const { replayTrace } = await import("../../check/trace/replay.ts");
   const definition = await loadWorld(join(folder, trace.world));
-  const from = new Map<string, StoredNode>(
+  const from = new Map(
     Object.entries(trace.from ?? {}).map(([node, directory]) => [node, readDirectory(join(folder, directory))]),
   );
-  const replayed = replayTrace(definition, trace, from.size === 0 ? undefined : from);
+  const explorer = replayTrace(definition, trace, from);
   const written = await writeExports(trace, input.values, basename(trace.world));
   if (input.flags["json"] === true) await printJson(trace);
-  else if (process.stdin.isTTY && process.stdout.isTTY && written.length === 0)
-    await stepThrough(trace, new Explorer(replayed.model, replayed.taken));
+  else if (process.stdin.isTTY && process.stdout.isTTY && written.length === 0) await stepThrough(trace, explorer);
   else
     await print(
       `${trace.property}: ${trace.what}\n\n${traceTable(trace)}\nevery step did what was recorded\n${written.map((line) => `${line}\n`).join("")}`,

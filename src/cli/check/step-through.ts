@@ -1,6 +1,6 @@
 /** Shows the steps of a trace on the whole terminal until the user quits (replay-screen.ts). */
 import { emitKeypressEvents } from "node:readline";
-import type { Explorer } from "../../check/trace/explorer.ts";
+import type { Explorer } from "../../check/trace/replay.ts";
 import { printService } from "../../observe/words/print-view.ts";
 import { viewOf } from "../../observe/words/view.ts";
 import { ReplayScreen, type Key, type ShownSteps } from "./replay-screen.ts";

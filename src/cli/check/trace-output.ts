@@ -2,8 +2,7 @@
 import { existsSync, statSync, writeFileSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import type { Counterexample } from "../../check/trace/counterexample.ts";
-import { traceFormat, writeTrace, type TraceFile } from "../../check/trace/trace-file.ts";
+import { type Counterexample, traceFormat, writeTrace, type TraceFile } from "../../check/trace/counterexample.ts";
 import type { OptionSpec } from "../command/command.ts";
 import { version } from "../command/package-files.ts";
 

@@ -13,9 +13,10 @@ import type { Timeline } from "../time/timeline.ts";
 import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { outcomeInWords, valuesInWords } from "../world/value-words.ts";
+import { outcomeInWords, valuesInWords, receivedInWords } from "../world/value-words.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
+import { noHandlerThrows } from "../world/world-definition.ts";
 
 export interface InvariantPorts {
   readonly timeline: Timeline;
@@ -24,12 +25,12 @@ export interface InvariantPorts {
   violated(property: string, what: string): void;
   /** The world is in a state on which its properties must be checked. */
   settled(): void;
-  /** A process of the node has begun to live. */
-  lives(): void;
+  /** A process of the node has run its first turn. */
+  started(): void;
   /** Filled with the handlers that run, if somebody wants to know. */
   readonly ran: Set<string> | undefined;
   /** False after a node has lost data or gone back to an old backup: then message numbers begin again. */
-  channelsHold(): boolean;
+  areChannelsIntact(): boolean;
 }
 
 /** Another node, and the messages between it and this one. */
@@ -80,9 +81,9 @@ export class InvariantWatch implements TapListener {
     history.cut(name, lastTurn);
   }
 
-  lives(kernel: Kernel): void {
+  started(kernel: Kernel): void {
     this.#machine.kernel = kernel;
-    this.#ports.lives();
+    this.#ports.started();
     // The acknowledgements that a recovered node believes in are not sent again, so they are checked here.
     for (const { peer, acknowledged } of kernel.channels.all())
       if (acknowledged > 0) this.acknowledged(peer, acknowledged);
@@ -93,7 +94,7 @@ export class InvariantWatch implements TapListener {
     this.#ports.ran?.add(handlerOf(input, this.#machine.kernel!.state));
     if (this.#ports.timeline.trace !== undefined)
       this.#words = inputInWords(input, consumed, this.#machine.kernel!.state);
-    const { violated, channelsHold } = this.#ports;
+    const { violated, areChannelsIntact } = this.#ports;
     if (consumed.kind === "timer") {
       const dueAt = this.#machine.kernel?.state.timers.get(consumed.id)?.dueAt;
       if (dueAt !== undefined && dueAt > clock.now)
@@ -102,7 +103,7 @@ export class InvariantWatch implements TapListener {
           `${name}: timer ${consumed.id} fires ${dueAt - clock.now} ms before it is due`,
         );
     }
-    if (consumed.kind !== "message" || !channelsHold()) return;
+    if (consumed.kind !== "message" || !areChannelsIntact()) return;
     const { received, machine: sender } = this.#peer(consumed.from)!;
     const number = received.consumed.length + 1;
     const sent = received.sent[number - 1];
@@ -156,7 +157,7 @@ export class InvariantWatch implements TapListener {
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
       return this.#ports.violated(error.code, `${this.#machine.name}: ${handler}: ${error.message}`);
     this.#ports.violated(
-      "no handler throws",
+      noHandlerThrows,
       `${this.#machine.name}: ${handler} threw ${stackOf(error) ?? messageOf(error)}`,
     );
   }
@@ -164,7 +165,7 @@ export class InvariantWatch implements TapListener {
   /** This node believes that a peer has durably consumed the messages up to this one, and will not send them again. */
   acknowledged(name: string, number: number): void {
     const peer = this.#peer(name);
-    if (peer === undefined || number <= peer.durablyConsumed || !this.#ports.channelsHold()) return;
+    if (peer === undefined || number <= peer.durablyConsumed || !this.#ports.areChannelsIntact()) return;
     const { sent, machine } = peer;
     let known = peer.durablyConsumed;
     while (known < sent.consumed.length && sent.consumed[known]! <= machine.durable) known++;
@@ -186,13 +187,8 @@ export class InvariantWatch implements TapListener {
 function inputInWords(input: TurnInput, consumed: Consumed, state: NodeState): string {
   const handler = handlerOf(input, state);
   switch (consumed.kind) {
-    case "message": {
-      const payload = readPayload(consumed.payload);
-      if (payload.kind === "request") return `${handler}(${valuesInWords(payload.args)}) from ${consumed.from}`;
-      return payload.kind === "outcome"
-        ? `${handler} gets ${outcomeInWords(payload.outcome)} from ${consumed.from}`
-        : `${consumed.from}: ${payload.what} failed`;
-    }
+    case "message":
+      return receivedInWords(handler, consumed.payload, consumed.from);
     case "call":
       return `${handler}(${input.kind === "request" ? valuesInWords(input.request.args) : ""}), call ${consumed.number} of ${consumed.client}`;
     case "timer":

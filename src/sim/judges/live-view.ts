@@ -4,10 +4,15 @@
  */
 import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { readPayload } from "../../turn/state/payload.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
-import { WorldNames, type MessageView, type WorldDefinition, type WorldView } from "../world/world-definition.ts";
+import {
+  WorldNames,
+  type MessageView,
+  type WorldDefinition,
+  type WorldView,
+  messageView,
+} from "../world/world-definition.ts";
 import { findService } from "../../turn/state/service-table.ts";
 
 export class LiveView implements WorldView {
@@ -70,11 +75,4 @@ export class LiveView implements WorldView {
   get isQuiet(): boolean {
     return this.#isQuiet();
   }
-}
-
-function messageView(from: string, to: string, payload: Uint8Array): MessageView {
-  const read = readPayload(payload);
-  if (read.kind === "request")
-    return { from, to, kind: "request", service: read.service, method: read.method, args: read.args };
-  return read.kind === "outcome" ? { from, to, kind: "outcome", outcome: read.outcome } : { from, to, kind: "failure" };
 }

@@ -19,9 +19,9 @@ import { readPayload } from "../../turn/state/payload.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { graphDifference } from "./graph-difference.ts";
 import { valuesOf } from "../world/message-copies.ts";
-import { trapTurn } from "../time/turn-traps.ts";
 import type { Consumed } from "../machines/kernel-tap.ts";
 import type { RecordedTurn } from "./turn-history.ts";
+import { runTrapped } from "../time/turn-traps.ts";
 
 /** The arguments of a client's calls, as bytes. */
 export type EncodedCalls = ReadonlyMap<
@@ -154,20 +154,18 @@ class ReferenceNode {
     if (consumed.kind === "restart") this.#reload();
     const input =
       consumed.kind === "birth" || consumed.kind === "restart" ? undefined : this.#inputOf(consumed, clock.now);
-    trapTurn({ wallMs, random: () => this.#random() });
     try {
-      if (parked !== undefined && input !== undefined)
+      return runTrapped({ wallMs, random: () => this.#random() }, () => {
+        if (input === undefined) return this.#firstTurn(turn);
+        if (parked === undefined) return this.#executor.run(input, writer, clock, { mustRecord: true });
         return this.#executor.park(input, parked.outcome, writer, clock, parked.options);
-      if (input !== undefined) return this.#executor.run(input, writer, clock, { mustRecord: true });
-      return this.#life(turn);
+      });
     } catch (error) {
       return { kind: "failed", error, outputs: turn.outputs };
-    } finally {
-      trapTurn(undefined);
     }
   }
 
-  #life({ consumed, clock }: RecordedTurn): TurnResult {
+  #firstTurn({ consumed, clock }: RecordedTurn): TurnResult {
     const executor = this.#executor;
     let result: TurnResult;
     if (consumed.kind === "birth") {

@@ -1,7 +1,7 @@
 /**
  * Observes a kernel from outside: which turn consumed which input, with which clock and random numbers, and with which
  * result. It wraps the kernel's own methods, so the kernel need not know about it. It changes nothing, but also tells
- * the guards (turn-traps.ts) when a turn runs.
+ * the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
 import type { TimeOfStep } from "../../kernel/time/kernel-clock.ts";
@@ -12,7 +12,7 @@ import type { NextTurn } from "../../kernel/waiting/turn-queue.ts";
 import type { TurnResult, ParkOptions } from "../../turn/executor.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
-import { trapTurn, type TrappedTurn } from "../time/turn-traps.ts";
+import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
@@ -48,7 +48,7 @@ export interface TappedTurn {
 
 export interface TapListener {
   /** The kernel has run the first turn of this process. */
-  lives(kernel: Kernel): void;
+  started(kernel: Kernel): void;
   /** The turns up to this one were recovered; the restart turn is next, or after 0 the birth. */
   recovered(lastTurn: number): void;
   /** Called before the turn, while its input is still in the queue. */
@@ -75,7 +75,7 @@ export class KernelTap {
   readonly #kernel: Kernel;
   readonly #listener: TapListener;
   readonly #wallMs: () => number;
-  readonly #guarded: TrappedTurn;
+  readonly #trapped: TrappedTurn;
   readonly #random: () => number;
   #randoms: number[] = [];
   #turnWallMs = 0;
@@ -92,7 +92,7 @@ export class KernelTap {
     this.#wallMs = wallMs;
     this.#random = random;
     const tap = this;
-    this.#guarded = {
+    this.#trapped = {
       get wallMs() {
         return tap.#turnWallMs;
       },
@@ -144,12 +144,7 @@ export class KernelTap {
     // Guards of deferred messages are evaluated here. They are code of the program, so they get the same protection as
     // turns.
     this.#turnWallMs = this.#wallMs();
-    trapTurn(this.#guarded);
-    try {
-      return queue();
-    } finally {
-      trapTurn(undefined);
-    }
+    return runTrapped(this.#trapped, queue);
   }
 
   #settle(): void {
@@ -160,16 +155,14 @@ export class KernelTap {
 
   #tapExecutor(): void {
     const { executor } = this.#kernel;
-    const { run, park, birth, restart } = {
-      run: executor.run.bind(executor),
-      park: executor.park.bind(executor),
-      birth: executor.birth.bind(executor),
-      restart: executor.restart.bind(executor),
-    };
+    const run = executor.run.bind(executor);
+    const park = executor.park.bind(executor);
+    const birth = executor.birth.bind(executor);
+    const restart = executor.restart.bind(executor);
     executor.run = (input, writer, clock, options) => {
       const consumed = this.#consumed(input);
       this.#listener.begins(input, consumed, clock);
-      const result = this.#guard(() => run(input, writer, clock, options));
+      const result = this.#turn(() => run(input, writer, clock, options));
       if (result.kind === "failed") this.#listener.failed(input, result.error);
       else {
         if (result.kind === "committed" && result.threw !== undefined) this.#listener.failed(input, result.threw);
@@ -182,39 +175,37 @@ export class KernelTap {
       // one.
       if (this.#isRunning) return park(input, outcome, writer, clock, options);
       const consumed = this.#consumed(input);
-      const result = this.#guard(() => park(input, outcome, writer, clock, options));
+      const result = this.#turn(() => park(input, outcome, writer, clock, options));
       this.#ran(consumed, clock, result, { outcome, options });
       return result;
     };
     executor.birth = (root, writer, clock) => {
       // A process before may have died with a birth that was not durable.
       this.#listener.recovered(0);
-      return this.#life({ kind: "birth", incarnation: root.incarnation }, clock, () => birth(root, writer, clock));
+      return this.#firstTurn({ kind: "birth", incarnation: root.incarnation }, clock, () => birth(root, writer, clock));
     };
     executor.restart = (writer, clock, work) => {
       // A record about the end of the last process may lie between.
       this.#listener.recovered(this.#kernel.durable);
-      return this.#life({ kind: "restart" }, clock, () => restart(writer, clock, work));
+      return this.#firstTurn({ kind: "restart" }, clock, () => restart(writer, clock, work));
     };
   }
 
-  #life(consumed: Consumed, clock: TurnClock, run: () => TurnResult): TurnResult {
-    const result = this.#guard(run);
-    this.#listener.lives(this.#kernel);
+  #firstTurn(consumed: Consumed, clock: TurnClock, run: () => TurnResult): TurnResult {
+    const result = this.#turn(run);
+    this.#listener.started(this.#kernel);
     this.#ran(consumed, clock, result, undefined);
     return result;
   }
 
-  #guard(run: () => TurnResult): TurnResult {
+  #turn(run: () => TurnResult): TurnResult {
     this.#turnWallMs = this.#wallMs();
     if (this.#randoms.length > 0) this.#randoms = [];
     this.#isRunning = true;
-    trapTurn(this.#guarded);
     try {
-      return run();
+      return runTrapped(this.#trapped, run);
     } finally {
       this.#isRunning = false;
-      trapTurn(undefined);
     }
   }
 

@@ -88,7 +88,7 @@ export function listenToLatest(
       takesOver(lastTurn);
       if (isLatest()) listener.recovered(lastTurn);
     },
-    lives: (kernel) => void (isLatest() && listener.lives(kernel)),
+    started: (kernel) => void (isLatest() && listener.started(kernel)),
     begins: (input, consumed, clock) => void (isLatest() && listener.begins(input, consumed, clock)),
     ran: (turn) => void (isLatest() && listener.ran(turn)),
     acknowledged: (peer, number) => void (isLatest() && listener.acknowledged(peer, number)),

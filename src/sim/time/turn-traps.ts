@@ -1,9 +1,9 @@
 /**
- * Keeps handlers from using clocks, randomness and callbacks that the world does not control. While worlds run, the
- * globals for these are replaced. Inside a turn, Date and Math.random return the world's values, and the others throw
- * MK_NONDETERMINISTIC with the handler's line. Outside a turn they work as usual. The same applies to functions that a
- * handler imports from Node's modules, if the exports of the module can be replaced (for example node:crypto and
- * node:timers).
+ * Keeps handlers from using clocks, randomness and callbacks that the world does not control. While a world runs, these
+ * globals are replaced by traps, and so are some exports of Node's modules, such as those of node:crypto.
+ *
+ * Inside a turn, Date and Math.random return the world's values, and the others throw MK_NONDETERMINISTIC with the
+ * handler's line. Outside a turn they all work as usual.
  */
 import { createRequire, syncBuiltinESMExports } from "node:module";
 import { MaceKenError } from "../../base/error.ts";
@@ -18,9 +18,14 @@ let running: TrappedTurn | undefined;
 let installations = 0;
 let remove: (() => void) | undefined;
 
-/** Sets the turn that runs now; undefined between turns. */
-export function trapTurn(turn: TrappedTurn | undefined): void {
+/** Runs code of the app: inside, the traps give it the values of `turn`. */
+export function runTrapped<T>(turn: TrappedTurn, run: () => T): T {
   running = turn;
+  try {
+    return run();
+  } finally {
+    running = undefined;
+  }
 }
 
 /** Replaces the globals until the returned function is called. Calls may be nested. */
@@ -38,11 +43,13 @@ export function installTraps(): () => void {
 }
 
 /**
- * Runs code that may run turns, while guards are installed. A test runner may have put its own clock in front of them
- * since; they are then in front of that until `run` returns.
+ * Runs code that may run turns, with the traps in front until it returns. They may be missing, or a test runner may
+ * have put its own clock in front of them.
  */
 export function withTraps<T>(run: () => T): T {
-  if (inPlace.every(({ target, name, value }) => (target as Replaceable)[name] === value)) return run();
+  const areInFront =
+    inPlace.length > 0 && inPlace.every(({ target, name, value }) => (target as Replaceable)[name] === value);
+  if (areInFront) return run();
   const removeAgain = replaceAll();
   try {
     return run();
@@ -53,7 +60,7 @@ export function withTraps<T>(run: () => T): T {
 
 type Replaceable = Record<string, unknown>;
 
-/** The globals that are guarded now, and their guards. */
+/** The globals that are replaced now, and their traps. */
 let inPlace: readonly { readonly target: object; readonly name: string; readonly value: unknown }[] = [];
 
 const forbidden: readonly (readonly [module: string, names: readonly string[]])[] = [
@@ -66,7 +73,7 @@ const forbidden: readonly (readonly [module: string, names: readonly string[]])[
 function replaceAll(): () => void {
   const undo: (() => void)[] = [];
   const before = inPlace;
-  const guards: { target: object; name: string; value: unknown }[] = [];
+  const traps: { target: object; name: string; value: unknown }[] = [];
   const replace = (target: object, name: string, make: (native: never) => unknown): void => {
     const descriptor = Object.getOwnPropertyDescriptor(target, name);
     const native = (target as Replaceable)[name];
@@ -82,7 +89,7 @@ function replaceAll(): () => void {
     } catch {
       return;
     }
-    guards.push({ target, name, value });
+    traps.push({ target, name, value });
     undo.push(() => {
       // What a test runner has put there since is not ours to remove.
       if ((target as Replaceable)[name] !== value) return;
@@ -91,19 +98,19 @@ function replaceAll(): () => void {
     });
   };
   const refuse = (what: string) => (native: (...args: unknown[]) => unknown) => {
-    const guarded = function (this: unknown, ...args: unknown[]): unknown {
+    const trap = function (this: unknown, ...args: unknown[]): unknown {
       if (running !== undefined) throw refusal(what);
       return Reflect.apply(native, this, args);
     };
-    return Object.defineProperties(guarded, Object.getOwnPropertyDescriptors(native));
+    return Object.defineProperties(trap, Object.getOwnPropertyDescriptors(native));
   };
-  replace(globalThis, "Date", (native) => guardedDate(native, undo));
+  replace(globalThis, "Date", (native) => trappedDate(native, undo));
   replace(Math, "random", (native: () => number) => () => (running === undefined ? native() : running.random()));
   for (const name of ["setTimeout", "setInterval", "setImmediate", "queueMicrotask", "fetch"])
     replace(globalThis, name, refuse(name));
   replace(ownerOf(performance, "now"), "now", refuse("performance.now"));
   for (const name of ["getRandomValues", "randomUUID"]) replace(ownerOf(crypto, name), name, refuse(`crypto.${name}`));
-  inPlace = [...guards];
+  inPlace = [...traps];
   const require = createRequire(import.meta.url);
   for (const [module, names] of forbidden)
     for (const name of names)
@@ -123,24 +130,24 @@ function ownerOf(object: object, name: string): object {
   return object;
 }
 
-function guardedDate(native: DateConstructor, undo: (() => void)[]): DateConstructor {
+function trappedDate(native: DateConstructor, undo: (() => void)[]): DateConstructor {
   const now = native.now;
-  const guarded: DateConstructor = new Proxy(native, {
+  const trap: DateConstructor = new Proxy(native, {
     construct: (target, args, newTarget) =>
       Reflect.construct(
         target,
         args.length === 0 && running !== undefined ? [running.wallMs] : args,
-        (newTarget as unknown) === guarded ? target : newTarget,
+        (newTarget as unknown) === trap ? target : newTarget,
       ) as object,
     apply: () => (running === undefined ? native() : new native(running.wallMs).toString()),
   });
   native.now = () => (running === undefined ? now() : running.wallMs);
-  native.prototype.constructor = guarded;
+  native.prototype.constructor = trap;
   undo.push(() => {
     native.now = now;
     native.prototype.constructor = native;
   });
-  return guarded;
+  return trap;
 }
 
 function refusal(what: string): MaceKenError {
@@ -149,7 +156,7 @@ function refusal(what: string): MaceKenError {
   const at = error.stack
     ?.split("\n")
     .slice(1)
-    .find((line) => !/turn-guards|Proxy/.test(line) && line.includes("at "))
+    .find((line) => !/turn-traps|Proxy/.test(line) && line.includes("at "))
     ?.trim();
   return at === undefined ? error : new MaceKenError("MK_NONDETERMINISTIC", `${error.message} (${at})`);
 }

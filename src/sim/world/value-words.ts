@@ -3,6 +3,7 @@
  * encoding.
  */
 import type { Outcome } from "../../base/rejection.ts";
+import { readPayload } from "../../turn/state/payload.ts";
 
 const mostLetters = 60;
 
@@ -10,6 +11,14 @@ export function outcomeInWords(outcome: Outcome<unknown>): string {
   return outcome.ok
     ? valuesInWords([outcome.value])
     : `${"code" in outcome.error ? String(outcome.error.code) : "an error"}: ${outcome.error.message}`;
+}
+
+/** The turn that consumes a message, such as `bank.transfer("ann", 5) from shop`. */
+export function receivedInWords(handler: string, message: Uint8Array, from: string): string {
+  const payload = readPayload(message);
+  if (payload.kind === "request") return `${handler}(${valuesInWords(payload.args)}) from ${from}`;
+  if (payload.kind === "failure") return `${from}: ${payload.what} failed`;
+  return `${handler} gets ${outcomeInWords(payload.outcome)} from ${from}`;
 }
 
 /** What a property of steps says where it has no words of its own. */

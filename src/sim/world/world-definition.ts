@@ -9,11 +9,13 @@ import { AppDefinition, type App } from "../../service/app.ts";
 import type { MethodName } from "../../service/messages.ts";
 import type { SequentialModel } from "./linearizability.ts";
 import { invalidWorld, namedProperty, namedReader, runDeclared } from "./world-mistakes.ts";
+import { readPayload } from "../../turn/state/payload.ts";
 
 // biome-ignore lint: any app, whatever its services.
 type AnyApp = App<any, any>;
 
-/** The name of a property that every world has. */
+/** The names of two properties that every world has. */
+export const noHandlerThrows = "no handler throws";
 export const everythingEnds = "everything pending finishes";
 
 /**
@@ -151,9 +153,11 @@ export function isOfStates(property: AnyProperty): property is StateProperty {
   return property.kind === "always" || property.kind === "sometimes";
 }
 
-/** Whether a property says nothing as long as something has not happened: the verdict names it then. */
-export function hasToBeReached(kind: AnyProperty["kind"]): boolean {
-  return kind === "sometimes" || kind === "linearizable";
+/** The names of the properties that say nothing until something has happened, if it has not. The verdict lists them. */
+export function unreachedOf(properties: readonly AnyProperty[], reached: ReadonlySet<string>): string[] {
+  return properties
+    .filter(({ kind, name }) => (kind === "sometimes" || kind === "linearizable") && !reached.has(name))
+    .map(({ name }) => name);
 }
 
 export function isLiveness(property: AnyProperty): property is LivenessProperty {
@@ -387,6 +391,13 @@ export class WorldDefinition {
       remedy: `Write effects: { ${effect}: () => [{ ok: true, value: … }] }.`,
     });
   }
+}
+
+export function messageView(from: string, to: string, payload: Uint8Array): MessageView {
+  const read = readPayload(payload);
+  if (read.kind === "request")
+    return { from, to, kind: "request", service: read.service, method: read.method, args: read.args };
+  return read.kind === "outcome" ? { from, to, kind: "outcome", outcome: read.outcome } : { from, to, kind: "failure" };
 }
 
 /**

@@ -1,0 +1,225 @@
+/**
+ * The search by random walks, for worlds that are too large to visit every state. random-walk.ts takes the steps; here
+ * the walks are judged, and one that violates a property is made shorter.
+ *
+ * A liveness property that has not come true in a long walk may only need more time. So more walks start from where
+ * that one ended, and the property is violated if none of them makes it true. Bisection then finds the critical
+ * transition, after which no walk does (Killian, Anderson, Jhala and Vahdat, "Life, Death, and the Critical
+ * Transition", NSDI 2007, sections 3 and 4). This is evidence and no proof, except where nothing more can happen.
+ */
+import type { AppModel } from "../world/app-model.ts";
+import { Successors, type Choose } from "../tables/model.ts";
+import { RandomWalk, takeByChance } from "./random-walk.ts";
+import {
+  everythingEnds,
+  isLiveness,
+  type LivenessProperty,
+  type Predicate,
+  type AnyProperty,
+} from "../../sim/world/world-definition.ts";
+import { shorterWalk } from "./shorter-walk.ts";
+import type { StepTaken } from "../world/trace.ts";
+import { WorldRules } from "../world/world-rules.ts";
+import { type Found, walkThrough } from "./trace-walk.ts";
+import type { SearchFigures } from "./breadth-first.ts";
+
+/** Steps to walk between two looks at the clock. */
+const sliceSteps = 2_000;
+
+/**
+ * The number of walks from each state that is judged. If one walk in sixteen would make the property true, all 32 miss
+ * it with a probability of one in eight.
+ */
+const judgingWalks = 32;
+
+interface Unmet {
+  readonly property: LivenessProperty;
+  /** The index of the state from which on the walk has waited for the property. */
+  readonly since: number;
+}
+
+/** Follows one walk: which liveness properties have not come true, and since when it waits for them. */
+class WalkPaths {
+  readonly #properties: readonly LivenessProperty[];
+  /** By property, the index of the state from which on the walk waits for it; -1 if it does not. */
+  readonly #since: number[];
+  /** The number of states in the current walk so far. */
+  #count = 0;
+
+  constructor(properties: readonly AnyProperty[]) {
+    this.#properties = properties.filter(isLiveness);
+    this.#since = this.#properties.map(() => -1);
+  }
+
+  begin(): void {
+    this.#count = 0;
+    for (const [index, { kind }] of this.#properties.entries()) this.#since[index] = kind === "eventually" ? 0 : -1;
+  }
+
+  /** To be called for each state of the walk, in order. */
+  look(state: { holds(predicate: Predicate): boolean }): void {
+    const at = this.#count++;
+    for (const [index, property] of this.#properties.entries()) {
+      const isWaiting = this.#since[index]! >= 0;
+      // An `eventually` property that has come true once need not come true again.
+      if (
+        !isWaiting &&
+        (property.kind === "eventually" || (property.kind === "leadsTo" && !state.holds(property.from)))
+      )
+        continue;
+      if (state.holds(property.holds)) this.#since[index] = -1;
+      else if (!isWaiting) this.#since[index] = at;
+    }
+  }
+
+  /** To be called in place of `look` for a state that a handler's error led to. */
+  skip(): void {
+    this.#count++;
+  }
+
+  /** The properties for which the walk has waited during at least its last `least` states. */
+  unmet(least: number): Unmet[] {
+    return this.#properties.flatMap((property, index) =>
+      this.#since[index]! >= 0 && this.#count - this.#since[index]! >= least
+        ? [{ property, since: this.#since[index]! }]
+        : [],
+    );
+  }
+}
+
+export class Walks {
+  readonly #model: AppModel;
+  readonly #rules: WorldRules;
+  readonly #paths: WalkPaths;
+  readonly #walk: RandomWalk;
+  readonly #steps: number;
+  readonly #maxSteps: number;
+  readonly #isShrunk: boolean;
+  readonly #choose: Choose;
+  readonly #successors: Successors;
+  /** The property that did not come true in the walk that was kept. */
+  #unmet: (Unmet & { readonly isEnd: boolean }) | undefined;
+
+  constructor(
+    model: AppModel,
+    options: {
+      readonly steps: number;
+      readonly maxSteps: number;
+      readonly choose: Choose;
+      readonly shrink?: boolean | undefined;
+    },
+  ) {
+    const { properties } = model.definition;
+    this.#model = model;
+    this.#paths = new WalkPaths(properties);
+    this.#rules = new WorldRules(model, this.#paths);
+    const begun = (): void => {
+      this.#paths.begin();
+      this.#rules.stuck = undefined;
+    };
+    const follower = { begun, ended: (isEnd: boolean) => this.#ended(isEnd) };
+    this.#walk = new RandomWalk(model, this.#rules, properties.some(isLiveness) ? { ...options, follower } : options);
+    this.#choose = options.choose;
+    this.#successors = new Successors(model.width);
+    this.#steps = options.steps;
+    this.#maxSteps = options.maxSteps;
+    this.#isShrunk = options.shrink !== false;
+  }
+
+  run(): "violated" | "walked" | undefined {
+    if (this.#walk.run(Math.min(sliceSteps, this.#steps - this.#walk.steps))) return "violated";
+    // Walks that end where they begin take no steps, and count as if they took one.
+    return Math.max(this.#walk.steps, this.#walk.walks) >= this.#steps ? "walked" : undefined;
+  }
+
+  /**
+   * If a walk ended only because it was long enough, a property counts only if the walk has waited for it for at least
+   * half of `#maxSteps`.
+   */
+  #ended(isEnd: boolean): boolean {
+    for (const each of this.#paths.unmet(isEnd ? 0 : this.#maxSteps / 2)) {
+      if (!isEnd && this.#canComeTrue(each.property.holds, this.#walk.last)) continue;
+      this.#unmet = { ...each, isEnd };
+      return true;
+    }
+    return isEnd && this.#rules.stuck !== undefined;
+  }
+
+  /** Whether one of several walks from this state comes to a state in which the predicate holds. */
+  #canComeTrue(predicate: Predicate, from: Int32Array): boolean {
+    for (let walk = 0; walk < judgingWalks; walk++) {
+      const state = from.slice();
+      for (
+        let step = 0;
+        step < this.#maxSteps && takeByChance(this.#model, state, this.#successors, this.#choose);
+        step++
+      )
+        if (this.#rules.holds(predicate, state)) return true;
+    }
+    return false;
+  }
+
+  /**
+   * The index of the first of these states, from `since` on, from which the predicate can no longer come true. The
+   * caller knows that it cannot from the last one.
+   */
+  #criticalAt(predicate: Predicate, states: readonly Int32Array[], since: number): number {
+    let [dead, from] = [states.length - 1, since];
+    while (from < dead) {
+      const middle = (from + dead) >>> 1;
+      if (this.#canComeTrue(predicate, states[middle]!)) from = middle + 1;
+      else dead = middle;
+    }
+    return dead;
+  }
+
+  figures(): SearchFigures {
+    return { states: 0, transitions: this.#walk.steps, depth: this.#walk.longest, waiting: 0, bytesPerState: 0 };
+  }
+
+  found(): Found | undefined {
+    const { violation } = this.#walk;
+    if (violation !== undefined) return this.#shortened(this.#rules.broken, violation);
+    const { stuck } = this.#rules;
+    if (this.#unmet === undefined)
+      return stuck && { property: everythingEnds, what: stuck.what, steps: this.#stepsThrough(this.#walk.states()) };
+    const { property, since, isEnd } = this.#unmet;
+    const states = this.#walk.states();
+    const isStaying = property.kind === "eventuallyAlways";
+    const verb = isStaying ? "stay true" : "become true";
+    const criticalAt = isStaying && isEnd ? undefined : this.#criticalAt(property.holds, states, since);
+    if (isEnd) {
+      const what = `it does not ${verb}: nothing more can happen`;
+      return { property: property.name, what, steps: this.#stepsThrough(states), criticalAt };
+    }
+    // The steps after the critical one do not matter.
+    return {
+      property: property.name,
+      what: `it does not ${verb}: not in any of ${judgingWalks} random walks of ${this.#maxSteps} turns from the last state`,
+      steps: this.#stepsThrough(states.slice(0, criticalAt! + 1)),
+      criticalAt,
+    };
+  }
+
+  #shortened(property: string, violation: string): Found {
+    const rules = this.#rules;
+    let what = violation;
+    const ends = (before: Int32Array, after: Int32Array): boolean => {
+      rules.broken = "";
+      const wrong = rules.stepsFrom?.(before)(after) ?? rules.violation(after);
+      if (wrong === undefined || rules.broken !== property) return false;
+      what = wrong;
+      return true;
+    };
+    const states = this.#isShrunk
+      ? shorterWalk(this.#model, this.#walk.states(), ends, (state) => rules.isExpanded(state))
+      : this.#walk.states();
+    return { property, what, steps: this.#stepsThrough(states) };
+  }
+
+  #stepsThrough(states: readonly Int32Array[]): StepTaken[] {
+    return walkThrough(this.#model, states.length, (at, state) =>
+      states[at]!.every((value, place) => value === state[place]),
+    );
+  }
+}

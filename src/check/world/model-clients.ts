@@ -1,0 +1,124 @@
+/**
+ * The clients of a model: which call each makes next, and how an answer changes the state of the world. The
+ * `linearizable` properties are judged here, because they look at answers only.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
+import { bytesOf } from "../../sim/world/message-copies.ts";
+import { bytesKey } from "../node/messages.ts";
+import type { ClientStates } from "../node/clients.ts";
+import { LinearStates } from "../node/linear-states.ts";
+import type { SearchNotes } from "../node/search-notes.ts";
+import type { Successors } from "../tables/model.ts";
+import type { StateLayout } from "./state-layout.ts";
+import type { TurnParts } from "../node/turn-table.ts";
+
+interface NumberedCall {
+  readonly call: ClientCall;
+  readonly node: number;
+  readonly event: number;
+  /** The number by which a turn says which call it answers. */
+  readonly request: number;
+}
+
+export class ModelClients {
+  readonly names: readonly string[];
+  readonly states: ClientStates;
+  /** The `linearizable` properties, each with a place in every state. */
+  readonly linear: readonly LinearStates[];
+  readonly #definition: WorldDefinition;
+  readonly #layout: StateLayout;
+  readonly #parts: TurnParts;
+  readonly #notes: SearchNotes;
+  /** By client and its state: the call that it makes next or waits for, null for none. */
+  readonly #calls: (NumberedCall | null)[][];
+
+  constructor(definition: WorldDefinition, layout: StateLayout, parts: TurnParts, notes: SearchNotes) {
+    this.names = [...definition.clients.keys()];
+    this.states = parts.clients;
+    this.linear = definition.properties.flatMap((each) =>
+      each.kind === "linearizable" ? [new LinearStates(each)] : [],
+    );
+    this.#definition = definition;
+    this.#layout = layout;
+    this.#parts = parts;
+    this.#notes = notes;
+    this.#calls = this.names.map(() => []);
+  }
+
+  /** Fills in the places of clients and properties in an initial state. */
+  begin(state: Int32Array): void {
+    for (const client of this.names.keys()) state[this.#layout.client(client)] = this.states.first;
+    for (const [property, { first }] of this.linear.entries()) state[this.#layout.linear(property)] = first;
+  }
+
+  /** The call that a client in the state `at` can make now; null if it waits or has no more calls. */
+  next(client: number, at: number): NumberedCall | null {
+    return this.states.isWaiting(at) ? null : this.#callOf(client, at);
+  }
+
+  /** The call whose answer a client in the state `at` waits for; null if there is none. */
+  awaited(client: number, at: number): NumberedCall | null {
+    return this.states.isWaiting(at) ? this.#callOf(client, at) : null;
+  }
+
+  /** The client that has made this request. */
+  clientOf(request: number): number {
+    return (request - 1) % this.names.length;
+  }
+
+  #callOf(client: number, at: number): NumberedCall | null {
+    const known = this.#calls[client]![at];
+    if (known !== undefined) return known;
+    const name = this.names[client]!;
+    const answers = this.states.answersOf(at);
+    const call = this.#definition.nextCall(name, answers);
+    if (call === undefined) return (this.#calls[client]![at] = null);
+    const what = `${call.node}/${call.service}.${call.method}`;
+    // A backup may hold a request that its client has given up. So the number says which of the client's calls it is.
+    const request = 1 + client + (this.#layout.hasBackup ? answers.length * this.names.length : 0);
+    const key = `c ${request} ${what} ${bytesKey(bytesOf(call.args, what))}`;
+    const event = this.#parts.events.numberOf({ kind: "call", client: name, request, call }, key);
+    return (this.#calls[client]![at] = { call, node: this.#parts.nodeNumber(call.node), event, request });
+  }
+
+  /** In the newest successor, a client gets this outcome. */
+  answer(request: number, outcome: number, successors: Successors): void {
+    const client = this.clientOf(request);
+    const place = this.#layout.client(client);
+    if (this.#layout.hasBackup && this.awaited(client, successors.at(place))?.request !== request) return;
+    for (let property = 0; property < this.linear.length; property++)
+      this.#judge(property, client, outcome, successors);
+    successors.set(place, this.states.answer(successors.at(place), outcome));
+  }
+
+  /** In the newest successor, the calls fail that wait for this node. */
+  lose(node: number, successors: Successors): void {
+    for (const client of this.names.keys()) {
+      const call = this.awaited(client, successors.at(this.#layout.client(client)));
+      if (call?.node !== node) continue;
+      const error = new MaceKenError("MK_CLIENT_UNREACHABLE", "the node crashed before it answered");
+      this.answer(call.request, this.states.outcomeNumber({ ok: false, error }), successors);
+    }
+  }
+
+  /** Notes in the newest successor what a `linearizable` property makes of an answer. */
+  #judge(property: number, client: number, outcome: number, successors: Successors): void {
+    const { states, names } = this;
+    const rules = this.linear[property]!;
+    const waiting = new Map<number, ClientCall>();
+    let id = -1;
+    for (let other = 0; other < names.length; other++) {
+      const at = successors.at(this.#layout.client(other));
+      const call = this.awaited(other, at)?.call;
+      if (call === undefined || !rules.has(call)) continue;
+      const number = states.madeBy(at) * names.length + other;
+      waiting.set(number, call);
+      if (other === client) id = number;
+    }
+    if (id < 0) return;
+    this.#notes.note("reached", rules.name);
+    const place = this.#layout.linear(property);
+    successors.set(place, rules.answered(successors.at(place), waiting, id, names[client]!, states.outcome(outcome)));
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * Where things are in a state of a world, which is a vector of integers. In this order: the state of each node, the
+ * queue from each node to each other, the state of each client and of each `linearizable` property, and a few places
+ * for the world as a whole. The place of a node is its number.
+ */
+export class StateLayout {
+  readonly width: number;
+  readonly hasBackup: boolean;
+  /** The one backup that there can be at a time: 0 for none, or 1 + node + state * nodes. Only with `hasBackup`. */
+  readonly backup: number;
+  /** How often a node has lost its data. */
+  readonly losses: number;
+  /** The number of the error that a handler has thrown; 0 for none. */
+  readonly failure: number;
+  readonly #nodes: number;
+  readonly #clients: number;
+
+  constructor(nodes: number, clients: number, linear: number, hasBackup: boolean) {
+    this.#nodes = nodes;
+    this.#clients = clients;
+    this.hasBackup = hasBackup;
+    this.backup = this.linear(linear);
+    this.losses = this.backup + (hasBackup ? 1 : 0);
+    this.failure = this.losses + 1;
+    this.width = this.failure + 1;
+  }
+
+  queue(from: number, to: number): number {
+    return this.#nodes * (from + 1) + to;
+  }
+
+  client(client: number): number {
+    return this.#nodes * (this.#nodes + 1) + client;
+  }
+
+  linear(property: number): number {
+    return this.client(this.#clients + property);
+  }
+}
