@@ -14,7 +14,8 @@ export function hash53(bytes: Uint8Array, seed = 0): number {
   return (b >>> 11) * 0x100000000 + (a >>> 0);
 }
 
-function mix(x: number): number {
+/** The finaliser of MurmurHash3: each bit of `x` changes about half of the bits of the result. */
+export function mix(x: number): number {
   x = Math.imul(x ^ (x >>> 16), 0x85ebca6b);
   x = Math.imul(x ^ (x >>> 13), 0xc2b2ae35);
   return x ^ (x >>> 16);

@@ -9,13 +9,12 @@ import type { LossKind } from "./world/app-model.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
 import type { StoredNode } from "./node/stored-node.ts";
-import type { PropertyViolation } from "./world/trace.ts";
+import type { PropertyViolation } from "./trace/counterexample.ts";
 
-export type { PropertyViolation, SentMessage, TraceStep } from "./world/trace.ts";
+export type { PropertyViolation, SentMessage, TraceStep } from "./trace/counterexample.ts";
 export { violationInWords } from "./trace/trace-table.ts";
-export { CallHistory } from "../sim/world/call-history.ts";
 export { closure } from "../sim/world/closure.ts";
-export type { SequentialModel, TimedCall } from "../sim/world/linearizability.ts";
+export { CallHistory, type SequentialModel, type TimedCall } from "../sim/world/linearizability.ts";
 export {
   always,
   call,

@@ -1,8 +1,8 @@
 /**
- * Runs the search of a declared world and makes its result: on one core at first, on several once there is enough to
- * do. Reports progress, stops when it is asked to, and makes a trace of the violation that was found.
+ * Runs a search from its start to its result. It begins on one core, and starts again on several if the world turns out
+ * to be large. Meanwhile it reports progress, and stops when it is asked to.
  */
-import { seededChance } from "../sim/time/seeded-chance.ts";
+import { seededChance } from "../sim/time/choices.ts";
 import { installTraps } from "../sim/time/turn-traps.ts";
 import { type WorldDefinition, unreachedOf } from "../sim/world/world-definition.ts";
 import { AppModel } from "./world/app-model.ts";

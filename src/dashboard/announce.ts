@@ -1,4 +1,7 @@
-/** For those who hear the page, or use it by keyboard: what changes elsewhere is said, and an update never takes the focus away. */
+/**
+ * For people who use a screen reader or a keyboard: announces what changes, and keeps an update from taking the focus
+ * away.
+ */
 import { useLayoutEffect } from "preact/hooks";
 
 const saidForMs = 10_000;
@@ -29,13 +32,13 @@ export function focusTitle(): void {
  * component that changes: the row that has taken the place gets the focus, or the title if there is none.
  */
 export function useKeptFocus(): void {
-  const held = document.activeElement as HTMLElement | null;
-  const row = held?.closest("tbody tr, ol > li");
+  const focused = document.activeElement as HTMLElement | null;
+  const row = focused?.closest("tbody tr, ol > li");
   const rows = row?.parentElement;
   const at = rows ? Array.from(rows.children).indexOf(row!) : -1;
   useLayoutEffect(() => {
-    if (held === null || held === document.body || document.activeElement !== document.body) return;
-    if (held.isConnected) return held.focus({ preventScroll: true });
+    if (focused === null || focused === document.body || document.activeElement !== document.body) return;
+    if (focused.isConnected) return focused.focus({ preventScroll: true });
     const next = rows?.isConnected ? rows.children[Math.min(at, rows.children.length - 1)] : undefined;
     if (next === undefined) focusTitle();
     // Not the cell itself: readers would take the table for a form.

@@ -19,11 +19,11 @@ export function TurnsView() {
     true,
   );
   const list = useRef<HTMLOListElement>(null);
-  const held = useRef<TurnsFound>(undefined);
+  const frozen = useRef<TurnsFound>(undefined);
   // On a busy node, what somebody reads would be gone after some seconds.
   const isRead = list.current?.matches(":focus-within, :has([open])") === true;
-  if (!isRead || latest === undefined || held.current === undefined) held.current = latest;
-  const answer = held.current;
+  if (!isRead || latest === undefined || frozen.current === undefined) frozen.current = latest;
+  const answer = frozen.current;
   useKeptFocus();
   const turns = answer?.turns ?? [];
   const needle = text.toLowerCase();

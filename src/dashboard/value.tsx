@@ -1,4 +1,4 @@
-/** A part of the state as text, coloured by kind. Longer containers are opened by tree.tsx; this shows what it is given. */
+/** A part of the state as text, coloured by kind. Longer containers are opened by state-view.tsx; this shows what it is given. */
 import { fieldText } from "../observe/words/field-text.ts";
 import type { ContainerView, View } from "../observe/words/view.ts";
 import { bytesText, shown } from "./words.ts";

@@ -15,7 +15,7 @@ import { Value } from "./value.tsx";
 const everyMs = 5_000;
 const longestLetter = 200;
 
-/** For each effect in the list, and each that is paused: a button that holds back all of its name, or lets them go on. */
+/** For each effect in the list, and each that is paused: a button that pauses or resumes all of its name. */
 function PauseButtons({
   effects,
   paused,
@@ -46,6 +46,43 @@ function PauseButtons({
         );
       })}
     </ul>
+  );
+}
+
+const retried = {
+  effects: { noun: "Effect", warning: "The call that waits for it gets an error. It may have happened all the same." },
+  dead: {
+    noun: "Letter",
+    warning: "The message is deleted and will never run. A caller that waits for it gets an error.",
+  },
+} as const;
+
+function RetryOrDrop({
+  list,
+  id,
+  what,
+  again,
+}: {
+  readonly list: keyof typeof retried;
+  readonly id: number;
+  readonly what: string;
+  again(): Promise<void>;
+}) {
+  const { noun, warning } = retried[list];
+  const about = `${noun.toLowerCase()} ${id}, ${shown(what)}`;
+  const retry = { command: `${list} retry`, ids: [id] } as const;
+  const drop = { command: `${list} drop`, ids: [id] } as const;
+  return (
+    <>
+      <ActionButton
+        done={again}
+        action={{ label: "Retry", about, command: retry, result: `${noun} ${id} runs again` }}
+      />
+      <ActionButton
+        done={again}
+        action={{ label: "Drop", about, command: drop, result: `${noun} ${id} is dropped`, warning }}
+      />
+    </>
   );
 }
 
@@ -202,25 +239,7 @@ export function EffectsView() {
               </td>
               <td class="number">{tries ?? ""}</td>
               <td class="actions">
-                <ActionButton
-                  done={again}
-                  action={{
-                    label: "Retry",
-                    about: `effect ${id}, ${shown(what)}`,
-                    command: { command: "effects retry", ids: [id] },
-                    result: `Effect ${id} runs again`,
-                  }}
-                />
-                <ActionButton
-                  done={again}
-                  action={{
-                    label: "Drop",
-                    about: `effect ${id}, ${shown(what)}`,
-                    command: { command: "effects drop", ids: [id] },
-                    result: `Effect ${id} is dropped`,
-                    warning: "The call that waits for it gets an error. It may have happened all the same.",
-                  }}
-                />
+                <RetryOrDrop list="effects" id={id} what={what} again={again} />
               </td>
             </tr>
           ))}
@@ -264,25 +283,7 @@ export function DeadView() {
               </td>
               <td class="number">{attempts}</td>
               <td class="actions">
-                <ActionButton
-                  done={again}
-                  action={{
-                    label: "Retry",
-                    about: `letter ${id}, ${shown(what)}`,
-                    command: { command: "dead retry", ids: [id] },
-                    result: `Letter ${id} runs again`,
-                  }}
-                />
-                <ActionButton
-                  done={again}
-                  action={{
-                    label: "Drop",
-                    about: `letter ${id}, ${shown(what)}`,
-                    command: { command: "dead drop", ids: [id] },
-                    result: `Letter ${id} is dropped`,
-                    warning: "The message is deleted and will never run. A caller that waits for it gets an error.",
-                  }}
-                />
+                <RetryOrDrop list="dead" id={id} what={what} again={again} />
               </td>
             </tr>
           ))}

@@ -24,9 +24,8 @@ export {
   type WorldOptions,
   type WorldView,
 } from "./world/world-definition.ts";
-export { CallHistory } from "./world/call-history.ts";
 export { closure } from "./world/closure.ts";
-export type { SequentialModel, TimedCall } from "./world/linearizability.ts";
+export { CallHistory, type SequentialModel, type TimedCall } from "./world/linearizability.ts";
 export { maskedFaults, unmaskedFaults, type FaultKind, type PlannedFault } from "./faults/fault-plan.ts";
 export {
   simulate,

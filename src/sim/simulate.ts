@@ -13,7 +13,6 @@ import {
   type FaultKind,
   type PlannedFault,
 } from "./faults/fault-plan.ts";
-import { shrink } from "./shrink.ts";
 import type { ReplicatedLogs } from "./machines/replicated-logs.ts";
 import type { Tampering } from "./machines/simulated-process.ts";
 import type { TraceLine } from "./time/timeline.ts";
@@ -169,7 +168,7 @@ export interface SimulationResult {
 }
 
 /** What a run needs besides its seed. */
-export interface RunPlan {
+interface RunPlan {
   readonly faults: readonly PlannedFault[];
   readonly calls: ReadonlyMap<string, readonly ClientCall[]>;
 }
@@ -200,54 +199,37 @@ export async function simulate(
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();
   const seen: Seen = { reached: new Set(), ran: new Set(), handlers: new Set() };
-  let traceHash = "";
-  let answers: SimulationResult["answers"] = new Map();
-  let unanswered: SimulationResult["unanswered"] = new Map();
+  let last: ReturnType<typeof resultOfRun> = { traceHash: "", answers: new Map(), unanswered: new Map() };
+  let violation: SimulationViolation | undefined;
+  let sums = figures.figures();
   for (let seed = first; seed < first + seeds; seed++) {
     const world = await runSeed(definition, seed, options, planOf(definition, seed, options), options.onTrace, seen);
+    last = resultOfRun(world);
     figures.add(world);
-    traceHash = world.timeline.hash.text;
-    answers = new Map(
-      world.clients.map((client) => [
-        client.name,
-        client.answers.map((outcome, at) => ({ ...client.times[at]!, outcome })),
-      ]),
-    );
-    unanswered = new Map(
-      world.clients.flatMap(({ name, waitsSinceMs }) =>
-        waitsSinceMs === undefined ? [] : [[name, waitsSinceMs] as const],
-      ),
-    );
-    onProgress?.(figures.figures());
-    if (world.violation !== undefined)
-      return {
-        figures: figures.figures(),
-        traceHash,
-        answers,
-        unanswered,
-        violation: await explain(definition, seed, options, world.violation),
-        ...unseen(definition, seen),
-      };
-    if (signal?.aborted === true) break;
+    sums = figures.figures();
+    onProgress?.(sums);
+    if (world.violation !== undefined) violation = await explain(definition, seed, options, world.violation);
+    if (violation !== undefined || signal?.aborted === true) break;
     await new Promise((resolve) => setImmediate(resolve));
   }
   return {
-    figures: figures.figures(),
-    traceHash,
-    answers,
-    unanswered,
-    violation: undefined,
-    ...unseen(definition, seen),
+    figures: sums,
+    ...last,
+    violation,
+    unreached: unreachedOf(definition.properties, seen.reached),
+    neverRan: [...seen.handlers].filter((handler) => !seen.ran.has(handler)),
   };
 }
 
-function unseen(
-  { properties }: WorldDefinition,
-  { reached, ran, handlers }: Seen,
-): Pick<SimulationResult, "unreached" | "neverRan"> {
+function resultOfRun({ timeline, clients }: World): Pick<SimulationResult, "traceHash" | "answers" | "unanswered"> {
   return {
-    unreached: unreachedOf(properties, reached),
-    neverRan: [...handlers].filter((handler) => !ran.has(handler)),
+    traceHash: timeline.hash.text,
+    answers: new Map(
+      clients.map(({ name, answers, times }) => [name, answers.map((outcome, at) => ({ ...times[at]!, outcome }))]),
+    ),
+    unanswered: new Map(
+      clients.flatMap(({ name, waitsSinceMs }) => (waitsSinceMs === undefined ? [] : [[name, waitsSinceMs] as const])),
+    ),
   };
 }
 
@@ -263,7 +245,7 @@ function settingsOf(seed: number, options: SimulateOptions): WorldSettings {
     ...settings,
     ...unread,
     ...(options.audit === undefined ? {} : { audit: options.audit }),
-    ...(options.connects === "when needed" ? { areKeysKnown: true, restsFirst: true } : {}),
+    ...(options.connects === "when needed" ? { areKeysKnown: true, idlesFirst: true } : {}),
     haveDisks: options.disks !== "none",
   };
 }
@@ -334,6 +316,35 @@ async function explain(
   };
 }
 
+const mostTries = 200;
+
+/**
+ * Makes a failing run smaller: leaves out kinds of faults, single faults and calls, as long as `fails` reports the same
+ * violation. Greedy, and limited in tries, because each try is a whole run.
+ */
+async function shrink(plan: RunPlan, fails: (smaller: RunPlan) => Promise<boolean>): Promise<RunPlan> {
+  let tries = 0;
+  let best = plan;
+  const attempt = async (smaller: RunPlan): Promise<void> => {
+    if (tries++ < mostTries && (await fails(smaller))) best = smaller;
+  };
+  for (const kind of new Set(plan.faults.map((fault) => fault.kind)))
+    await attempt({ ...best, faults: best.faults.filter((fault) => fault.kind !== kind) });
+  for (const fault of plan.faults)
+    if (best.faults.includes(fault)) await attempt({ ...best, faults: best.faults.filter((other) => other !== fault) });
+  for (const client of plan.calls.keys()) {
+    const without = new Map(best.calls);
+    without.delete(client);
+    await attempt({ ...best, calls: without });
+  }
+  for (const client of plan.calls.keys()) {
+    // Last calls first: a call may need those before it.
+    for (let at = (best.calls.get(client)?.length ?? 0) - 1; at >= 0; at--)
+      await attempt({ ...best, calls: new Map(best.calls).set(client, best.calls.get(client)!.toSpliced(at, 1)) });
+  }
+  return best;
+}
+
 /** Also those that have no answer yet. */
 function madeCalls({ clients }: World): MadeCall[] {
   return clients
@@ -368,7 +379,7 @@ class Figures {
     sums.turnsUndone += world.history.undone;
     sums.events += world.timeline.events;
     sums.simulatedMs += world.timeline.nowMs;
-    sums.connections += world.network.counts.connections;
+    sums.connections += world.network.connections;
     for (const { counts } of world.machines.values()) {
       sums.crashes += counts.deaths;
       sums.powerLosses += counts.powerLosses;

@@ -1,15 +1,15 @@
 /**
- * One run of a declared world from one source of choices: real kernels with their drivers, logs and frames, on virtual
- * time. In the first phase, the faults of the plan happen. In the second phase there are no faults, and all pending
- * work must finish. Then the turns that survived are run again without failures, and must have the same results
- * (reference-run.ts). The run ends at the first violation.
+ * One run of a declared world: real kernels with their drivers, logs and frames, on virtual time. The run ends at the
+ * first violation.
+ *
+ * It has three phases. In the first, the faults of the plan happen. In the second there are no faults, and all pending
+ * work must finish. In the third, the turns that survived are run again without faults, and must have the same results
+ * (reference-run.ts).
  */
 import type { Outcome } from "../base/rejection.ts";
 import { span } from "../base/span.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
-import type { Names, Peering } from "../kernel/contract/kernel-options.ts";
 import { between, type ChoiceSource } from "./time/choices.ts";
-import { DiskFaults } from "./machines/disk-faults.ts";
 import { FaultInjection } from "./faults/fault-injection.ts";
 import type { PlannedFault } from "./faults/fault-plan.ts";
 import { handlersOf } from "./world/handlers.ts";
@@ -22,7 +22,6 @@ import { PropertyWatch } from "./judges/property-watch.ts";
 import { referenceDifference } from "./judges/reference-run.ts";
 import type { ReplicatedLogs } from "./machines/replicated-logs.ts";
 import { SimulatedClient } from "./judges/simulated-client.ts";
-import { SimulatedClock } from "./time/simulated-clock.ts";
 import { SimulatedMachine } from "./machines/simulated-machine.ts";
 import { SimulatedNetwork } from "./machines/simulated-network.ts";
 import type { SimulatedProcess, Tampering } from "./machines/simulated-process.ts";
@@ -88,8 +87,6 @@ export class World {
   readonly network: SimulatedNetwork;
   readonly injection: FaultInjection;
   violation: Violation | undefined;
-  /** How many notes the nodes have written, by level. */
-  readonly notes = { info: 0, warn: 0, error: 0 };
   readonly #definition: WorldDefinition;
   readonly #options: WorldOptions;
   readonly #properties: PropertyWatch;
@@ -111,16 +108,10 @@ export class World {
     );
     const timeline = (this.timeline = new Timeline(choices, trace));
     this.history = new TurnHistory(names, options.checksReference);
-    this.network = new SimulatedNetwork(timeline, names, (from, to) => ({
-      from,
-      to,
+    this.network = new SimulatedNetwork(timeline, names, {
       latencyMs: settings.linkLatencyMs,
       jitterMs: settings.linkJitterMs,
-      lossPerMille: 0,
-      bytesPerMs: Infinity,
-      blocked: 0,
-      maxReadBytes: Infinity,
-    }));
+    });
     this.network.windowBytes = settings.windowBytes;
     for (const name of names) this.machines.set(name, this.#makeMachine(name));
     this.injection = new FaultInjection(
@@ -135,21 +126,17 @@ export class World {
     const calls = options.calls ?? definition.clients;
     let at = 0;
     for (const [name, list] of calls) this.clients.push(this.#makeClient(name, `c${++at}`, list));
-    this.#properties = new PropertyWatch(
-      definition.properties,
-      new LiveView(definition, this.machines, this.clients, () => this.#pending(Infinity).size === 0),
-      {
-        violated: (property, what) => this.violated(property, what),
-        threw: (error) => (this.#thrown ??= { error }),
-        calls: (service) => this.clients.flatMap((client) => client.history(service)),
-        reached: (property) => void options.seen?.reached.add(property),
-      },
-    );
+    this.#properties = new PropertyWatch(definition.properties, new LiveView(definition, this.machines, this.clients), {
+      violated: (property, what) => this.violated(property, what),
+      threw: (error) => (this.#thrown ??= { error }),
+      calls: (service) => this.clients.flatMap((client) => client.history(service)),
+      reached: (property) => void options.seen?.reached.add(property),
+    });
   }
 
   #makeMachine(name: string): SimulatedMachine {
     const { settings, choices, tampering, logs } = this.#options;
-    const { app } = this.#definition.nodes.get(name)!;
+    const { app, dials } = this.#definition.nodes.get(name)!;
     const { timeline } = this;
     return new SimulatedMachine({
       name,
@@ -159,14 +146,20 @@ export class World {
       hasDisk: settings.haveDisks ?? true,
       isLogRead: settings.areLogsRead ?? true,
       network: this.network,
-      makeClock: () => new SimulatedClock(timeline, drawClock(choices)),
-      diskFaults: new DiskFaults(choices, settings.syncLeastMs, settings.syncMostMs),
-      peering: this.#peeringOf(name),
+      clockSetting: () => drawClock(choices),
+      syncLeastMs: settings.syncLeastMs,
+      syncMostMs: settings.syncMostMs,
+      peering: this.network.peeringOf(
+        name,
+        dials,
+        settings.areKeysKnown,
+        settings.idlesFirst === true && this.#allDialAll,
+      ),
       limits: settings.limits,
       log: settings.log,
       snapshots: settings.snapshots,
-      ...(tampering === undefined ? {} : { tampering }),
-      ...(logs === undefined ? {} : { logs }),
+      tampering,
+      logs,
       listener: (machine) =>
         new InvariantWatch(machine, {
           timeline,
@@ -187,24 +180,8 @@ export class World {
     });
   }
 
-  #peeringOf(name: string): Peering {
-    const { areKeysKnown, restsFirst = false } = this.#options.settings;
-    const { dials } = this.#definition.nodes.get(name)!;
-    const listed = new AllBut(this.#definition.nodes, name);
-    const dialled = dials === undefined ? listed : new Set(dials);
-    const isGiven = (other: string): boolean => listed.has(other) && (areKeysKnown || !dialled.has(other));
-    const keys = { has: isGiven, get: (other: string) => (isGiven(other) ? this.network.keyOf(other) : undefined) };
-    return {
-      key: this.network.keyOf(name),
-      listed,
-      dials: dialled,
-      keys,
-      acceptsAny: false,
-      restsFirst: restsFirst && this.#allDialAll,
-    };
-  }
-
   #makeClient(name: string, id: string, calls: readonly ClientCall[]): SimulatedClient {
+    const { horizonMs } = this.#options.settings;
     const program = this.#definition.programs.has(name);
     return new SimulatedClient(
       {
@@ -213,14 +190,7 @@ export class World {
         name,
         machine: (node) => this.machines.get(node)!,
         // Spreads the calls over the phase with faults. No call begins after it: the second phase is for pending work.
-        thinkMs: () =>
-          Math.max(
-            1,
-            Math.min(
-              (2 * this.#options.settings.horizonMs) / calls.length,
-              this.#options.settings.horizonMs - this.timeline.nowMs,
-            ),
-          ),
+        thinkMs: () => Math.max(1, Math.min((2 * horizonMs) / calls.length, horizonMs - this.timeline.nowMs)),
         lostPerMille: () => this.injection.lostAnswersPerMille,
         violated: (property, what) => this.violated(property, what),
         answered: () => this.#properties.look(),
@@ -238,7 +208,6 @@ export class World {
   }
 
   #noted(node: string, { level, code, message }: Note): void {
-    this.notes[level]++;
     this.timeline.note(node, `${level}: ${code === undefined ? "" : `${code} `}${message}`);
   }
 
@@ -281,10 +250,8 @@ export class World {
   async run(): Promise<void> {
     const remove = installTraps();
     try {
-      const {
-        choices,
-        settings: { horizonMs },
-      } = this.#options;
+      const { choices, settings } = this.#options;
+      const { horizonMs } = settings;
       for (const machine of this.machines.values())
         this.timeline.after(between(choices, 0, 5, "start"), undefined, () => machine.start());
       for (const client of this.clients) client.start();
@@ -381,27 +348,5 @@ export class World {
     );
     const difference = referenceDifference(this.history.inOrder(), apps, calls, final);
     if (difference !== undefined) this.violated("a run with failures is like one without", difference);
-  }
-}
-
-/**
- * The names of all nodes but one: the nodes that each node knows. A separate list for each node would have a hundred
- * million names in a world of ten thousand nodes.
- */
-class AllBut implements Names {
-  readonly #all: ReadonlyMap<string, unknown>;
-  readonly #but: string;
-
-  constructor(all: ReadonlyMap<string, unknown>, but: string) {
-    this.#all = all;
-    this.#but = but;
-  }
-
-  has(name: string): boolean {
-    return name !== this.#but && this.#all.has(name);
-  }
-
-  *[Symbol.iterator](): Iterator<string> {
-    for (const name of this.#all.keys()) if (name !== this.#but) yield name;
   }
 }

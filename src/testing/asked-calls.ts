@@ -1,7 +1,5 @@
-/**
- * What a client in a test returns. A test may await an answer long after it has come, so a call that fails before is no
- * unhandled rejection; if the test never looks at it, the system reports it in the end.
- */
+/** Brings failures back to the test that caused them: to its line, and also when it never awaits the answer. */
+import { programFrames } from "../observe/words/program-frames.ts";
 
 class Answer<T> extends Promise<T> {
   /** `await`, Promise.all and assertions call `then`. */
@@ -21,6 +19,10 @@ class Answer<T> extends Promise<T> {
   }
 }
 
+/**
+ * What a client in a test returns. A test may await an answer long after it has come, so a call that fails before is no
+ * unhandled rejection. If the test never looks at it, the system reports it in the end.
+ */
 export class AskedCalls {
   readonly #failed: { readonly answer: Answer<unknown>; readonly error: unknown }[] = [];
 
@@ -36,5 +38,31 @@ export class AskedCalls {
   /** The first failure that the test has not looked at. */
   get unseen(): { readonly error: unknown } | undefined {
     return this.#failed.find(({ answer }) => !answer.isLookedAt);
+  }
+}
+
+/**
+ * The line of the test from which a system was asked for something. Errors arise later, where the test's line is not on
+ * the stack any more.
+ */
+export class TestLine {
+  declare readonly stack?: string;
+
+  constructor() {
+    Error.captureStackTrace(this, TestLine);
+  }
+
+  /** Resolves and rejects as `work` does; the stack of an error is this line. */
+  async of<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work;
+    } catch (error) {
+      this.place(error);
+      throw error;
+    }
+  }
+
+  place(error: unknown): void {
+    if (error instanceof Error) error.stack = `${error.name}: ${error.message}\n${programFrames(this.stack ?? "")}`;
   }
 }

@@ -11,8 +11,6 @@ import { deadLetterReports, type DeadLetterReport } from "../node/operators/dead
 import { LazyHttp } from "../node/running/lazy-http.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
-import { DiskFaults } from "../sim/machines/disk-faults.ts";
-import { SimulatedClock } from "../sim/time/simulated-clock.ts";
 import { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { SimulatedNetwork } from "../sim/machines/simulated-network.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
@@ -27,6 +25,7 @@ import type { SentMessages } from "./sent-messages.ts";
 import type { FailedWork } from "./system-types.ts";
 import type { ThrownErrors } from "./thrown-errors.ts";
 import { RuleBroken } from "./watched-world.ts";
+import { withTraps } from "../sim/time/turn-traps.ts";
 
 export interface NodeSettings {
   readonly name: string;
@@ -55,13 +54,6 @@ export interface SystemPorts {
  */
 export const moment = { sync: 2e-7, round: 1e-7, way: 2e-6 } as const;
 const log = { segmentBytes: 64 * 1024, firstSegmentBytes: 16 * 1024, sliceBytes: 64 * 1024 };
-
-/** In whole milliseconds, because a system is at rest between them. */
-class WholeClock extends SimulatedClock {
-  override monotonicMs(): number {
-    return Math.floor(super.monotonicMs());
-  }
-}
 
 export class NodeUnderTest {
   readonly machine: SimulatedMachine;
@@ -105,8 +97,10 @@ export class NodeUnderTest {
       },
       timeline,
       network,
-      makeClock: () => new WholeClock(timeline, { rate: 1, offsetMs: startedAt - SimulatedClock.epochMs }),
-      diskFaults: new DiskFaults(timeline.choices, moment.sync, 2 * moment.sync),
+      // Whole milliseconds, because a system is idle between them.
+      clockSetting: () => ({ rate: 1, offsetMs: 0, epochMs: startedAt, isWhole: true }),
+      syncLeastMs: moment.sync,
+      syncMostMs: 2 * moment.sync,
       peering,
       // One turn in each step, so that a test can stop between any two. What fails is tried again at once.
       limits: { turnsPerStep: 1, retryDelaysMs: [0], redialDelayMs: 0 },
@@ -152,7 +146,7 @@ export class NodeUnderTest {
     this.#isStarting = true;
     this.#startError = undefined;
     try {
-      this.#system.progress.within(() => this.machine.start());
+      withTraps(() => this.machine.start());
     } finally {
       this.#isStarting = false;
       if (this.#startError !== undefined || this.machine.process?.isDead === true) this.machine.kill();
@@ -170,7 +164,7 @@ export class NodeUnderTest {
 
   /** Writes the last record, as a clean stop does. No turn runs any more. */
   end(): void {
-    this.#system.progress.within(() => this.machine.process?.driver?.end());
+    withTraps(() => this.machine.process?.driver?.end());
   }
 
   /** Errors: those of a start; then the node goes on with its old app. */

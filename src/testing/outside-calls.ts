@@ -1,6 +1,7 @@
 /**
- * Calls from outside to one node of a system under test. Like node/clients/client.ts, they are numbered, and repeated when the
- * node's process ends before it has answered (K10).
+ * Calls from outside to one node of a system under test. Like those of a real client, they are numbered, and repeated
+ * when the node's process ends before it has answered (K10). Unlike the clients of a simulation (simulated-client.ts),
+ * they may be under way together, and wait for the node without any time passing.
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";

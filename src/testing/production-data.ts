@@ -8,7 +8,8 @@ import { NodeDisk } from "../log/disk/disk-node.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
 import { MemoryDisk } from "../sim/machines/memory-disk.ts";
-import { dataPath, restoredDisk } from "../sim/machines/restored-disk.ts";
+import { dataPath } from "../sim/machines/simulated-process.ts";
+import { restoredDisk } from "../sim/machines/simulated-machine.ts";
 
 export interface ProductionData {
   readonly disk: MemoryDisk;

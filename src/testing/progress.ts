@@ -1,6 +1,6 @@
 /**
  * The time of a system under test. It is counted in whole milliseconds, and everything that can happen within one of
- * them happens before the next begins, so the system is at rest in between. Time passes only when the test asks for it.
+ * them happens before the next begins, so the system is idle in between. Time passes only when the test asks for it.
  *
  * The test, its fakes of effects and the system take turns on the event loop: what the test does between two awaits
  * happens at one moment of the system.
@@ -30,7 +30,7 @@ export interface Surroundings {
 }
 
 type Goal =
-  | { readonly kind: "rest" }
+  | { readonly kind: "idle" }
   | { readonly kind: "time"; readonly atMs: number }
   | { readonly kind: "state"; readonly holds: () => boolean };
 
@@ -85,7 +85,7 @@ export class Progress {
       this.#isAwake = false;
       if (this.#isOver) return;
       try {
-        this.within(() => this.#round());
+        withTraps(() => this.#round());
       } catch (error) {
         this.fail(error);
       }
@@ -100,11 +100,6 @@ export class Progress {
   fail(error: unknown): void {
     this.failure ??= error instanceof Error ? error : new Error(messageOf(error), { cause: error });
     this.wake();
-  }
-
-  /** Runs code that may run turns: there, Date and Math.random belong to the system. */
-  within<T>(run: () => T): T {
-    return withTraps(run);
   }
 
   end(): void {
@@ -138,7 +133,7 @@ export class Progress {
       if (around.answer(false)) return this.wake();
       if (task === undefined) return this.#waitForTest();
       const { goal } = task;
-      if (goal.kind === "rest") return this.#done();
+      if (goal.kind === "idle") return this.#done();
       if (goal.kind === "state") return this.#done({ error: this.#neverHeld() });
       const nextMs = Math.floor(this.#timeline.nextAtMs);
       this.#atMs = Math.min(nextMs, goal.atMs);
@@ -164,13 +159,8 @@ export class Progress {
 
   #neverHeld(): MaceKenError {
     const { words, remedy = "Let time pass with `advance`, or correct the condition." } = this.#around.next();
-    return new MaceKenError(
-      "MK_TIMED_OUT",
-      `the system is at rest, and what the test waits for does not hold${words}`,
-      {
-        remedy,
-      },
-    );
+    const what = `the system is at rest, and what the test waits for does not hold${words}`;
+    return new MaceKenError("MK_TIMED_OUT", what, { remedy });
   }
 
   /** The first task has ended. */

@@ -5,8 +5,7 @@
  */
 import { basename } from "node:path";
 import { performance } from "node:perf_hooks";
-import type { PlannedFault } from "../sim/faults/fault-plan.ts";
-import type { SimulateOptions, SimulationViolation } from "../sim/simulate.ts";
+import type { PlannedFault, SimulateOptions, SimulationViolation } from "../sim/sim.ts";
 import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
 import { systemOf, type SystemUnderTest } from "./system-under-test.ts";
 import { valueInCode } from "./value-in-code.ts";
@@ -60,7 +59,7 @@ import world from ${world};
 
 test(${title}, async () => {
   await using system = await startSystem(world, { seed: ${found.seed} });
-${lines.map((line) => `  ${line}\n`).join("")}  await system.advance(${JSON.stringify(restOf(violation, steps))});
+${lines.map((line) => `  ${line}\n`).join("")}  await system.advance(${JSON.stringify(lastPauseOf(violation, steps))});
 });
 `;
 }
@@ -76,7 +75,7 @@ function stepsOf({ made, schedule }: SimulationViolation): Step[] | undefined {
   for (const [at, { client, node, service, method, args, atMs }] of made.entries()) {
     const values = args.map(valueInCode);
     if (values.includes(undefined)) return undefined;
-    // A client makes its next call when it has an answer, and that comes when the system is at rest.
+    // A client makes its next call when it has an answer, and that comes when the system is idle.
     const isLast = !made.slice(at + 1).some((later) => later.client === client);
     const ask = `system.client("${node}/${service}").${method}(${values.join(", ")}).catch(() => {});`;
     steps.push({
@@ -107,15 +106,10 @@ function stepsOfFault(fault: PlannedFault, number: number): Step[] | undefined {
       const code = `system.crash("${fault.node}", { downMs: ${downMs} });`;
       return [{ atMs, kind: "fault", code, run: (system) => system.crash(fault.node, { downMs }) }];
     }
-    case "departure":
-      return [
-        {
-          atMs,
-          kind: "fault",
-          code: `system.crash("${fault.node}", { downMs: "365 d" });`,
-          run: (system) => system.crash(fault.node, { downMs: "365 d" }),
-        },
-      ];
+    case "departure": {
+      const code = `system.crash("${fault.node}", { downMs: "365 d" });`;
+      return [{ atMs, kind: "fault", code, run: (system) => system.crash(fault.node, { downMs: "365 d" }) }];
+    }
     case "old backup":
     case "lost disk":
       return undefined;
@@ -187,7 +181,7 @@ async function fails(
       if (pauseMs > 0) await system.advance(pauseMs);
       await step.run(system);
     }
-    await system.advance(restOf(violation, steps));
+    await system.advance(lastPauseOf(violation, steps));
     return false;
   } catch (error) {
     return error instanceof RuleBroken && error.property === violation.property;
@@ -206,6 +200,6 @@ function pauseBefore(steps: readonly Step[], at: number): string[] {
 }
 
 /** From the last step to some time after the violation. */
-function restOf({ atMs }: SimulationViolation, steps: readonly Step[]): `${number} s` {
+function lastPauseOf({ atMs }: SimulationViolation, steps: readonly Step[]): `${number} s` {
   return `${Math.ceil(Math.max(0, atMs - (steps.at(-1)?.atMs ?? 0)) / 1_000) + 1} s`;
 }

@@ -7,7 +7,6 @@ import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
 import type { Outcome } from "../base/rejection.ts";
-import type { Peering } from "../kernel/contract/kernel-options.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import { localClient, type CallOptions } from "../node/clients/local-client.ts";
 import { methodProxy } from "../node/clients/method-proxy.ts";
@@ -21,7 +20,7 @@ import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import { simulatedKey, SimulatedNetwork } from "../sim/machines/simulated-network.ts";
 import { Timeline } from "../sim/time/timeline.ts";
 import { WorldDefinition } from "../sim/world/world-definition.ts";
-import { AskedCalls } from "./asked-calls.ts";
+import { AskedCalls, TestLine } from "./asked-calls.ts";
 import type { NodeFakes } from "./faked-effects.ts";
 import { demandNewClasses } from "./module-copies.ts";
 import { moment, NodeUnderTest, type SystemPorts } from "./node-under-test.ts";
@@ -29,10 +28,10 @@ import { productionData, type ProductionData } from "./production-data.ts";
 import { Progress } from "./progress.ts";
 import { SentMessages } from "./sent-messages.ts";
 import type { CrashOptions, FailedWork } from "./system-types.ts";
-import { TestLine } from "./test-line.ts";
 import { ThrownErrors } from "./thrown-errors.ts";
 import { WatchedWorld } from "./watched-world.ts";
 import { type Next, whatIsNext } from "./what-is-next.ts";
+import { withTraps } from "../sim/time/turn-traps.ts";
 
 export interface SystemSettings {
   readonly effects?: Readonly<Record<string, NodeFakes | undefined>>;
@@ -86,17 +85,10 @@ export class SystemUnderTest {
       giveUp: (failure) => this.#giveUp(failure),
       next: () => this.#next(),
     }));
-    const names = [...apps.keys()];
-    const network = (this.#network = new SimulatedNetwork(timeline, names, (from, to) => ({
-      from,
-      to,
+    const network = (this.#network = new SimulatedNetwork(timeline, [...apps.keys()], {
       latencyMs: moment.way,
       jitterMs: moment.way,
-      lossPerMille: 0,
-      bytesPerMs: Infinity,
-      blocked: 0,
-      maxReadBytes: Infinity,
-    })));
+    }));
     network.resendMs = 0;
     network.doDialsWait = true;
     const keys = new Map(Array.from(data, ([name, { key }]) => [name, key]));
@@ -120,7 +112,7 @@ export class SystemUnderTest {
       },
     };
     for (const [name, { app, dials }] of apps) {
-      const peering = peeringOf(name, names, dials, network);
+      const peering = network.peeringOf(name, dials, true);
       const node = new NodeUnderTest(
         { name, app, fakes: effects[name] ?? {}, peering, startedAt: this.#startedAt },
         ports,
@@ -177,7 +169,7 @@ export class SystemUnderTest {
 
   /** Resolves when the nodes know each other. */
   begun(): Promise<void> {
-    return this.#progress.reach({ kind: "rest" });
+    return this.#progress.reach({ kind: "idle" });
   }
 
   client(address: Address, options?: CallOptions): object {
@@ -253,7 +245,7 @@ export class SystemUnderTest {
     await loadRetired(definition);
     await this.begun();
     const state = node.machine.kernel?.state;
-    if (state !== undefined) this.#progress.within(() => demandNewClasses(state, definition, name));
+    if (state !== undefined) withTraps(() => demandNewClasses(state, definition, name));
     node.end();
     await this.begun();
     node.replaceApp(definition);
@@ -324,25 +316,6 @@ function keyOf(name: string, given: ReadonlyMap<string, string>, nodes: Readonly
     if (pinned !== undefined && pinned !== "") return pinned;
   }
   return simulatedKey(name);
-}
-
-function peeringOf(
-  name: string,
-  names: readonly string[],
-  dials: readonly string[] | undefined,
-  network: SimulatedNetwork,
-): Peering {
-  const others = new Set(names.filter((other) => other !== name));
-  const keyTo = (other: string): string | undefined => (others.has(other) ? network.keyOf(other) : undefined);
-  return {
-    get key() {
-      return network.keyOf(name);
-    },
-    listed: others,
-    dials: dials === undefined ? others : new Set(dials),
-    keys: { has: (other) => others.has(other), get: keyTo },
-    acceptsAny: false,
-  };
 }
 
 function demandMs(duration: Duration, what: string): number {

@@ -1,6 +1,5 @@
 /** The rules of a declared world, while a test runs its nodes: its `always` properties, and that no handler throws. */
 import { LiveView } from "../sim/judges/live-view.ts";
-import { pendingWork } from "../sim/judges/pending-work.ts";
 import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 
@@ -22,8 +21,7 @@ export class WatchedWorld {
   /** `isAwaited`: whether the test waits for an answer. */
   constructor(definition: WorldDefinition, machines: ReadonlyMap<string, SimulatedMachine>, isAwaited: () => boolean) {
     this.#definition = definition;
-    const isQuiet = (): boolean => !isAwaited() && pendingWork(machines.values(), [], Infinity).size === 0;
-    this.#view = new LiveView(definition, machines, [], isQuiet);
+    this.#view = new LiveView(definition, machines, [], isAwaited);
   }
 
   /** Call it after each turn. Throws RuleBroken, and what a property throws. */

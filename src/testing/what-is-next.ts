@@ -1,4 +1,4 @@
-/** Says what a system at rest waits for, for the messages of tests that wait in vain. */
+/** Says what an idle system waits for, for the messages of tests that wait in vain. */
 import { span } from "../base/span.ts";
 import { handlerOf } from "../turn/running/turn-input.ts";
 import type { NodeUnderTest } from "./node-under-test.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { call, check, eventuallyAlways, world } from "#maceken/check/check.js";
-import { seededChance } from "#maceken/sim/time/seeded-chance.js";
+import { seededChance } from "#maceken/sim/time/choices.js";
 
 /** What a message makes its node do: each part is a send to a node, a timer, a message to itself, or a step of a counter. */
 interface Part {

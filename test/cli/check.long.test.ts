@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { inOneLine } from "#maceken/cli/check/check-progress.js";
+import { inOneLine } from "#maceken/cli/check/check-report.js";
 import { progressLine } from "#maceken/cli/command/progress-line.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { ReplayScreen } from "#maceken/cli/check/replay-screen.js";

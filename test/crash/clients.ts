@@ -3,7 +3,7 @@
  * remember exactly what they were told, and sometimes ask again under an old key: the answer must be the same.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { CallHistory } from "#maceken/sim/world/call-history.js";
+import { CallHistory } from "#maceken/sim/world/linearizability.js";
 
 export interface Told {
   readonly id: string;

@@ -2,7 +2,7 @@
  * The crash points of a campaign, in an order that finds soonest what is wrong: the small scenarios at every boundary, on the plain disk and on
  * the turn log, two and three crashes deep and in other orders of events; then storms drawn by lot. Knows no time but its caller's.
  */
-import { seededChance } from "#maceken/sim/time/seeded-chance.js";
+import { seededChance } from "#maceken/sim/time/choices.js";
 import { departuresOf, explore, type Depth } from "./exhaustive.ts";
 import { incarnationScenarios } from "./incarnations.ts";
 import { run, type Counts } from "./run.ts";

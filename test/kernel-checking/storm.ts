@@ -1,6 +1,6 @@
 /** Scenarios and plans drawn by lot: three nodes that do everything at the same time, and crashes again and again, in recoveries too. */
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
-import { seededChance } from "#maceken/sim/time/seeded-chance.js";
+import { seededChance } from "#maceken/sim/time/choices.js";
 import { outcomesOf } from "./outcomes.ts";
 import type { Boundary, Plan } from "./run.ts";
 import { mesh, oneByOne, type ClientScript, type Doing, type NodeScript, type Scenario } from "./scenario.ts";

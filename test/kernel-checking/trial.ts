@@ -2,7 +2,7 @@
  * One run of a small scenario in which everything is said: where it crashes, what the disk keeps there, and at which one of its other choices
  * something else than the first is taken. Has a name, by which it is run again.
  */
-import { seededChance } from "#maceken/sim/time/seeded-chance.js";
+import { seededChance } from "#maceken/sim/time/choices.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
 import { incarnationScenarios } from "./incarnations.ts";
 import { outcomeCount, outcomesOf } from "./outcomes.ts";

@@ -16,16 +16,7 @@ const kinds = {
 
 function injected(plan: readonly PlannedFault[]) {
   const timeline = new Timeline(new SeededChoices(1));
-  const network = new SimulatedNetwork(timeline, ["a", "b"], (from, to) => ({
-    from,
-    to,
-    latencyMs: 1,
-    jitterMs: 0,
-    lossPerMille: 0,
-    bytesPerMs: Infinity,
-    blocked: 0,
-    maxReadBytes: 4_096,
-  }));
+  const network = new SimulatedNetwork(timeline, ["a", "b"], { latencyMs: 1, maxReadBytes: 4_096 });
   const injection = new FaultInjection({ timeline, network, machines: new Map(), timeGoesBack() {} }, plan);
   const until = (atMs: number): void => {
     while (timeline.step(atMs));

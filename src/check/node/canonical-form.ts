@@ -1,9 +1,12 @@
 /**
- * Writes a node's state as text that is the same for all states that no program should tell apart. Objects come in the
- * order in which they are reached, and entries of Maps, Sets and dictionaries in the order of their keys, unless keys
- * are objects: then the entries stay in their order. Timers, messages of the node to itself and dead letters come
- * without the numbers that they happened to get. The text is only used to tell states apart: the search keeps each
- * state, and runs turns on it, as it is.
+ * Writes a node's state as text, so that a search can tell whether it has seen the state before. Two states that no
+ * program should tell apart have the same text:
+ *
+ * Objects are numbered in the order in which they are reached. Entries of Maps, Sets and dictionaries are sorted by
+ * key, unless the keys are objects. Timers, dead letters and the node's messages to itself are written without their
+ * ids.
+ *
+ * The text is only compared. Turns run on the state itself.
  */
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";

@@ -1,6 +1,6 @@
 /**
- * Decides what `this.turn.random()` and `this.turn.choose(…)` return. Each time that a turn asks, there are several
- * answers; the turn is run for every combination of them.
+ * Decides what `this.turn.random()` and `this.turn.choose(…)` return in a search. Each call has several possible
+ * results, and the turn is run once for every combination of them.
  */
 
 /** What `this.turn.random()` can return here. */

@@ -1,7 +1,6 @@
 /**
- * Gives a number to each state that a client of the world can be in: how many calls it has made, the answers so far,
- * and so whether it waits for one. A client makes one call after the other; calls of different clients can happen in
- * any order.
+ * Gives a number to each state of a client: how many calls it has made, and which answers it has got. A client makes
+ * one call after the other, so it waits if it has fewer answers than calls.
  */
 import { assert } from "../../base/assert.ts";
 import type { Outcome } from "../../base/rejection.ts";

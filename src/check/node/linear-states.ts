@@ -1,6 +1,7 @@
 /**
- * A `linearizable` property as a part of the states of a model: a number stands for all ways to explain the answers so far. Histories that can be
- * explained in the same ways lead to the same states, so a search stays as small as it can be.
+ * Follows a `linearizable` property through a search. The state of the property is the set of all ways to explain the
+ * answers so far, and each such set has a number. Histories that can be explained in the same ways get the same number,
+ * which keeps the search small.
  */
 import type { Outcome } from "../../base/rejection.ts";
 import {

@@ -1,9 +1,9 @@
 /**
- * One node in one of its states, as live objects: services, tables, and the executor that runs turns on them. This is
- * the production code without the kernel's records and channels. A turn moves the node to another state or leaves its
- * state as it is.
- * Time stands still: a timer only keeps how long after it was set it fires, because the order of turns depends on
- * nothing else. In a close search, time moves on to when a timer is due.
+ * One node in one of its states, as live objects on which a turn can run. The heap and the executor are those of
+ * production; there is no kernel, so there are no records and no channels.
+ *
+ * Time stands still. A timer only keeps its delay, because nothing else decides which timer may fire next. With the
+ * option `closely`, time moves on to when a timer is due.
  */
 import { assert } from "../../base/assert.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -275,16 +275,16 @@ export class LoadedNode {
    */
   #reachTime(timer: TimerState): void {
     const clock = this.#isClose ? this.#clock : undefined;
-    // Written as in `setAnew`.
+    // Written as in `setAgain`.
     if (clock !== undefined) clock.now = Math.max(clock.now, timer.dueAt);
-    else if (timer.periodMs !== 0) this.setAnew(timer, 0);
+    else if (timer.periodMs !== 0) this.setAgain(timer, 0);
   }
 
   /**
    * Changes a timer as if it had been set last. Only outside of a turn and on a state that was loaded for this, because
    * the heap does not notice the change.
    */
-  setAnew(timer: TimerState, delayMs: number): void {
+  setAgain(timer: TimerState, delayMs: number): void {
     const { timers } = this.state;
     timer.dueAt = this.#now + delayMs;
     Map.prototype.delete.call(timers, timer.id);

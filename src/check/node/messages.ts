@@ -12,7 +12,7 @@ export class MessageTable {
   readonly #numbers = new Map<string, number>();
   /** By queue: its first message, and the queue behind that. */
   readonly #heads: number[] = [-1];
-  readonly #rests: number[] = [0];
+  readonly #tails: number[] = [0];
   readonly #queues = new PairTable();
   readonly #appended = new PairTable();
   readonly #nameMessage: Name | undefined;
@@ -51,42 +51,42 @@ export class MessageTable {
     return this.#heads[queue]!;
   }
 
-  rest(queue: number): number {
-    assert(queue !== 0, "the empty queue has no rest");
-    return this.#rests[queue]!;
+  tail(queue: number): number {
+    assert(queue !== 0, "the empty queue has no tail");
+    return this.#tails[queue]!;
   }
 
   append(queue: number, message: number): number {
     let appended = this.#appended.get(queue, message);
     if (appended >= 0) return appended;
     appended =
-      queue === 0 ? this.#queue(message, 0) : this.#queue(this.head(queue), this.append(this.rest(queue), message));
+      queue === 0 ? this.#queue(message, 0) : this.#queue(this.head(queue), this.append(this.tail(queue), message));
     this.#appended.set(queue, message, appended);
     return appended;
   }
 
   *inQueue(queue: number): Iterable<number> {
-    for (; queue !== 0; queue = this.#rests[queue]!) yield this.#heads[queue]!;
+    for (; queue !== 0; queue = this.#tails[queue]!) yield this.#heads[queue]!;
   }
 
-  #queue(head: number, rest: number): number {
-    const known = this.#queues.get(head, rest);
+  #queue(head: number, tail: number): number {
+    const known = this.#queues.get(head, tail);
     if (known >= 0) return known;
-    if (this.#nameQueue === undefined) return this.#enterQueue(head, rest);
+    if (this.#nameQueue === undefined) return this.#enterQueue(head, tail);
     const find = (): number | undefined => {
-      const queue = this.#queues.get(head, rest);
+      const queue = this.#queues.get(head, tail);
       return queue < 0 ? undefined : queue;
     };
     return this.#nameQueue(find, (writer) => {
       writer.uint(head);
-      writer.uint(rest);
+      writer.uint(tail);
     });
   }
 
-  #enterQueue(head: number, rest: number): number {
+  #enterQueue(head: number, tail: number): number {
     const queue = this.#heads.push(head) - 1;
-    this.#rests.push(rest);
-    this.#queues.set(head, rest, queue);
+    this.#tails.push(tail);
+    this.#queues.set(head, tail, queue);
     return queue;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * What may happen to a node: the message at the head of a channel, a client's call, or something in the node's own
- * tables (a timer, a message to itself, a deferred message whose guard holds, the outcome of a pending effect). Without
- * Ken also the crash of a peer.
+ * The events that can start a turn of a node, and the input of the turn for each. An event is a message, the call of a
+ * client, the loss of a peer, or something in the node's own tables: a timer, a message to itself, a deferred message
+ * whose guard holds, or the outcome of an effect.
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { outcomeInWords, valuesInWords, receivedInWords } from "../../sim/world/value-words.ts";

@@ -1,7 +1,6 @@
 /**
- * Gives numbers to the states of one node: two states that no program could tell apart (canonical-form.ts) have the
- * same number. Each state is kept as a snapshot from which it can be made again, and those that were read last are also
- * kept as live objects, for properties to read.
+ * Gives a number to each state of one node. States with the same canonical form (canonical-form.ts) have the same
+ * number. Every state is kept as a snapshot; those that were read last are also kept as live objects, for properties.
  */
 import { LoadedNode, type NodePorts } from "./loaded-node.ts";
 import type { Name, Naming } from "../tables/naming.ts";

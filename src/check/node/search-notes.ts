@@ -1,7 +1,9 @@
 /**
- * Notes what the verdict names besides states: which handlers have run, which `sometimes` properties were reached, and what handlers do that a
- * search explores only in part. They read the clock, which stands still, use random numbers, of which there are two, or fill Maps and Sets in
- * different orders, which count as one. If several cores search, each has the notes of all.
+ * Collects what a verdict says besides "holds" or "violated": which handlers have run, which `sometimes` properties
+ * were reached, and where the search was coarse.
+ *
+ * A search is coarse in three ways: the clock stands still, there are only two random numbers, and the order of keys in
+ * Maps and Sets does not count. It is noted which handlers could notice that.
  */
 import type { Name, Naming } from "../tables/naming.ts";
 

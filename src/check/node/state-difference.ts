@@ -35,10 +35,10 @@ function compare(path: string, before: unknown, after: unknown, lines: string[],
     if (leafText(before) !== leafText(after)) lines.push(`${path}: ${leafText(before)} -> ${leafText(after)}`);
     return;
   }
-  let with_ = seen.get(before);
-  if (with_ === undefined) seen.set(before, (with_ = new Set()));
-  if (with_.has(after)) return;
-  with_.add(after);
+  let compared = seen.get(before);
+  if (compared === undefined) seen.set(before, (compared = new Set()));
+  if (compared.has(after)) return;
+  compared.add(after);
   if (Array.isArray(before) && Array.isArray(after) && compareLengths(path, before, after, lines)) return;
   const [was, is] = [childrenByLabel(before), childrenByLabel(after)];
   for (const [label, value] of is) {

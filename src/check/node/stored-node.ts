@@ -29,7 +29,7 @@ export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode):
   const node = LoadedNode.load(ports, LoadedNode.chunksOf(kernel.heap), 0);
   // Timers are set again in the order in which they are due, as if they had been set in that order.
   const inOrder = [...node.state.timers.values()].sort((a, b) => a.dueAt - b.dueAt);
-  for (const timer of inOrder) node.setAnew(timer, Math.max(0, timer.dueAt - nowMs));
+  for (const timer of inOrder) node.setAgain(timer, Math.max(0, timer.dueAt - nowMs));
   return node;
 }
 

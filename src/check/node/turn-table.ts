@@ -1,7 +1,6 @@
 /**
- * Remembers what turns do, so that a search executes each only when it first needs it, and looks it up from then on.
- * The effects of a turn depend only on the event, the state of the node, and the random numbers that the handler asks
- * for; of these, all combinations are tried.
+ * Remembers what turns do, so that a search executes each turn once and then looks it up. That is possible because a
+ * turn depends only on the state of its node, on its event and on chance (chance.ts).
  */
 import { stackWithWaits } from "../../async/passages.ts";
 import { assert } from "../../base/assert.ts";

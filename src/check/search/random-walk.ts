@@ -1,7 +1,7 @@
 /**
- * Random walks, for worlds with more states than can be kept and for depths that breadth-first search does not reach.
- * Each walk starts in an initial state and takes one of the possible actions at random, until there is none or the walk
- * is long enough. Keeps only the current walk. Can find violations, but cannot show that there are none.
+ * Takes random walks through a model. A walk starts in an initial state and takes one of the possible actions at
+ * random, until there is none or the walk is long enough. Only the current walk is kept. Walks can find violations, but
+ * cannot show that there are none.
  */
 import { Successors, type Choose, type Model, type SearchRules } from "../tables/model.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Makes the trace of a random walk shorter: leaves out steps, more and more of them, as long as the rest still leads to the same violation. A step
- * is known by its source, so what a later one does may change. The result is not always a shortest trace.
+ * Makes a random walk that ends in a violation shorter. It leaves out steps, many at first and then single ones, as
+ * long as the remaining steps lead to the same violation. A step is identified by its source, so it may do something
+ * else once earlier steps are gone. The result is not always a shortest trace.
  */
 import { Successors, type Model, type Source } from "../tables/model.ts";
 

@@ -1,9 +1,10 @@
 /**
- * Sleep sets (Godefroid 1996, with state matching). If two actions commute, both orders lead to the same state, so one
- * order is enough. Once one of them was explored from a state, its source sleeps in the state to which the other leads:
- * its actions are passed over there, until something happens that they do not commute with. The search still finds
- * every state, by paths that are as short, but makes fewer transitions. A sleep set is one integer, called a word, with
- * a bit for each source.
+ * Sleep sets (Godefroid 1996, with state matching) save transitions. If the actions a and b commute, "a, then b" and
+ * "b, then a" lead to the same state, and one order is enough. So once a was explored from a state, its source sleeps
+ * in the state to which b leads: its actions are passed over, until something happens that does not commute with them.
+ *
+ * The search still finds every state, by a shortest path. A sleep set is one integer with a bit for each source, called
+ * a word.
  */
 import type { Source } from "../tables/model.ts";
 import type { Name, Naming } from "../tables/naming.ts";

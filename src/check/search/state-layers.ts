@@ -1,9 +1,9 @@
 /**
- * The states of a breadth-first search: the layer that is being expanded, the next layer, which is found by expanding
- * it, and all states seen so far. Keeps whole states only for the two layers, and fingerprints for all that were seen.
- * If several cores search, each has this for its own part of the states: it gives away states that belong to other
- * parts, and gets those of its own part from the other cores. The caller decides when a layer is over and when the
- * search ends.
+ * The states of a breadth-first search: the layer that is being expanded, the next layer, and all states seen so far.
+ * Only the two layers have whole states; the others are fingerprints. The caller decides when a layer is over and when
+ * the search ends.
+ *
+ * If several cores search, each has the layers of its own part, and gives the states of other parts away.
  */
 import type { Paths } from "../tables/found-paths.ts";
 import { Frontier } from "../tables/frontier.ts";

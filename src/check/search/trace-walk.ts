@@ -2,8 +2,7 @@
  * A search keeps only the actions or only the states of a path. This file takes the path again to get both, which is
  * what a trace is made from. Does not search and checks no properties.
  */
-import { Successors, type Model } from "../tables/model.ts";
-import type { StepTaken } from "../world/trace.ts";
+import { Successors, type Model, type StepTaken } from "../tables/model.ts";
 import { assert } from "../../base/assert.ts";
 
 /** A violation, with the path that leads to it. */

@@ -8,7 +8,7 @@
  * Transition", NSDI 2007, sections 3 and 4). This is evidence and no proof, except where nothing more can happen.
  */
 import type { AppModel } from "../world/app-model.ts";
-import { Successors, type Choose } from "../tables/model.ts";
+import { Successors, type Choose, type StepTaken } from "../tables/model.ts";
 import { RandomWalk, takeByChance } from "./random-walk.ts";
 import {
   everythingEnds,
@@ -18,7 +18,6 @@ import {
   type AnyProperty,
 } from "../../sim/world/world-definition.ts";
 import { shorterWalk } from "./shorter-walk.ts";
-import type { StepTaken } from "../world/trace.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import { type Found, walkThrough } from "./trace-walk.ts";
 import type { SearchFigures } from "./breadth-first.ts";

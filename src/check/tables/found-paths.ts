@@ -1,8 +1,9 @@
 /**
- * How a breadth-first search found each state: from which other state (its parent), and by which of the parent's
- * actions. That is enough to walk to the state again (TLC keeps traces in the same way). Parents come in the order of
- * their numbers, so only the gaps between these numbers are kept, in unary. That takes at most two bits a state, as in
- * level-order trees (Jacobson 1989), and 1.3 bytes together with a byte for the action.
+ * Records how a breadth-first search found each state: from which state (its parent), and by which of the parent's
+ * actions. That is enough to walk to the state again, as TLC does.
+ *
+ * It takes 1.3 bytes a state. One byte is the action. Parents come in the order of their numbers, so only the gaps
+ * between them are kept, in unary, as in level-order trees (Jacobson 1989).
  */
 import { assert } from "../../base/assert.ts";
 

@@ -42,6 +42,13 @@ export interface Model {
   expandOne?(state: Int32Array, successors: Successors, choose: Choose): void;
 }
 
+/** A state on a path, and the action that led to it. */
+export interface StepTaken {
+  readonly state: Int32Array;
+  /** The number of the action among those of the state before. In the first step, the number of the initial state. */
+  readonly action: number;
+}
+
 /** What a search checks in the states and steps of a model. */
 export interface SearchRules {
   /** What is wrong in a state; undefined if nothing is. Called once for each state, in the order of their numbers. */

@@ -1,5 +1,5 @@
 /**
- * A log in memory that threads share. Its entries are bytes, one entry behind the other. The thread that holds the lock
+ * A log in memory that threads share. Its entries are bytes, one entry behind the other. The thread that has the lock
  * can append, and every thread can read. Knows nothing about what the entries mean.
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -9,7 +9,7 @@ const mostBytes = 2 ** 30;
 const lengthBytes = 4;
 /** Indexes into `state`. */
 const place = { lock: 0, end: 1, count: 2 } as const;
-/** How long a thread waits for the lock. If it is not released by then, the thread that holds it has ended. */
+/** How long a thread waits for the lock. If it is not released by then, the thread that has it has ended. */
 const patienceMs = 30_000;
 
 /** The memory that the threads share. */
@@ -41,7 +41,7 @@ export class SharedLog {
   }
 
   /**
-   * Calls `work` while this thread holds the lock. Must not be called inside `work`. Errors: MK_CORE_FAILED when
+   * Calls `work` while this thread has the lock. Must not be called inside `work`. Errors: MK_CORE_FAILED when
    * another core does not release the lock.
    */
   locked<T>(work: () => T): T {

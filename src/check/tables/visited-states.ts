@@ -1,8 +1,9 @@
 /**
- * The states that a search has seen. Each is kept as a fingerprint of 64 bits in place of the state (Stern and Dill
- * 1995), in hash tables with open addressing, together with how it was found. A state takes 10 to 12 bytes, or 15 to 18
- * if its number or a word is kept with it. The first bits of a fingerprint select one of many tables. Each table grows
- * on its own and by little, so only a small part of all is copied at a time.
+ * The states that a search has seen, each as a fingerprint of 64 bits (Stern and Dill 1995), with how it was found. A
+ * state takes 10 to 12 bytes, or 15 to 18 if its number or its sleep set is kept too.
+ *
+ * The first bits of a fingerprint select one of many hash tables. Each grows on its own and by little, so that only a
+ * small part of the memory is copied at a time.
  */
 import type { FoundPaths, Paths } from "./found-paths.ts";
 

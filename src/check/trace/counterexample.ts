@@ -2,10 +2,89 @@
  * A violation as plain data, from which tables and diagrams are made, and the JSON file in which it is kept for a
  * replay. Everything that is read from such a file is checked, because the file may come from anybody. No I/O.
  */
-import type { TraceStep } from "../world/trace.ts";
 import { MaceKenError } from "../../base/error.ts";
-import type { LossKind } from "../world/app-model.ts";
 
+/**
+ * A message that a step has sent.
+ * @group Supporting types
+ */
+export interface SentMessage {
+  /** The sender. Only given in the first step, in which every node may send. */
+  readonly from?: string;
+  /** The node that gets it. */
+  readonly to: string;
+  /** The message in words: `bank.transfer("ann", 5)`, or the outcome of a call. */
+  readonly what: string;
+}
+
+/**
+ * One turn, or one crash, on the way to a violation.
+ * @group Supporting types
+ */
+export interface TraceStep {
+  /** Empty in the first step, in which every node starts. */
+  readonly node: string;
+  /** The message or timer in words: `bank.transfer("ann", 5)`. */
+  readonly what: string;
+  /** The number of this action among those that were possible in the state before. A replay needs it. */
+  readonly action: number;
+  /**
+   * How many actions were possible. If a replay finds another number, something has changed or is not decided by the
+   * world.
+   */
+  readonly of: number;
+  /** The node whose message this step consumed, and the step that sent the message. */
+  readonly from?: string;
+  /** The step that sent the message which this one consumed. */
+  readonly sentBy?: number;
+  /** The client whose call this is. */
+  readonly client?: string;
+  /** The node crashed without Ken: its state was lost, with the messages from it and to it that were not consumed. */
+  readonly isCrash?: true;
+  /** The first line of the error, if the handler threw one that is not a Rejection. */
+  readonly threw?: string;
+  /** What the turn got by chance, such as `random 0.25`. */
+  readonly drawn?: string;
+  /** The messages that the turn sent. */
+  readonly sent: readonly SentMessage[];
+  /** The answers that clients got. */
+  readonly answered: readonly { readonly client: string; readonly what: string }[];
+  /** What the turn changed, such as `bank.accounts.get("ann"): 10 -> 5`. */
+  readonly changes: readonly string[];
+  /**
+   * A hash of the node's state after the turn and of all that the turn sent and answered. It also covers what the texts
+   * above leave out because it is too long.
+   */
+  readonly digest: string;
+}
+
+/**
+ * A property that does not hold, and the steps that lead there.
+ * @group Supporting types
+ */
+export interface PropertyViolation {
+  /** The name that the world gives it. */
+  readonly property: string;
+  /** What is wrong, as the property says it. */
+  readonly what: string;
+  /**
+   * The steps that lead to the violation. If every state is explored and the property is an `always` property, no trace
+   * is shorter. Empty for a `sometimes` property, which nothing leads to.
+   */
+  readonly trace: readonly TraceStep[];
+  /**
+   * For liveness properties: the last step leads back to the state after this one, so the steps in between can repeat
+   * for ever. If this is undefined, nothing can happen after the last step, or random walks from there did not make the
+   * property true.
+   */
+  readonly circleFrom?: number;
+  /** The critical transition: the step after which the property can no longer come true. */
+  readonly criticalAt?: number;
+  /** It was found by a search with the option `closely`. */
+  readonly closely?: true;
+}
+
+/** A violation with all that is needed to show it. */
 export interface Counterexample {
   readonly nodes: readonly string[];
   readonly clients: readonly string[];
@@ -57,6 +136,15 @@ function channel(step: number, from: string, to: string): string {
   return `${step} ${from} ${to}`;
 }
 
+/** What trace-html.ts writes into its page for the page's script. */
+export interface PageTrace extends Pick<Counterexample, "nodes" | "clients" | "what"> {
+  readonly circleFrom: number | undefined;
+  readonly criticalAt: number | undefined;
+  readonly colours: number;
+  readonly steps: readonly Omit<TraceStep, "sent" | "digest" | "action" | "drawn">[];
+  readonly messages: readonly MessagePath[];
+}
+
 export const traceFormat = 1;
 
 export interface TraceFile extends Counterexample {
@@ -68,7 +156,7 @@ export interface TraceFile extends Counterexample {
   readonly world: string;
   /** As in CheckOptions. */
   readonly persistence?: "none";
-  readonly faults?: readonly LossKind[];
+  readonly faults?: readonly ("lost disk" | "restored backup")[];
   readonly crashes?: number;
   /** Data directories by node, relative to the folder of the trace. */
   readonly from?: Readonly<Record<string, string>>;

@@ -7,11 +7,9 @@
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { messagePaths, type Counterexample } from "./counterexample.ts";
+import { messagePaths, type Counterexample, type TraceStep, type PageTrace } from "./counterexample.ts";
 import { pageStyle } from "./trace-html-style.ts";
-import type { PageStep, PageTrace, PageWay } from "./trace-page-data.ts";
 import { stepOutcome } from "./trace-table.ts";
-import type { TraceStep } from "../world/trace.ts";
 
 /** The number of colours for nodes. Further nodes get the same colours again. */
 const colours = 10;
@@ -28,8 +26,8 @@ export function traceAsHtml(counterexample: Counterexample, title: string): stri
     criticalAt,
     what,
     colours,
-    steps: stepsOf(counterexample),
-    ways: waysOf(counterexample),
+    steps: steps.map(({ sent, digest, action, drawn, ...step }, at) => ({ ...step, what: drawnWhat(steps[at]!) })),
+    messages: messagePaths(steps),
   };
   // If some text got into the file as markup after all, this policy would keep the browser from running it or loading
   // anything for it.
@@ -110,40 +108,8 @@ function row({ nodes, steps, circleFrom, criticalAt, what }: Counterexample, at:
   return `<li id="s${at}" role="option" aria-selected="false" class="${classes.join(" ")}"${isLast ? ` title="${htmlText(what.split("\n", 1)[0]!)}"` : ""}><span class="number">${at}</span><span class="text">${badges}${text}</span></li>`;
 }
 
-/** What the script needs to know about each step, with numbers in place of the names of nodes. */
-function stepsOf({ nodes, steps }: Counterexample): PageStep[] {
-  return steps.map((step) => toPage(step, nodes));
-}
-
 function drawnWhat({ what, drawn }: TraceStep): string {
   return drawn === undefined ? what : `${what}, ${drawn}`;
-}
-
-function toPage(step: TraceStep, nodes: readonly string[]): PageStep {
-  const { node, of, from, sentBy, client, isCrash, threw, answered, changes } = step;
-  return {
-    node: nodes.indexOf(node),
-    what: drawnWhat(step),
-    of,
-    ...(from === undefined ? {} : { from: nodes.indexOf(from), sentBy }),
-    ...(client === undefined ? {} : { client }),
-    ...(isCrash === true ? { isCrash } : {}),
-    ...(threw === undefined ? {} : { threw }),
-    answered,
-    changes,
-  };
-}
-
-function waysOf(counterexample: Counterexample): PageWay[] {
-  const number = (name: string): number => counterexample.nodes.indexOf(name);
-  return messagePaths(counterexample.steps).map(({ from, to, what, sentAt, consumedAt, isLost }) => ({
-    from: number(from),
-    to: number(to),
-    what,
-    sentAt,
-    consumedAt,
-    ...(isLost ? { isLost } : {}),
-  }));
 }
 
 /** JSON without the characters that could end a script element or a line of a script. */

@@ -4,11 +4,11 @@
  * its types, and nothing imports it. Names and messages are only ever inserted as text nodes; the drawing is made from
  * numbers alone.
  */
-import type { PageTrace, PageWay } from "./trace-page-data.ts";
+import type { MessagePath, PageTrace } from "./counterexample.ts";
 
 const element = (id: string): HTMLElement => document.getElementById(id)!;
 const trace = JSON.parse(element("trace").textContent!) as PageTrace;
-const { steps, ways, nodes } = trace;
+const { steps, messages, nodes } = trace;
 const last = steps.length - 1;
 const rowHeight = 24;
 const gutter = 52;
@@ -22,18 +22,17 @@ const find = element("find") as HTMLInputElement;
 const rows = [...list.children] as HTMLElement[];
 /** The text of each row in lower case. Made when somebody searches for the first time. */
 let texts: readonly string[] | undefined;
-const hidden = new Set<number>();
+const hidden = new Set<string>();
 let needle = "";
 let causesOf = -1;
 let chosen = -1;
 /**
- * `visible`: the steps that are shown. `place`: by step, how far down it is. `x`: by node, how far to the right it is.
+ * `visible`: the steps that are shown. `place`: by step, how far down it is. `x`: by shown node, how far to the right it is.
  */
 let visible: number[] = [];
 let place: number[] = [];
-let x: number[] = [];
+let x = new Map<string, number>();
 let clientX = 0;
-let shownNodes: readonly number[] = [];
 let drawnFrom = 0;
 let drawnTo = 0;
 const hasClients = trace.clients.length > 0;
@@ -41,9 +40,9 @@ const hasClients = trace.clients.length > 0;
 /** By step, the messages that it sent and the one that it consumed. */
 const sent: readonly number[][] = steps.map(() => []);
 const consumed: number[] = [];
-ways.forEach((way, index) => {
-  sent[way.sentAt].push(index);
-  if (way.consumedAt !== undefined) consumed[way.consumedAt] = index;
+messages.forEach((message, index) => {
+  sent[message.sentAt].push(index);
+  if (message.consumedAt !== undefined) consumed[message.consumedAt] = index;
 });
 
 // ---- which events are shown
@@ -54,20 +53,20 @@ ways.forEach((way, index) => {
  */
 function past(step: number): ReadonlySet<number> {
   const before: number[][] = [];
-  const lastOn = new Map<number, number>();
+  const lastOn = new Map<string, number>();
   const lastOf = new Map<string, number>();
   steps.forEach((each, at) => {
     const direct: number[] = [];
-    if (each.node >= 0) direct.push(lastOn.get(each.node) ?? 0);
+    if (each.node !== "") direct.push(lastOn.get(each.node) ?? 0);
     if (each.sentBy !== undefined) direct.push(each.sentBy);
     const told = each.client === undefined ? undefined : lastOf.get(each.client);
     if (told !== undefined) direct.push(told);
     before.push(direct);
-    if (each.node >= 0) lastOn.set(each.node, at);
+    if (each.node !== "") lastOn.set(each.node, at);
     for (const { client } of each.answered) lastOf.set(client, at);
   });
   // What is wrong at the end may lie in several nodes: it depends on the last change of each.
-  const changed = new Map<number, number>();
+  const changed = new Map<string, number>();
   if (step === last) steps.forEach(({ node, changes }, at) => void (changes.length > 0 && changed.set(node, at)));
   const found = new Set([step, ...changed.values()]);
   for (const each of found) for (const cause of before[each]!) found.add(cause);
@@ -89,21 +88,17 @@ function arrange(): void {
     place[at] = visible.length * rowHeight + rowHeight / 2;
     visible.push(at);
   });
-  const shown = nodes.map((_, node) => node).filter((node) => !hidden.has(node));
+  const shown = nodes.filter((node) => !hidden.has(node));
   const columns = shown.length + (hasClients ? 1 : 0);
   const width = Math.max(24, Math.min(84, Math.floor(480 / Math.max(1, columns))));
   const left = gutter + loopRoom + width / 2;
   clientX = left;
-  x = [];
-  shown.forEach((node, index) => {
-    x[node] = left + (index + (hasClients ? 1 : 0)) * width;
-  });
+  x = new Map(shown.map((node, index) => [node, left + (index + (hasClients ? 1 : 0)) * width]));
   const total = gutter + loopRoom + columns * width;
   document.documentElement.style.setProperty("--lanes", `${total}px`);
-  drawLanes(shown, width);
+  drawLanes(width);
   diagram.setAttribute("width", String(total));
   diagram.setAttribute("height", String(visible.length * rowHeight));
-  shownNodes = shown;
   drawnFrom = drawnTo = 0;
   draw();
   element("none").hidden = visible.length > 0;
@@ -112,7 +107,7 @@ function arrange(): void {
 
 // ---- the drawing
 
-function drawLanes(shown: readonly number[], width: number): void {
+function drawLanes(width: number): void {
   lanes.textContent = "";
   lanes.className = width < 56 ? "narrow" : "";
   const add = (name: string, at: number, className: string): void => {
@@ -125,13 +120,11 @@ function drawLanes(shown: readonly number[], width: number): void {
     lanes.appendChild(span);
   };
   if (hasClients) add(trace.clients.length === 1 ? trace.clients[0] : "clients", clientX, "");
-  shown.forEach((node) => {
-    add(nodes[node], x[node], colour(node));
-  });
+  for (const [node, at] of x) add(node, at, colour(node));
 }
 
-function colour(node: number): string {
-  return `c${node % trace.colours}`;
+function colour(node: string): string {
+  return `c${nodes.indexOf(node) % trace.colours}`;
 }
 
 function number(value: number): number {
@@ -163,22 +156,22 @@ function cross(cx: number, cy: number, size: number): string {
 }
 
 /** The arrow of a message. If one of its ends is not shown or not in this trace, only the other end is drawn. */
-function wayMarkup(way: PageWay, index: number): string {
-  const y1 = place[way.sentAt];
-  const y2 = way.consumedAt === undefined ? undefined : place[way.consumedAt];
+function messageMarkup(message: MessagePath, index: number): string {
+  const y1 = place[message.sentAt];
+  const y2 = message.consumedAt === undefined ? undefined : place[message.consumedAt];
   if (y1 === undefined && y2 === undefined) return "";
   const id = `w${index}`;
-  const own = colour(way.from);
-  const from = x[way.from];
-  const to = x[way.to];
-  const aside = 22 * (way.to === way.from ? 0 : Math.sign(way.to - way.from));
+  const own = colour(message.from);
+  const from = x.get(message.from);
+  const to = x.get(message.to);
+  const aside = 22 * Math.sign(nodes.indexOf(message.to) - nodes.indexOf(message.from));
   const down = 11;
   if (y1 !== undefined && y2 !== undefined && from !== undefined && to !== undefined)
     return path(id, `way ${own}`, arrow(from, y1, to, y2, 6));
   if (y1 !== undefined && from !== undefined)
     return (
       path(id, `way under ${own}`, line(from, y1, from + aside, y1 + down)) +
-      (way.isLost ? path("", "cross", cross(from + aside, y1 + down, 3)) : "")
+      (message.isLost ? path("", "cross", cross(from + aside, y1 + down, 3)) : "")
     );
   if (y2 !== undefined && to !== undefined)
     return path(id, `way under ${own}`, arrow(to - aside, y2 - down, to, y2, 6));
@@ -188,8 +181,8 @@ function wayMarkup(way: PageWay, index: number): string {
 function stepMarkup(at: number): string {
   const step = steps[at];
   const y = place[at];
-  if (step.node < 0) return "";
-  const here = x[step.node];
+  if (step.node === "") return "";
+  const here = x.get(step.node)!;
   let shape = "";
   const isBoth = step.client !== undefined && step.answered.length > 0;
   if (step.client !== undefined) shape += arrow(clientX, y - (isBoth ? 3 : 0), here, y - (isBoth ? 3 : 0), 6);
@@ -231,17 +224,15 @@ function draw(): void {
   const markup: string[] = [];
   const begin = place[0] ?? 0;
   if (hasClients) markup.push(path("", "lane", line(clientX, 0, clientX, height)));
-  shownNodes.forEach((node) => {
-    markup.push(path("", `lane ${colour(node)}`, line(x[node], begin, x[node], height)));
-  });
-  if (place[0] !== undefined && shownNodes.length > 0)
-    markup.push(path("", "birth", line(x[shownNodes[0]!]! - 8, begin, x[shownNodes.at(-1)!]! + 8, begin)));
-  ways.forEach((way, index) => {
-    const y1 = place[way.sentAt];
-    const y2 = way.consumedAt === undefined ? undefined : place[way.consumedAt];
+  for (const [node, at] of x) markup.push(path("", `lane ${colour(node)}`, line(at, begin, at, height)));
+  if (place[0] !== undefined && x.size > 0)
+    markup.push(path("", "birth", line(Math.min(...x.values()) - 8, begin, Math.max(...x.values()) + 8, begin)));
+  messages.forEach((message, index) => {
+    const y1 = place[message.sentAt];
+    const y2 = message.consumedAt === undefined ? undefined : place[message.consumedAt];
     const [from, to] = [y1 ?? y2, y2 ?? (y1 === undefined ? undefined : y1 + rowHeight)];
     if (from !== undefined && to !== undefined && from <= drawnTo && to >= drawnFrom)
-      markup.push(wayMarkup(way, index));
+      markup.push(messageMarkup(message, index));
   });
   const end = Math.min(visible.length, Math.ceil(drawnTo / rowHeight));
   for (let row = Math.floor(drawnFrom / rowHeight); row < end; row++) markup.push(stepMarkup(visible[row]));
@@ -252,7 +243,7 @@ function draw(): void {
 
 function light(step: number, isOn: boolean): void {
   if (step < 0) return;
-  const ids = [`k${step}`, ...sent[step]!.map((way) => `w${way}`)];
+  const ids = [`k${step}`, ...sent[step]!.map((message) => `w${message}`)];
   if (consumed[step] !== undefined) ids.push(`w${consumed[step]}`);
   for (const id of ids) document.getElementById(id)?.classList.toggle("on", isOn);
 }
@@ -350,8 +341,8 @@ function box(className: string, text: string): void {
 function tell(at: number): void {
   const step = steps[at]!;
   details.textContent = "";
-  const head = make("h2", step.node < 0 ? "" : colour(step.node), `Step ${at}`);
-  if (step.node >= 0) head.append(" · ", make("b", "", nodes[step.node]));
+  const head = make("h2", step.node === "" ? "" : colour(step.node), `Step ${at}`);
+  if (step.node !== "") head.append(" · ", make("b", "", step.node));
   const said = make("p", "");
   said.append(make("code", "", step.what));
   details.append(head, said);
@@ -365,16 +356,16 @@ function tell(at: number): void {
       `This state is the same as after step ${trace.circleFrom}: the steps in between can repeat for ever.`,
     );
   if (trace.circleFrom === undefined && at === last) box("", trace.what.split("\n", 1)[0]!);
-  const way = ways[consumed[at] ?? -1];
-  if (way !== undefined)
-    section("Consumed", [[make("code", "", way.what), ` from ${nodes[way.from]}`, goTo(way.sentAt)]]);
+  const message = messages[consumed[at] ?? -1];
+  if (message !== undefined)
+    section("Consumed", [[make("code", "", message.what), ` from ${message.from}`, goTo(message.sentAt)]]);
   if (step.client !== undefined) section("Called by", [[`client ${step.client}`]]);
   section(
     "Sent",
     sent[at]!.map((index) => {
-      const each = ways[index]!;
-      const parts: (string | HTMLElement)[] = [make("code", "", each.what), ` to ${nodes[each.to]}`];
-      if (step.node < 0) parts.push(` from ${nodes[each.from]}`);
+      const each = messages[index]!;
+      const parts: (string | HTMLElement)[] = [make("code", "", each.what), ` to ${each.to}`];
+      if (step.node === "") parts.push(` from ${each.from}`);
       parts.push(
         each.consumedAt === undefined
           ? make("span", "soft", each.isLost ? " (lost in a crash)" : " (still under way at the end)")
@@ -388,8 +379,8 @@ function tell(at: number): void {
     step.answered.map((answer) => [`client ${answer.client} gets `, make("code", "", answer.what)]),
   );
   section("Changed", step.changes.map(change));
-  if (step.changes.length === 0 && step.node >= 0) details.append(make("p", "soft", "It changed nothing."));
-  if (step.node >= 0)
+  if (step.changes.length === 0 && step.node !== "") details.append(make("p", "soft", "It changed nothing."));
+  if (step.node !== "")
     details.append(
       make(
         "p",
@@ -423,11 +414,11 @@ const keys: Readonly<Record<string, () => void>> = {
   Home: () => move(-Infinity),
   End: () => move(Infinity),
   ArrowLeft() {
-    const way = ways[consumed[chosen] ?? -1];
-    if (way !== undefined) choose(way.sentAt, true);
+    const message = messages[consumed[chosen] ?? -1];
+    if (message !== undefined) choose(message.sentAt, true);
   },
   ArrowRight() {
-    const next = sent[chosen]!.flatMap((way) => ways[way]!.consumedAt ?? []);
+    const next = sent[chosen]!.flatMap((message) => messages[message]!.consumedAt ?? []);
     if (next.length > 0) choose(Math.min(...next), true);
   },
   c: toggleCauses,
@@ -452,7 +443,7 @@ document.querySelector(".nodes")!.addEventListener("click", (event) => {
   const button = (event.target as Element).closest("button");
   if (button === null) return;
   if (button.id === "all") return showAll();
-  const node = Number(button.dataset["node"]);
+  const node = nodes[Number(button.dataset["node"])]!;
   if (!hidden.delete(node)) hidden.add(node);
   button.setAttribute("aria-pressed", String(!hidden.has(node)));
   arrange();

@@ -2,7 +2,7 @@
  * Writes a counterexample as a table for people. Each event has a line, with what it changed indented below. The
  * critical transition and the circle are marked in the margin. Plain text, as wide as it needs to be.
  */
-import type { PropertyViolation, SentMessage, TraceStep } from "../world/trace.ts";
+import type { PropertyViolation, SentMessage, TraceStep } from "./counterexample.ts";
 
 export type ShownTrace = Pick<PropertyViolation, "circleFrom" | "criticalAt"> & {
   readonly steps: readonly TraceStep[];

@@ -261,7 +261,7 @@ export class AppModel implements Model {
     if (place >= layout.client(0)) successors.set(place, clients.states.call(successors.at(place)));
     // Messages of a node to itself are in the node's state, so the turn has not added to the queue that it consumes
     // from.
-    else if (place >= 0) successors.set(place, messages.rest(state[place]!));
+    else if (place >= 0) successors.set(place, messages.tail(state[place]!));
     for (let i = 0; i < answered.length; i += 2) clients.answer(answered[i]!, answered[i + 1]!, successors);
     if (effect.failure !== undefined) successors.set(layout.failure, this.#failureNumber(effect.failure));
   }

@@ -1,8 +1,9 @@
 /**
- * Remembers the results of predicates that have read only services, or only services and the answers that clients got.
- * Such a predicate has the same result in all states that are equal in this, whatever messages are on their way. Most
- * states differ only in these messages, so most results come from here. The memory is bounded: an entry is replaced by
- * the next one with the same hash. A predicate that is false is called again for the text that says what is wrong.
+ * A cache for the results of predicates. Most states differ only in the messages that are on their way, and most
+ * predicates read only services, or services and the answers of clients. Such a predicate has the same result in all
+ * states that are equal in what it has read.
+ *
+ * The cache is bounded: an entry is replaced by the next one with the same hash.
  */
 import type { Predicate } from "../../sim/world/world-definition.ts";
 import { looked, type AppView } from "./app-view.ts";

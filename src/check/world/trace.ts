@@ -1,6 +1,6 @@
 /**
- * A trace of a world as data: which turns ran on which node, and what each consumed, sent, answered and changed.
- * Tables, diagrams and trace files are made from it. Plain JSON.
+ * Describes a path through a world as a trace: which turn ran on which node, and what it consumed, sent, answered and
+ * changed.
  */
 import { createHash } from "node:crypto";
 import type { AppModel } from "./app-model.ts";
@@ -9,93 +9,8 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";
 import { stateDifference } from "../node/state-difference.ts";
-
-/**
- * A message that a step has sent.
- * @group Supporting types
- */
-export interface SentMessage {
-  /** The sender. Only given in the first step, in which every node may send. */
-  readonly from?: string;
-  /** The node that gets it. */
-  readonly to: string;
-  /** The message in words: `bank.transfer("ann", 5)`, or the outcome of a call. */
-  readonly what: string;
-}
-
-/**
- * One turn, or one crash, on the way to a violation.
- * @group Supporting types
- */
-export interface TraceStep {
-  /** Empty in the first step, in which every node starts. */
-  readonly node: string;
-  /** The message or timer in words: `bank.transfer("ann", 5)`. */
-  readonly what: string;
-  /** The number of this action among those that were possible in the state before. A replay needs it. */
-  readonly action: number;
-  /**
-   * How many actions were possible. If a replay finds another number, something has changed or is not decided by the
-   * world.
-   */
-  readonly of: number;
-  /** The node whose message this step consumed, and the step that sent the message. */
-  readonly from?: string;
-  /** The step that sent the message which this one consumed. */
-  readonly sentBy?: number;
-  /** The client whose call this is. */
-  readonly client?: string;
-  /** The node crashed without Ken: its state was lost, with the messages from it and to it that were not consumed. */
-  readonly isCrash?: true;
-  /** The first line of the error, if the handler threw one that is not a Rejection. */
-  readonly threw?: string;
-  /** What the turn got by chance, such as `random 0.25`. */
-  readonly drawn?: string;
-  /** The messages that the turn sent. */
-  readonly sent: readonly SentMessage[];
-  /** The answers that clients got. */
-  readonly answered: readonly { readonly client: string; readonly what: string }[];
-  /** What the turn changed, such as `bank.accounts.get("ann"): 10 -> 5`. */
-  readonly changes: readonly string[];
-  /**
-   * A hash of the node's state after the turn and of all that the turn sent and answered. It also covers what the texts
-   * above leave out because it is too long.
-   */
-  readonly digest: string;
-}
-
-/**
- * A property that does not hold, and the steps that lead there.
- * @group Supporting types
- */
-export interface PropertyViolation {
-  /** The name that the world gives it. */
-  readonly property: string;
-  /** What is wrong, as the property says it. */
-  readonly what: string;
-  /**
-   * The steps that lead to the violation. If every state is explored and the property is an `always` property, no trace
-   * is shorter. Empty for a `sometimes` property, which nothing leads to.
-   */
-  readonly trace: readonly TraceStep[];
-  /**
-   * For liveness properties: the last step leads back to the state after this one, so the steps in between can repeat
-   * for ever. If this is undefined, nothing can happen after the last step, or random walks from there did not make the
-   * property true.
-   */
-  readonly circleFrom?: number;
-  /** The critical transition: the step after which the property can no longer come true. */
-  readonly criticalAt?: number;
-  /** It was found by a search with the option `closely`. */
-  readonly closely?: true;
-}
-
-/** A state on a path, and the action that led to it. */
-export interface StepTaken {
-  readonly state: Int32Array;
-  /** The number of the action among those of the state before. In the first step, the number of the initial state. */
-  readonly action: number;
-}
+import type { SentMessage, TraceStep } from "../trace/counterexample.ts";
+import type { StepTaken } from "../tables/model.ts";
 
 export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep[] {
   /** By channel, the steps that sent the messages that wait in it. */
@@ -162,7 +77,10 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
     for (let i = 0; i < effect.answered.length; i += 2) {
       const outcome = model.clients.states.outcome(effect.answered[i + 1]!);
       payloads.push(outcomePayload(0, outcome, "an answer"));
-      answered.push({ client: model.clients.names[effect.answered[i]! - 1]!, what: outcomeInWords(outcome) });
+      answered.push({
+        client: model.clients.names[model.clients.clientOf(effect.answered[i]!)]!,
+        what: outcomeInWords(outcome),
+      });
     }
     const sentBy = from === undefined ? undefined : senders.get(`${from} ${node}`)!.shift()!;
     trace.push({

@@ -1,10 +1,9 @@
-/** Describes the result of a search in plain sentences and a table. Prints nothing itself. */
+/** Describes the progress and the result of a search in words and a table. Prints nothing itself. */
 import { styleText } from "node:util";
-import type { CheckOptions, CheckResult } from "../../check/check.ts";
+import type { CheckOptions, CheckResult, CheckProgress } from "../../check/check.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { everythingEnds, type WorldDefinition, noHandlerThrows } from "../../sim/world/world-definition.ts";
-import { sharePercent, whole } from "./check-progress.ts";
 
 export interface ReportFacts {
   readonly definition: Pick<WorldDefinition, "properties" | "constraint" | "symmetric" | "mayWaitForever">;
@@ -133,36 +132,23 @@ function propertyList({ definition: { properties, mayWaitForever } }: ReportFact
 function figures(result: CheckResult, { options }: ReportFacts): string {
   const { states, transitions, depth, seconds, bytesPerState, turnsExecuted, nodeStates, cores } = result;
   const isWalk = options.walk !== undefined;
-  const rows: [string, string, string][] = [
-    ...(isWalk
-      ? []
-      : [
-          [
-            "states",
-            whole(states),
-            `${whole(states / seconds)} a second${cores === 1 ? "" : `, on ${cores} cores`}`,
-          ] as [string, string, string],
-        ]),
-    [isWalk ? "steps" : "transitions", whole(transitions), isWalk ? `${whole(transitions / seconds)} a second` : ""],
+  const perSecond = (count: number): string => `${whole(count / seconds)} a second`;
+  const rows: [name: string, value: string, remark: string][] = isWalk
+    ? [["steps", whole(transitions), perSecond(transitions)]]
+    : [
+        ["states", whole(states), `${perSecond(states)}${cores === 1 ? "" : `, on ${cores} cores`}`],
+        ["transitions", whole(transitions), ""],
+      ];
+  const memory = readableBytes(process.memoryUsage.rss());
+  rows.push(
     ["depth", whole(depth), isWalk ? "turns in the longest walk" : "turns from the initial state"],
     ["turns executed", whole(turnsExecuted), `${sharePercent(result)} of all turns were taken from a cache`],
     ["node states", whole(nodeStates), "distinct states of single nodes"],
     ["seconds", seconds.toFixed(2), ""],
-    [
-      "memory",
-      readableBytes(process.memoryUsage.rss()),
-      states < fewStates ? "" : `${bytesPerState.toFixed(1)} B for each visited state`,
-    ],
-    ...(isWalk
-      ? []
-      : [
-          [
-            "hidden",
-            chanceInWords(chanceHidden(states)),
-            "chance that a state was skipped because it has the same fingerprint as another",
-          ] as [string, string, string],
-        ]),
-  ];
+    ["memory", memory, states < fewStates ? "" : `${bytesPerState.toFixed(1)} B for each visited state`],
+  );
+  const hidden = "chance that a state was skipped because it has the same fingerprint as another";
+  if (!isWalk) rows.push(["hidden", chanceInWords(chanceHidden(states)), hidden]);
   const widths = [0, 1].map((column) => Math.max(...rows.map((row) => row[column]!.length)));
   return rows
     .map(
@@ -174,4 +160,23 @@ function figures(result: CheckResult, { options }: ReportFacts): string {
 
 function chanceInWords(chance: number): string {
   return chance.toExponential(0).replace("e-", "·10^-").replace("e+", "·10^");
+}
+
+export function inOneLine(progress: CheckProgress, memoryBytes: number): string {
+  const { states, transitions, seconds, depth, waiting, bytesPerState } = progress;
+  const memory = `${readableBytes(memoryBytes)}${states < fewStates ? "" : `, ${bytesPerState.toFixed(1)} B a state`}`;
+  const looked = `${sharePercent(progress)} cached`;
+  if (states === 0)
+    return `${whole(transitions)} steps  ${whole(transitions / seconds)}/s  longest ${depth}  ${looked}  ${memory}`;
+  return `${whole(states)} states  ${whole(states / seconds)}/s  depth ${depth}  ${whole(waiting)} waiting  ${looked}  ${memory}`;
+}
+
+export function whole(value: number): string {
+  return Math.round(Number.isFinite(value) ? value : 0).toLocaleString("en");
+}
+
+/** The share of turns that did not have to be executed. */
+function sharePercent({ turnsExecuted, turnsLookedUp }: CheckProgress): string {
+  const share = turnsLookedUp === 0 ? 0 : Math.max(0, 1 - turnsExecuted / turnsLookedUp);
+  return `${(Math.floor(share * 1000) / 10).toFixed(1)} %`;
 }

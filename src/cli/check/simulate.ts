@@ -2,12 +2,11 @@
  * `maceken simulate`: runs a declared world with injected faults, seed after seed, until a property or a guarantee is
  * violated or all seeds are done. The simulation itself is in sim/.
  */
-import { maskedFaults, unmaskedFaults, type FaultKind } from "../../sim/faults/fault-plan.ts";
+import { maskedFaults, unmaskedFaults, type FaultKind, type TraceLine } from "../../sim/sim.ts";
 import { simulate, type InternalOptions, type SimulationResult, type SimulationViolation } from "../../sim/simulate.ts";
-import type { TraceLine } from "../../sim/time/timeline.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { repeatingTest } from "../../testing/repeating-test.ts";
-import { unreachedInWords } from "./check-report.ts";
+import { unreachedInWords, whole } from "./check-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadWorld } from "../command/load-world.ts";
@@ -110,7 +109,7 @@ function seedsShown(line: ProgressLine, first: number, seeds: number): Pick<Inte
   return {
     onProgress({ runs, turns, crashes }) {
       done = runs;
-      so = `, ${grouped(turns)} turns, ${grouped(crashes)} crashes`;
+      so = `, ${whole(turns)} turns, ${whole(crashes)} crashes`;
     },
     atWork(seed) {
       const what = seed < first + done ? "has failed and runs again" : "is running";
@@ -134,8 +133,8 @@ function asText(
     .map(([kind, count]) => `${kind} ${count}`)
     .join(", ");
   const summary = [
-    `seeds ${seed} to ${seed + runs - 1}: ${grouped(turns)} turns (${grouped(turnsUndone)} undone by crashes), ${grouped(events)} events, ${grouped(Math.round(simulatedMs / 1000))} s simulated in ${(realMs / 1000).toFixed(1)} s`,
-    `crashes: ${grouped(crashes)}, of which ${grouped(powerLosses)} with loss of power and ${grouped(crashesInRecovery)} during recovery`,
+    `seeds ${seed} to ${seed + runs - 1}: ${whole(turns)} turns (${whole(turnsUndone)} undone by crashes), ${whole(events)} events, ${whole(simulatedMs / 1000)} s simulated in ${(realMs / 1000).toFixed(1)} s`,
+    `crashes: ${whole(crashes)}, of which ${whole(powerLosses)} with loss of power and ${whole(crashesInRecovery)} during recovery`,
     `faults: ${faults === "" ? "none" : faults}`,
     `trace hash of the last run: ${traceHash}`,
     "",
@@ -176,8 +175,4 @@ function lineOf({ atMs, node, what }: TraceLine, width: number): string {
 
 function widthOf(definition: WorldDefinition): number {
   return Math.max(...Array.from(definition.nodes.keys(), (name) => name.length));
-}
-
-function grouped(number: number): string {
-  return String(number).replace(/\B(?=(\d{3})+$)/g, ",");
 }

@@ -31,7 +31,6 @@ export function print(text: string): Promise<void> {
 export function printStyled(text: string): Promise<void> {
   // Each write reports its error to its own callback. But without a listener, the stream's error event would end the
   // process.
-  // the process.
   if (!isWatched) process.stdout.on("error", () => {});
   isWatched = true;
   return new Promise((resolve) => process.stdout.write(text, () => resolve()));
@@ -67,7 +66,7 @@ function placeOf({ code, cause }: MaceKenError): string {
   return frames === "" ? "" : `\n${frames}`;
 }
 
-function errorAsJson(error: unknown): object {
+export function errorAsJson(error: unknown): object {
   if (error instanceof MaceKenError)
     return { code: error.code, message: error.message, remedy: error.remedy, details: error.details ?? null };
   return {

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
-import { type FetchedMoment, fetchAnswers, fetchMoment } from "../../archive/fetch-moment.ts";
+import { fetchAnswers, fetchMoment } from "../../archive/fetch-moment.ts";
 import type { ObjectStore } from "../../archive/object-store.ts";
 import { isSameIncarnation, type Stretch, stretchesIn, stretchWith, type Wanted } from "../../archive/stretches.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
@@ -33,7 +33,7 @@ export interface ArchivedMoment {
   complete(kernel: Kernel): Promise<void>;
 }
 
-export function marksOf({ channels }: Kernel): Map<string, PeerMarks> {
+function marksOf({ channels }: Kernel): Map<string, PeerMarks> {
   return new Map(
     [...channels.all()].map(({ peer, incarnation, sent, executed }) => [
       peer,
@@ -75,21 +75,12 @@ export async function withArchived<T>(
       directory,
       last: newest.to,
       peers: peers ?? new Map(),
-      complete: ({ state }) => completeAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], directory),
+      complete: ({ state }) =>
+        fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory),
     });
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-}
-
-function completeAnswers(
-  store: ObjectStore,
-  stretch: Stretch,
-  fetched: FetchedMoment,
-  numbers: Iterable<number>,
-  directory: string,
-): Promise<void> {
-  return fetchAnswers(store, stretch, fetched, numbers, new NodeDisk(), directory);
 }
 
 async function lastMarks(store: ObjectStore, stretch: Stretch, parent: string): Promise<Map<string, PeerMarks>> {

@@ -9,7 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { clearUnfinished, copyDirectory, isUnfinished } from "../../log/reading/copy-directory.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
-import { ensureDirectory, isLockFile } from "../../log/disk/data-directory.ts";
+import { ensureDirectory, isLockFile, writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { damaged, withLogErrors } from "../../log/disk/log-error.ts";
@@ -86,11 +86,41 @@ function restoreTo(input: CommandInput, source: Source): Promise<number> {
 }
 
 async function renewed(log: string, json: boolean): Promise<number> {
-  const { renewAll } = await import("./restored-database.ts");
   const nodes = await renewAll(log);
   if (json) await printJson({ nodes });
   else await print(`${nodes.join(", ") || "no node"}: peers notice at the next contact that the data are older\n`);
   return exitCode.ok;
+}
+
+/**
+ * After a database was restored to an earlier time, all nodes whose logs it has continue as new incarnations. Otherwise
+ * they would give numbers to messages that their peers have already seen, and these would be lost. Returns the names of
+ * the nodes. Errors: MK_DIRECTORY_LOCKED if one of them runs, and those of a start.
+ */
+async function renewAll(log: string): Promise<string[]> {
+  const { findDatabase, nodesOf, OwnedLog } = await import("../../database/owned-log.ts");
+  const names = await nodesOf(log);
+  // All must have stopped before the first is changed. Whoever starts one meanwhile is refused.
+  const owned = [];
+  try {
+    for (const name of names) {
+      const found = await findDatabase(log, name, 0);
+      owned.push({ directory: found.directory, log: await OwnedLog.open(found, () => {}, true) });
+    }
+    for (const { directory, log: each } of owned) {
+      const { disk } = each;
+      ensureDirectory(disk, directory);
+      const manifest = readManifest(disk, directory);
+      if (manifest === null || !manifest.born) continue;
+      const renewed = { ...manifest, restoredAs: randomName("hex") };
+      withLogErrors(() => writeManifest(disk, directory, renewed));
+      await each.store();
+      await each.acceptLoss();
+    }
+  } finally {
+    for (const { log: each } of owned) await each.release();
+  }
+  return names;
 }
 
 /** Without a target, only tells what would happen. */

@@ -149,7 +149,8 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
     classes: facts.changes,
     deadLetters: facts.lost,
     suspended,
-    ...whatTheTurnDid(effects, kernel),
+    recordBytes: record?.length ?? 0,
+    messages: record === undefined ? [] : messagesIn(record, kernel),
     changed: firstTurn && changesByService(firstTurn),
     changedObjects: firstTurn && changesByClass(firstTurn),
     ...(isWayBack && { changedBefore: turnBefore && changesByService(turnBefore) }),
@@ -160,23 +161,14 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
   };
 }
 
-function whatTheTurnDid(
-  effects: readonly KernelEffect[],
-  kernel: Kernel,
-): Pick<UpgradeTrial, "recordBytes" | "messages"> {
-  const append = effects.find((effect) => effect.kind === "append");
+/** How many messages the records send to each peer. */
+function messagesIn(records: Uint8Array, kernel: Kernel): UpgradeTrial["messages"] {
   const counts = new Map<string, number>();
-  let recordBytes = 0;
-  if (append?.kind === "append") {
-    recordBytes = append.bytes.length;
-    const reader = new Reader(append.bytes);
-    const names = new RecordNames();
-    while (!reader.done) {
-      for (const { index } of readRecord(reader, names).head.sent) {
-        const peer = kernel.channels.at(index)?.peer ?? `channel ${index}`;
-        counts.set(peer, (counts.get(peer) ?? 0) + 1);
-      }
+  const names = new RecordNames();
+  for (const reader = new Reader(records); !reader.done; )
+    for (const { index } of readRecord(reader, names).head.sent) {
+      const peer = kernel.channels.at(index)?.peer ?? `channel ${index}`;
+      counts.set(peer, (counts.get(peer) ?? 0) + 1);
     }
-  }
-  return { recordBytes, messages: [...counts].map(([to, count]) => ({ to, count })) };
+  return [...counts].map(([to, count]) => ({ to, count }));
 }

@@ -4,7 +4,7 @@ import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
-import { print, printError, printJson } from "../command/output.ts";
+import { print, printError, printJson, errorAsJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { suspendedFateText } from "./suspended-fates.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
@@ -47,10 +47,7 @@ async function run(input: CommandInput): Promise<number> {
   const trial = await whileRunning(directory, () => tryUpgrade(directory, app, input.flags["take-back"] === true));
   const { error } = trial;
   if (input.flags["json"] === true) {
-    const told =
-      error === null
-        ? null
-        : { code: error.code, message: error.message, remedy: error.remedy, details: error.details ?? null };
+    const told = error && errorAsJson(error);
     await printJson({ directory: resolve(directory), starts: error === null, ...trial, error: told });
   } else {
     await print(report(trial, directory));
@@ -60,25 +57,7 @@ async function run(input: CommandInput): Promise<number> {
 }
 
 function report(trial: UpgradeTrial, directory: string): string {
-  const {
-    node,
-    turn,
-    fromVersion,
-    toVersion,
-    objects,
-    services,
-    classes,
-    deadLetters,
-    suspended,
-    recordBytes,
-    messages,
-    peers,
-    refused,
-    changedObjects,
-    changedBefore,
-    notes,
-    error,
-  } = trial;
+  const { node, turn, fromVersion, toVersion, objects, services, changedBefore, recordBytes, peers, error } = trial;
   const isWayBack = fromVersion > toVersion;
   const versions =
     fromVersion === toVersion ? `version ${toVersion}, as the data` : `version ${fromVersion} -> ${toVersion}`;
@@ -90,8 +69,8 @@ function report(trial: UpgradeTrial, directory: string): string {
     ...services.removed.map((name) => `- ${name}  ${isWayBack ? "lost: only the newer version has it" : "removed"}`),
     ...services.upgraded.map((name) => `  ${name}  upgraded(${fromVersion}), if it has one`),
   ]);
-  section("classes", classes.flatMap(classRows));
-  section("changes", changedObjectRows(changedObjects ?? []));
+  section("classes", trial.classes.flatMap(classRows));
+  section("changes", changedObjectRows(trial.changedObjects ?? []));
   if (isWayBack)
     section(
       "stays as is",
@@ -100,25 +79,25 @@ function report(trial: UpgradeTrial, directory: string): string {
         : changedBefore.flatMap(changeRows),
     );
   section("waiting", waitingRows(trial.waiting));
-  section("dead letters", deadLetters);
-  section("suspended", suspended.map(suspendedFateText));
+  section("dead letters", trial.deadLetters);
+  section("suspended", trial.suspended.map(suspendedFateText));
   section(
     "refused",
-    refused.map(
+    trial.refused.map(
       ({ what, count, from }) =>
         `${what}, sent lately by ${shortList(from)} (${count === 1 ? "once" : `${count} times`})`,
     ),
   );
   section(
     "log",
-    notes
+    trial.notes
       .filter(({ code, message }) => code === undefined && !isOurs(message, trial))
       .map(({ level, message }) => `${level}: ${message}`),
   );
   if (error === null) {
     section(
       "messages",
-      messages.map(({ to, count }) => `${count} to ${to}`),
+      trial.messages.map(({ to, count }) => `${count} to ${to}`),
     );
     if (fromVersion < toVersion) section("way back", wayBack(trial));
     section("record", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in turn ${turn + 1}`]);
@@ -174,18 +153,15 @@ function changeRows({ service, values, isPart, first }: ServiceChanges): string[
 }
 
 function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }: PendingReport): string[] {
-  const counts: [number, string, string][] = [
-    [timers.count, "timer", "timers"],
-    [suspended?.count ?? 0, "suspended call", "suspended calls"],
-    [waiting.count, "continuation", "continuations"],
-    [toItself.count + deferred.count, "message", "messages"],
-    [effects.count, "effect", "effects"],
+  const counts: [number, string][] = [
+    [timers.count, "timer"],
+    [suspended?.count ?? 0, "suspended call"],
+    [waiting.count, "continuation"],
+    [toItself.count + deferred.count, "message"],
+    [effects.count, "effect"],
   ];
-  const some = counts.filter(([count]) => count > 0);
-  if (some.length === 0) return [];
-  return [
-    some.map(([count, one, several]) => `${count.toLocaleString("en")} ${count === 1 ? one : several}`).join(", "),
-  ];
+  const some = counts.filter(([count]) => count > 0).map(([count, one]) => countOf(count, one));
+  return some.length === 0 ? [] : [some.join(", ")];
 }
 
 /** What can be said beforehand of `--take-back`: the older code is not there to be tried. */

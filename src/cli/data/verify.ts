@@ -3,7 +3,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { verifyLog, type FileReport } from "../../log/reading/verify.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
-import { print, printError, printJson, table } from "../command/output.ts";
+import { print, printError, printJson, table, errorAsJson } from "../command/output.ts";
 import { demandDirectory } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
@@ -24,10 +24,7 @@ async function run(input: CommandInput): Promise<number> {
   const { files, lastTurn, lastGroup, lastGroupProved, problem } = report;
   const json = input.flags["json"] === true;
   if (json) {
-    const told =
-      problem === null
-        ? null
-        : { code: problem.code, message: problem.message, remedy: problem.remedy, details: problem.details ?? null };
+    const told = problem && errorAsJson(problem);
     await printJson({ name: manifest.name, files, lastTurn, lastGroup, lastGroupProved, problem: told });
   } else {
     await print(table(["FILE", "KIND", "BYTES", "USED", "GROUPS", "RECORDS", "LAST TURN", "REMARK"], files.map(row)));

@@ -66,8 +66,8 @@ async function run(input: CommandInput): Promise<number> {
     if (isJson) await printJson(shown);
     else {
       const calls = ids.length === 0 ? "" : callsText(shown);
-      const held = paused.filter((each) => name === undefined || each === name);
-      const note = held.length === 0 ? "" : `paused until \`effects resume\`: ${held.map(visibleLine).join(", ")}\n`;
+      const named = paused.filter((each) => name === undefined || each === name);
+      const note = named.length === 0 ? "" : `paused until \`effects resume\`: ${named.map(visibleLine).join(", ")}\n`;
       await print(`${shown.length === 0 ? "no effects\n" : listText(shown)}${calls}${note}`);
     }
     return exitCode.ok;

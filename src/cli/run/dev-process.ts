@@ -6,11 +6,44 @@ import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { type DevChild, startDevChild } from "./dev-child.ts";
 import type { Ready } from "./dev-node.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { FileWatch } from "./file-watch.ts";
+import { type Stats, unwatchFile, watchFile } from "node:fs";
 
 /** The pause before a process that was killed starts again. It doubles until the node is ready. */
 const leastPauseMs = 100;
 const mostPauseMs = 10_000;
+
+const lookMs = 200;
+/** Several files that are saved together are one change. */
+const settleMs = 50;
+
+/**
+ * Notices when one of some files changes, appears or disappears. Looks at them several times a second, because the
+ * notifications of operating systems do not reach into containers and across networks.
+ */
+class FileWatch {
+  readonly #changed: () => void;
+  #files: ReadonlySet<string> = new Set();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(changed: () => void) {
+    this.#changed = changed;
+  }
+
+  /** Replaces the files that are watched. Changes that were noticed before are not reported any more. */
+  watch(files: ReadonlySet<string>): void {
+    clearTimeout(this.#timer);
+    for (const file of this.#files) if (!files.has(file)) unwatchFile(file, this.#look);
+    for (const file of files) if (!this.#files.has(file)) watchFile(file, { interval: lookMs }, this.#look);
+    this.#files = files;
+  }
+
+  readonly #look = (now: Stats, before: Stats): void => {
+    // The first look at a file that does not exist is reported, too.
+    if (now.mtimeMs === before.mtimeMs && now.size === before.size) return;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(this.#changed, settleMs);
+  };
+}
 
 export interface DevOutput {
   /** A line of the node or about it. */

@@ -332,7 +332,7 @@ function peersOf(list: readonly string[], own: string): Record<string, string | 
 
 /**
  * Ends the process when the program throws an error outside of a turn, because the node can only keep its guarantees
- * while its process is sound (fault 36).
+ * while its process is sound.
  */
 function catchStrays(json: boolean): void {
   process.on("uncaughtException", (error: unknown, origin) => {

@@ -1,6 +1,6 @@
 /**
- * Checks Ken's promises at every turn of a running world: K1 at each recovery, K2, K3 and K4 at each message that is
- * consumed, K5 at each acknowledgement, K9 at each timer. Also keeps the history that the reference run needs.
+ * Checks Ken's promises while a world runs: K1 at each recovery, K2, K3 and K4 at each message that is consumed, K5 at
+ * each acknowledgement, K9 at each timer. Also records each turn, in the trace and for the reference run.
  *
  * K7 is checked in simulated-machine.ts, K10 in simulated-client.ts, and K2 for outside effects in world.ts.
  */

@@ -14,25 +14,27 @@ import {
   messageView,
 } from "../world/world-definition.ts";
 import { findService } from "../../turn/state/service-table.ts";
+import { pendingWork } from "./pending-work.ts";
 
 export class LiveView implements WorldView {
   readonly nodes: readonly string[];
   readonly #machines: ReadonlyMap<string, SimulatedMachine>;
-  readonly #clients: readonly Pick<SimulatedClient, "name" | "answers">[];
-  readonly #isQuiet: () => boolean;
+  readonly #clients: readonly SimulatedClient[];
+  readonly #isAwaited: () => boolean;
   readonly #names: WorldNames;
 
+  /** `isAwaited`: whether somebody other than these clients waits for an answer. */
   constructor(
     definition: WorldDefinition,
     machines: ReadonlyMap<string, SimulatedMachine>,
-    clients: readonly Pick<SimulatedClient, "name" | "answers">[],
-    isQuiet: () => boolean,
+    clients: readonly SimulatedClient[],
+    isAwaited = () => false,
   ) {
     this.#names = new WorldNames(definition);
     this.nodes = [...machines.keys()];
     this.#machines = machines;
     this.#clients = clients;
-    this.#isQuiet = isQuiet;
+    this.#isAwaited = isAwaited;
   }
 
   service<T>(address: Address): T | undefined {
@@ -73,6 +75,6 @@ export class LiveView implements WorldView {
   }
 
   get isQuiet(): boolean {
-    return this.#isQuiet();
+    return !this.#isAwaited() && pendingWork(this.#machines.values(), this.#clients, Infinity).size === 0;
   }
 }

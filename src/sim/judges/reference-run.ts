@@ -1,8 +1,9 @@
 /**
  * The most important check of a simulation. The turns that have survived a run with faults are run again, in their
- * order, on nodes without any faults, log, network or kernel. Each turn must send the same messages and give the same
- * answers, and in the end all heaps must be alike. Any difference means that a turn was lost, doubled, reordered or
- * half done (K1, K3, K4, K9, K10), whatever the cause.
+ * order, on nodes without faults, log, network or kernel.
+ *
+ * Each turn must send the same messages and give the same answers, and in the end all heaps must be alike. Any
+ * difference means that a turn was lost, doubled, reordered or half done (K1, K3, K4, K9, K10).
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -22,12 +23,10 @@ import { valuesOf } from "../world/message-copies.ts";
 import type { Consumed } from "../machines/kernel-tap.ts";
 import type { RecordedTurn } from "./turn-history.ts";
 import { runTrapped } from "../time/turn-traps.ts";
+import type { EncodedCall } from "./simulated-client.ts";
 
 /** The arguments of a client's calls, as bytes. */
-export type EncodedCalls = ReadonlyMap<
-  string,
-  readonly { readonly service: string; readonly method: string; readonly args: Uint8Array }[]
->;
+export type EncodedCalls = ReadonlyMap<string, readonly EncodedCall[]>;
 
 const keysPerTurn = 10_000;
 const writer = new Writer(64 * 1024);
@@ -55,7 +54,7 @@ export function referenceDifference(
       const due = waiting.payloads[waiting.next++];
       if (due === undefined)
         return `${where} consumed message ${waiting.next} of ${consumed.from}, which no turn has sent`;
-      if (!isSame(due, consumed.payload))
+      if (Buffer.compare(due, consumed.payload) !== 0)
         return `${where} consumed another message ${waiting.next} of ${consumed.from} than was sent`;
     }
     const result = nodes.get(node)!.run(turn);
@@ -66,7 +65,7 @@ export function referenceDifference(
       return `${where} sent ${outputs.messages.length} messages, and ${again.messages.length} when it was run again`;
     for (const [i, { node: to, payload }] of again.messages.entries()) {
       const first = outputs.messages[i]!;
-      if (first.node !== to || !isSame(first.payload, payload))
+      if (first.node !== to || Buffer.compare(first.payload, payload) !== 0)
         return `${where} sent another message to ${first.node} than when it was run again`;
       channel(node, to).payloads.push(payload);
     }
@@ -90,10 +89,6 @@ function tablesOf({ timers, calls, local, deferred, effects, keys, sessions, dea
 
 function answersOf(answers: RecordedTurn["outputs"]["answers"]): unknown {
   return answers.map(({ key, outcome }) => [key, outcome.ok, outcome.ok ? outcome.value : messageOf(outcome.error)]);
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }
 
 /** The same as in the simulation itself (simulated-process.ts). */

@@ -1,6 +1,7 @@
 /**
- * A client of the world. It makes its calls one after the other, in one session. Like node/clients/client.ts, it repeats a call
- * with the same number if the node died or was not ready, or if the answer was lost on the way (K10).
+ * A client of the world. It makes its calls one after the other, in one session. Like a real client, it repeats a call
+ * with the same number if the node died or was not ready, or if the answer was lost. Now and then it asks again for an
+ * answer that it has, which must be the same (K10).
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { between, chance } from "../time/choices.ts";
@@ -41,7 +42,7 @@ export interface EncodedCall {
 }
 
 const retryMs = 50;
-const wayMs = 0.1;
+const latencyMs = 0.1;
 /** Errors that mean that the node could not take the request yet. They say nothing about its outcome. */
 const passing: ReadonlySet<string> = new Set(["MK_HELD_BACK", "MK_CLIENT_STOPPED", "MK_KEYS_FULL", "MK_OUTBOX_FULL"]);
 
@@ -52,7 +53,6 @@ export class SimulatedClient {
   readonly answers: Outcome<unknown>[] = [];
   /** The times of each answered call, in simulated ms. */
   readonly times: { readonly askedAtMs: number; readonly answeredAtMs: number }[] = [];
-  tries = 0;
   /** When the present call was first made. */
   madeAtMs = 0;
   readonly #ports: ClientPorts;
@@ -121,10 +121,9 @@ export class SimulatedClient {
     if (node.hasDeparted) return;
     const process = node.reached();
     if (process === undefined) return this.#later();
-    this.tries++;
     this.#asked = process;
     const number = this.#number;
-    timeline.after(wayMs, process, () => {
+    timeline.after(latencyMs, process, () => {
       process.driver!.submit(
         {
           service: call.service,
@@ -134,8 +133,8 @@ export class SimulatedClient {
           session: { id: this.id, number, acknowledged: number - 1 },
         },
         (outcome) => {
-          process.boundary("answer");
-          timeline.after(wayMs, undefined, () => this.#answered(process, number, outcome));
+          process.boundary();
+          timeline.after(latencyMs, undefined, () => this.#answered(process, number, outcome));
         },
       );
     });

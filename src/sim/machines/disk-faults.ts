@@ -24,8 +24,8 @@ const slowestMs = 5_000;
 
 export class DiskFaults {
   readonly #choices: ChoiceSource;
-  syncLeastMs: number;
-  syncMostMs: number;
+  readonly #syncLeastMs: number;
+  readonly #syncMostMs: number;
   /** By which factor syncs are slower. */
   slowness = 1;
   /** How many of the next operations of each kind fail. */
@@ -35,12 +35,15 @@ export class DiskFaults {
 
   constructor(choices: ChoiceSource, syncLeastMs: number, syncMostMs: number) {
     this.#choices = choices;
-    this.syncLeastMs = syncLeastMs;
-    this.syncMostMs = syncMostMs;
+    this.#syncLeastMs = syncLeastMs;
+    this.#syncMostMs = syncMostMs;
   }
 
   syncMs(): number {
-    return Math.min(slowestMs, between(this.#choices, this.syncLeastMs, this.syncMostMs, "sync time") * this.slowness);
+    return Math.min(
+      slowestMs,
+      between(this.#choices, this.#syncLeastMs, this.#syncMostMs, "sync time") * this.slowness,
+    );
   }
 
   fault(operation: DiskOperation): Fault {

@@ -1,12 +1,12 @@
 /**
- * A disk in memory that can lose everything that was not synced. Reads see the page cache. Besides that, the disk keeps
- * what a power loss would leave: the durable image and, in order, the operations that no sync has covered, also those
- * on directories.
+ * A disk in memory that can lose everything that was not synced. Reads see the page cache. Beside it, the disk keeps
+ * the durable image, and the operations on files and directories that no sync has covered yet.
  *
- * `crash` returns the disk after a power loss, with any choice of those operations; `restart` returns it after the
- * process alone has died. The operations of a failed sync stay uncovered for good: later syncs succeed without them, as
- * on Linux. Any operation can be made to fail or to be the last. The disk uses no randomness, and no time except what
- * its owner sets.
+ * `crash` returns the disk after a power loss, with any choice of those operations. `restart` returns it after only the
+ * process has died. The operations of a failed sync stay uncovered for good: later syncs succeed without them, as on
+ * Linux.
+ *
+ * Any operation can be made to fail or to be the last. The disk itself uses no randomness and no real time.
  */
 import { assert } from "../../base/assert.ts";
 import { crc32 } from "./crc32.ts";

@@ -1,6 +1,7 @@
 /**
- * Logs that are not on the disks of the machines, so that a node can continue on another machine while its process before
- * may still live. Only the port: MaceKen's own tests implement it with the code of production, on a simulated database.
+ * The port for logs that are kept in a database instead of on a machine's disk. With such a log, a node can go on on
+ * another machine while its former process still runs. The implementation is in the tests: the code of production on a
+ * simulated database.
  */
 import type { FoundLog } from "../../driver/node-log.ts";
 import type { Ownership } from "../../driver/ports.ts";

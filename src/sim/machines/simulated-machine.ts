@@ -5,20 +5,14 @@
 import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { KernelLimits, Peering } from "../../kernel/contract/kernel-options.ts";
-import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
-import type { AppDefinition } from "../../service/app.ts";
-import { keepAfterPowerLoss, type DiskFaults, type PowerOutcome } from "./disk-faults.ts";
+import { keepAfterPowerLoss, DiskFaults, type PowerOutcome } from "./disk-faults.ts";
 import type { TapListener } from "./kernel-tap.ts";
 import { MemoryDisk, SimulatedCrash } from "./memory-disk.ts";
 import { endsForLog, listenToLatest, type ReplicatedLogs } from "./replicated-logs.ts";
-import { restoredDisk } from "./restored-disk.ts";
-import type { SimulatedClock } from "../time/simulated-clock.ts";
-import type { SimulatedNetwork } from "./simulated-network.ts";
+import { SimulatedClock, type ClockSetting } from "../time/simulated-clock.ts";
 import { SimulatedCrashNote } from "./simulated-crash-note.ts";
-import { SimulatedProcess, type LogSizes, type Tampering, type ProcessPorts } from "./simulated-process.ts";
-import type { Timeline } from "../time/timeline.ts";
+import { SimulatedProcess, type SimulatedNode, dataPath } from "./simulated-process.ts";
+import { writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 
 /** A planned crash. */
 export interface Death {
@@ -29,40 +23,26 @@ export interface Death {
   readonly again: readonly number[];
 }
 
-export interface MachinePorts {
-  readonly name: string;
-  readonly app: AppDefinition;
-  readonly timeline: Timeline;
-  readonly network: SimulatedNetwork;
-  makeClock(): SimulatedClock;
-  readonly diskFaults: DiskFaults;
-  readonly peering: Peering;
-  readonly limits: Partial<KernelLimits>;
-  readonly audit: "full" | "off";
-  readonly hasDisk: boolean;
+export interface MachinePorts extends SimulatedNode {
+  /** Called for each machine on which the node runs. */
+  clockSetting(): ClockSetting;
+  readonly syncLeastMs: number;
+  readonly syncMostMs: number;
   /** False if no process ever ends, so that no log is ever read. */
   readonly isLogRead: boolean;
-  readonly log: LogSizes;
-  readonly snapshots: SnapshotPolicy;
-  readonly roundMs?: number;
-  readonly longestAlarmMs?: number;
-  readonly tampering?: Tampering;
   /** Undefined if the log is on the disk of the machine. Otherwise each process has a machine of its own. */
-  readonly logs?: ReplicatedLogs;
+  readonly logs?: ReplicatedLogs | undefined;
   listener(machine: SimulatedMachine): TapListener;
-  runEffect: ProcessPorts["runEffect"];
-  abandonEffect?: NonNullable<ProcessPorts["abandonEffect"]>;
   /** A process has died, or has stopped because of a disk fault. */
   ended(process: SimulatedProcess): void;
   /** `error`: for which the node has stopped. */
   violated(property: string, what: string, error?: unknown): void;
-  onNote(note: Note): void;
 }
 
 /** A node that stops because of its disk is started again after this time. */
 const restartAfterFaultMs = 250;
 /** A node that performs no more operations crashes after this time. */
-const restMs = 100;
+const idleMs = 100;
 const segment = /\/(log|free)-\d+$/;
 const diskCodes: ReadonlySet<string> = new Set([
   "MK_LOG_SYNC_FAILED",
@@ -90,11 +70,11 @@ export class SimulatedMachine {
   #latest: { readonly process: SimulatedProcess; readonly turn: number } | undefined;
   /** The node has left for ever. */
   hasDeparted = false;
-  readonly counts = { starts: 0, deaths: 0, powerLosses: 0, deathsInRecovery: 0, stopsForDisk: 0 };
+  readonly counts = { starts: 0, deaths: 0, powerLosses: 0, deathsInRecovery: 0 };
   readonly #crashNote = new SimulatedCrashNote();
   readonly #ports: MachinePorts;
   readonly #listener: TapListener;
-  #lives = 0;
+  #incarnations = 0;
   #death: Death | undefined;
   #again: readonly number[] = [];
   /** There are no more faults: a process that dies now has a bug. */
@@ -103,8 +83,8 @@ export class SimulatedMachine {
   constructor(ports: MachinePorts) {
     this.#ports = ports;
     this.name = ports.name;
-    this.clock = ports.makeClock();
-    this.diskFaults = ports.diskFaults;
+    this.clock = this.#makeClock();
+    this.diskFaults = new DiskFaults(ports.timeline.choices, ports.syncLeastMs, ports.syncMostMs);
     this.#listener = ports.listener(this);
     if (!ports.isLogRead) this.disk.isUnread = (path) => segment.test(path);
   }
@@ -158,9 +138,13 @@ export class SimulatedMachine {
     );
   }
 
+  #makeClock(): SimulatedClock {
+    return new SimulatedClock(this.#ports.timeline, this.#ports.clockSetting());
+  }
+
   #makeProcess(): SimulatedProcess {
     this.counts.starts++;
-    const { timeline, logs, makeClock } = this.#ports;
+    const { timeline, logs } = this.#ports;
     const [dieAt, ...again] = this.#again;
     const isLatest = (): boolean => this.#latest?.process === process;
     let wasLatest = false;
@@ -173,8 +157,9 @@ export class SimulatedMachine {
       ...this.#ports,
       app: logs === undefined ? this.#ports.app : logs.deployed(this.name, this.#ports.app),
       disk: logs === undefined ? this.disk : new MemoryDisk(),
+      diskFaults: this.diskFaults,
       crashNote: this.#crashNote.open(),
-      clock: logs === undefined ? this.clock : makeClock(),
+      clock: logs === undefined ? this.clock : this.#makeClock(),
       listener: logs === undefined ? this.#listener : listenToLatest(takesOver, isLatest, this.#listener),
       newIncarnation: () => this.#newIncarnation(),
       becameDurable: (turn) => {
@@ -225,7 +210,7 @@ export class SimulatedMachine {
   }
 
   #newIncarnation(): string {
-    return `${this.name}-${++this.#lives}`;
+    return `${this.name}-${++this.#incarnations}`;
   }
 
   /** A copy of the node's data, from which `restore` can go on. */
@@ -238,13 +223,13 @@ export class SimulatedMachine {
     this.replaceDisk(restoredDisk(backup, this.#newIncarnation()), "is restored from a backup", downMs);
   }
 
-  /** The process dies before its n-th operation from now, or after `restMs` if it does not perform that many. */
+  /** The process dies before its n-th operation from now, or after `idleMs` if it does not perform that many. */
   dieSoon(death: Death, operations: number): void {
     const { process } = this;
     if (process === undefined || process.isDead) return;
     this.#death = death;
     process.dieAt = process.operations + operations;
-    this.#ports.timeline.after(restMs, process, () => {
+    this.#ports.timeline.after(idleMs, process, () => {
       if (this.#death !== death || this.isHealed) return;
       process.isDead = true;
       this.#dies(process);
@@ -304,7 +289,6 @@ export class SimulatedMachine {
       this.#ports.violated(property, `${this.name}: ${stackOf(error) ?? nameAndMessageOf(error)}`, error);
       return;
     }
-    this.counts.stopsForDisk++;
     this.#startAgain(process, `stops: ${nameAndMessageOf(error)}`);
   }
 
@@ -360,4 +344,16 @@ export class SimulatedMachine {
     this.#ports.timeline.note(this.name, what);
     this.#ports.timeline.after(downMs, undefined, () => this.start());
   }
+}
+
+/**
+ * What `maceken restore` does, on simulated disks. The node goes on from the backup as a new incarnation, so its peers
+ * learn that it has lost what came after. The backup does not change.
+ */
+export function restoredDisk(backup: MemoryDisk, incarnation: string): MemoryDisk {
+  const disk = backup.crash(() => true);
+  const manifest = disk.kind(dataPath) === null ? null : readManifest(disk, dataPath);
+  // A node that was not born yet has nothing to go on from.
+  if (manifest?.born === true) writeManifest(disk, dataPath, { ...manifest, restoredAs: incarnation });
+  return disk;
 }

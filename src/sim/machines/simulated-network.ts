@@ -10,6 +10,7 @@ import { Queue } from "../../base/queue.ts";
 import { between, chance } from "../time/choices.ts";
 import type { EventOwner } from "../time/event-queue.ts";
 import type { Timeline } from "../time/timeline.ts";
+import type { Names, Peering } from "../../kernel/contract/kernel-options.ts";
 
 /** The properties of the way from one node to another. */
 export interface Link {
@@ -25,6 +26,19 @@ export interface Link {
   blocked: number;
   /** The largest number of bytes in one read. */
   maxReadBytes: number;
+}
+
+function perfectLink(from: string, to: string): Link {
+  return {
+    from,
+    to,
+    latencyMs: 0,
+    jitterMs: 0,
+    lossPerMille: 0,
+    bytesPerMs: Infinity,
+    blocked: 0,
+    maxReadBytes: Infinity,
+  };
 }
 
 /** Receives the events of the network: the transport of a process. */
@@ -87,7 +101,8 @@ export class SimulatedNetwork {
   readonly #timeline: Timeline;
   /** Links are created when they are first used: a world of a thousand nodes has a million. */
   readonly #links = new Map<string, Map<string, Link>>();
-  readonly #makeLink: (from: string, to: string) => Link;
+  /** What all links begin with. */
+  readonly #usual: Partial<Link>;
   readonly #listening = new Map<string, Listener>();
   /** The ends of connections, by node. */
   readonly #ends = new Map<string, Set<End>>();
@@ -102,22 +117,45 @@ export class SimulatedNetwork {
   doDialsWait = false;
   readonly #waiting = new Set<{ readonly from: Listener; readonly peer: string }>();
   keyOf: (node: string) => string = simulatedKey;
-  readonly counts = { connections: 0, resets: 0, halfOpen: 0, bytes: 0, reads: 0 };
+  /** How many connections there have been. */
+  connections = 0;
 
-  constructor(timeline: Timeline, nodes: readonly string[], makeLink: (from: string, to: string) => Link) {
+  constructor(timeline: Timeline, nodes: readonly string[], usual: Partial<Link>) {
     this.#timeline = timeline;
-    this.#makeLink = makeLink;
+    this.#usual = usual;
     for (const node of nodes) {
       this.#links.set(node, new Map());
       this.#ends.set(node, new Set());
     }
   }
 
+  /**
+   * Whom a node knows and dials. `dials`: undefined for all others. Unless `areKeysKnown`, it has to learn the keys of
+   * the nodes that it dials.
+   */
+  peeringOf(node: string, dials: readonly string[] | undefined, areKeysKnown: boolean, idlesFirst = false): Peering {
+    const network = this;
+    const listed = new AllBut(this.#links, node);
+    const dialled = dials === undefined ? listed : new Set(dials);
+    const isGiven = (other: string): boolean => listed.has(other) && (areKeysKnown || !dialled.has(other));
+    return {
+      // In a test it may come from the data of a node that starts later.
+      get key() {
+        return network.keyOf(node);
+      },
+      listed,
+      dials: dialled,
+      keys: { has: isGiven, get: (other) => (isGiven(other) ? this.keyOf(other) : undefined) },
+      acceptsAny: false,
+      restsFirst: idlesFirst,
+    };
+  }
+
   link(from: string, to: string): Link {
     const links = this.#links.get(from);
     assert(links !== undefined && from !== to && this.#links.has(to), "a link joins two nodes of the world");
     let link = links.get(to);
-    if (link === undefined) links.set(to, (link = this.#makeLink(from, to)));
+    if (link === undefined) links.set(to, (link = { ...perfectLink(from, to), ...this.#usual }));
     return link;
   }
 
@@ -153,13 +191,13 @@ export class SimulatedNetwork {
   dial(from: Listener, peer: string): void {
     const there = this.link(from.node, peer);
     const back = this.link(peer, from.node);
-    const wayMs = this.#latency(there);
+    const thereMs = this.#latency(there);
     if (there.blocked > 0 || back.blocked > 0) {
       if (this.doDialsWait) return void this.#waiting.add({ from, peer });
       this.#timeline.after(dialTimeoutMs, from, () => from.dialFailed(peer, "no answer"));
       return;
     }
-    this.#timeline.after(wayMs, undefined, () => {
+    this.#timeline.after(thereMs, undefined, () => {
       if (from.isDead) return;
       const target = this.#listening.get(peer);
       const backMs = this.#latency(back);
@@ -174,7 +212,7 @@ export class SimulatedNetwork {
       far.other = near;
       this.#ends.get(from.node)!.add(near);
       this.#ends.get(peer)!.add(far);
-      this.counts.connections++;
+      this.connections++;
       near.outgoing.arrivesAtMs = far.outgoing.arrivesAtMs = this.#timeline.nowMs + backMs;
       this.#timeline.after(0, target, () => void (far.isClosed || target.accepted(far)));
       this.#timeline.after(
@@ -189,16 +227,7 @@ export class SimulatedNetwork {
   stranger(node: string): { say(bytes: Uint8Array): void; leave(): void } | undefined {
     const target = this.#listening.get(node);
     if (target === undefined || target.isDead) return undefined;
-    const far = new End(target, {
-      from: node,
-      to: "",
-      latencyMs: 0,
-      jitterMs: 0,
-      lossPerMille: 0,
-      bytesPerMs: Infinity,
-      blocked: 0,
-      maxReadBytes: Infinity,
-    });
+    const far = new End(target, perfectLink(node, ""));
     far.other = far;
     this.#timeline.after(0, target, () => target.accepted(far));
     return {
@@ -212,7 +241,6 @@ export class SimulatedNetwork {
   /** Returns false if more than `windowBytes` are on their way. */
   write(end: End, bytes: Uint8Array): boolean {
     if (end.isClosed) return true;
-    this.counts.bytes += bytes.length;
     const stream = end.outgoing;
     this.#send(end, bytes);
     if (stream.bytes <= this.windowBytes) return true;
@@ -277,7 +305,6 @@ export class SimulatedNetwork {
   }
 
   #deliver(end: End, bytes: Uint8Array, maxReadBytes: number): void {
-    this.counts.reads++;
     if (bytes.length <= maxReadBytes) {
       if (!end.isClosed) this.#read(end, bytes);
       return;
@@ -295,18 +322,18 @@ export class SimulatedNetwork {
 
   resume(end: End): void {
     end.isPaused = false;
-    this.#goOn(end.other);
+    this.#deliverArrived(end.other);
   }
 
   /** Delivers the chunks that have arrived in the meantime, one after the other. */
-  #goOn(end: End): void {
+  #deliverArrived(end: End): void {
     const stream = end.outgoing;
     if (stream.arrived === 0 || stream.link.blocked > 0 || end.other.isPaused) return;
     this.#timeline.after(0, end.other.listener, () => {
       if (stream.arrived === 0 || stream.link.blocked > 0 || end.other.isPaused) return;
       stream.arrived--;
       this.#readOne(end);
-      this.#goOn(end);
+      this.#deliverArrived(end);
     });
   }
 
@@ -362,11 +389,10 @@ export class SimulatedNetwork {
       });
     }
     if (isHalf) {
-      this.counts.halfOpen++;
       this.#probeLater(other);
       // This end is closed after a while. The other side is not notified, and goes on writing.
       this.#timeline.after(this.#latency(other.outgoing.link) + 0.001, end.listener, () => this.#tellClosed(end));
-    } else this.counts.resets++;
+    }
   }
 
   /**
@@ -401,16 +427,38 @@ export class SimulatedNetwork {
     link.blocked++;
   }
 
-  /** After a while, TCP sends the bytes again that were held back. */
+  /** After a while, TCP sends the bytes again that could not pass. */
   unblock(link: Link): void {
     link.blocked--;
     if (link.blocked > 0) return;
     for (const end of this.endsOf(link.from)) {
       if (end.outgoing.link !== link || end.outgoing.arrived === 0) continue;
       this.#timeline.after(between(this.#timeline.choices, 0, this.resendMs, "resend"), undefined, () =>
-        this.#goOn(end),
+        this.#deliverArrived(end),
       );
     }
     this.#dialWaiting();
+  }
+}
+
+/**
+ * The names of all nodes but one: the nodes that each node knows. A separate list for each node would have a hundred
+ * million names in a world of ten thousand nodes.
+ */
+class AllBut implements Names {
+  readonly #all: ReadonlyMap<string, unknown>;
+  readonly #but: string;
+
+  constructor(all: ReadonlyMap<string, unknown>, but: string) {
+    this.#all = all;
+    this.#but = but;
+  }
+
+  has(name: string): boolean {
+    return name !== this.#but && this.#all.has(name);
+  }
+
+  *[Symbol.iterator](): Iterator<string> {
+    for (const name of this.#all.keys()) if (name !== this.#but) yield name;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * One process of a node, from its start to its death: the kernel, driver, turn log and recovery of production, on
- * simulated ports. It may die before any operation that the world could notice. What happens before and after is in
- * simulated-machine.ts.
+ * One process of a node, from its start to its death. Kernel, driver, turn log and recovery are those of production;
+ * their ports are simulated. The process may die before any operation that the world could notice. What outlives it is
+ * in simulated-machine.ts.
  */
 import { Driver } from "../../driver/driver.ts";
 import { MachineClock } from "../../driver/machine-clock.ts";
@@ -24,9 +24,11 @@ import { SimulatedCrash, type MemoryDisk } from "./memory-disk.ts";
 import type { SimulatedClock } from "../time/simulated-clock.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import type { FollowedNode, LoadingProcess, ReplicatedLog, ReplicatedLogs } from "./replicated-logs.ts";
-import { dataPath } from "./restored-disk.ts";
 import { SimulatedTransport, type TransportOwner } from "./simulated-transport.ts";
 import type { Timeline } from "../time/timeline.ts";
+
+/** Where each simulated node has its data directory. */
+export const dataPath = "/data";
 
 export interface LogSizes {
   readonly segmentBytes: number;
@@ -34,15 +36,12 @@ export interface LogSizes {
   readonly sliceBytes: number;
 }
 
-export interface ProcessPorts {
+/** What is the same for all processes of a node. */
+export interface SimulatedNode {
   readonly name: string;
   readonly app: AppDefinition;
   readonly timeline: Timeline;
   readonly network: SimulatedNetwork;
-  readonly disk: MemoryDisk;
-  readonly crashNote: CrashNote;
-  readonly diskFaults: DiskFaults;
-  readonly clock: SimulatedClock;
   readonly peering: Peering;
   readonly limits: Partial<KernelLimits>;
   readonly audit: "full" | "off";
@@ -50,8 +49,6 @@ export interface ProcessPorts {
   readonly hasDisk: boolean;
   readonly log: LogSizes;
   readonly snapshots: SnapshotPolicy;
-  readonly listener: TapListener;
-  newIncarnation(): string;
   /** The time until the next round of the event loop. Default 0.005. */
   readonly roundMs?: number;
   readonly longestAlarmMs?: number;
@@ -64,9 +61,18 @@ export interface ProcessPorts {
   ): void;
   /** Nobody waits for the effect any more. */
   abandonEffect?(process: SimulatedProcess, key: string): void;
-  becameDurable(turn: number): void;
   onNote(note: Note): void;
-  readonly tampering?: Tampering;
+  readonly tampering?: Tampering | undefined;
+}
+
+export interface ProcessPorts extends SimulatedNode {
+  readonly disk: MemoryDisk;
+  readonly crashNote: CrashNote;
+  readonly diskFaults: DiskFaults;
+  readonly clock: SimulatedClock;
+  readonly listener: TapListener;
+  newIncarnation(): string;
+  becameDurable(turn: number): void;
   /** The process dies before the present operation. */
   dies(): void;
   /** The process has stopped by itself. */
@@ -132,7 +138,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   }
 
   /** Call it before each operation. Throws if the process dies here or is dead already. */
-  boundary(_what: string): void {
+  boundary(): void {
     if (this.isDead) throw new SimulatedCrash("the process is dead");
     if (this.operations++ < this.dieAt) return;
     this.isDead = true;
@@ -143,7 +149,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   #dieOf(effect: Attempt): void {
     this.#ports.crashNote.write(effect);
     this.dieAt = this.operations;
-    this.boundary("the effect");
+    this.boundary();
   }
 
   /** Stops all activity of the process for a while. */
@@ -245,7 +251,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       transport: this.transport,
       effects: {
         run: (key: string, effect: string, args: readonly unknown[], givenKey?: string) => {
-          this.boundary("effect");
+          this.boundary();
           if (this.#ports.tampering?.isDeadly?.(effect, args) === true) this.#dieOf(runOf({ key, name: effect }));
           this.#ports.runEffect(this, key, effect, args, givenKey);
         },
@@ -306,7 +312,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const { disk, diskFaults, timeline } = this.#ports;
     disk.clock = () => this.#nowMs;
     disk.fault = (operation) => {
-      this.boundary(operation);
+      this.boundary();
       return diskFaults.fault(operation);
     };
     disk.onBlockingSync = () => this.stall(diskFaults.syncMs());

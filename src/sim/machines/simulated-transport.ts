@@ -11,7 +11,7 @@ export interface TransportOwner {
   readonly isDead: boolean;
   readonly busyUntilMs: number;
   /** Called before each operation on the network. The process may die there. */
-  boundary(what: string): void;
+  boundary(): void;
 }
 
 interface Connection {
@@ -47,12 +47,12 @@ export class SimulatedTransport implements Transport, Listener {
   // ---- requests of the driver
 
   dial(peer: string, _address: HostPort): void {
-    this.#owner.boundary("dial");
+    this.#owner.boundary();
     this.#network.dial(this, peer);
   }
 
   write(connection: number, bytes: Uint8Array): boolean {
-    this.#owner.boundary("transmit");
+    this.#owner.boundary();
     const open = this.#connections.get(connection);
     return open === undefined || this.#network.write(open.end, bytes);
   }
@@ -68,7 +68,7 @@ export class SimulatedTransport implements Transport, Listener {
   }
 
   close(connection: number): void {
-    this.#owner.boundary("close");
+    this.#owner.boundary();
     const open = this.#connections.get(connection);
     if (open === undefined) return;
     this.#connections.delete(connection);

@@ -6,6 +6,7 @@ import type { KernelLimits } from "../../kernel/contract/kernel-options.ts";
 import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
 import { between, oneOf, type ChoiceSource } from "../time/choices.ts";
 import type { LogSizes } from "./simulated-process.ts";
+import type { ClockSetting } from "../time/simulated-clock.ts";
 
 export interface WorldSettings {
   readonly horizonMs: number;
@@ -23,7 +24,7 @@ export interface WorldSettings {
    */
   readonly areKeysKnown: boolean;
   /** Nodes connect only when they have a message to send. */
-  readonly restsFirst?: boolean;
+  readonly idlesFirst?: boolean;
   /** False if no process ever ends, so that no log is ever read. Default true. */
   readonly areLogsRead?: boolean;
   /** If false, every turn is durable at once. Default true. */
@@ -62,7 +63,7 @@ export function drawSettings(choices: ChoiceSource, horizonMs: number | undefine
   };
 }
 
-export function drawClock(choices: ChoiceSource): { readonly rate: number; readonly offsetMs: number } {
+export function drawClock(choices: ChoiceSource): ClockSetting {
   return {
     rate: 1 + between(choices, -0.01, 0.01, "clock"),
     offsetMs: between(choices, -3_600_000, 3_600_000, "clock"),

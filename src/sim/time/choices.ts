@@ -7,7 +7,8 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
-import { seededChance } from "./seeded-chance.ts";
+import { uniformInt } from "pure-rand/distribution/uniformInt";
+import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 
 export interface ChoiceSource {
   /**
@@ -15,6 +16,12 @@ export interface ChoiceSource {
    * different names.
    */
   choose(options: number, what: string): number;
+}
+
+/** Returns a function that draws integers from 0 to below `options`, the same on every machine for the same seed. */
+export function seededChance(seed: number): (options: number) => number {
+  const generator = xoroshiro128plus(seed);
+  return (options) => (options === 1 ? 0 : uniformInt(generator, 0, options - 1));
 }
 
 export class SeededChoices implements ChoiceSource {

@@ -2,9 +2,8 @@
  * The events that are going to happen in a world, ordered by time. Events at the same time stay in the order in which
  * they were added.
  *
- * A heap with four branches: each operation looks at only one path of it, and the times that it compares lie next to
- * each other in memory. In a world of ten thousand nodes, most events are in memory that has not been read for long,
- * and reading a time from each event would take longer than the events themselves.
+ * A heap with four branches, whose times are in an array of their own. In a world of ten thousand nodes most events are
+ * not in the processor's cache, and reading the time from each would take longer than running them.
  */
 export interface WorldEvent {
   /** The owner. An event of a process that has died does not happen. */
@@ -29,10 +28,6 @@ export class EventQueue {
   #times = new Float64Array(firstPlaces);
   #numbers = new Float64Array(firstPlaces);
   #lastNumber = 0;
-
-  get length(): number {
-    return this.#events.length;
-  }
 
   get nextAtMs(): number {
     return this.#events.length === 0 ? Infinity : this.#times[0]!;

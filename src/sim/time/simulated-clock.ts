@@ -6,29 +6,41 @@
 import type { MachineTime } from "../../driver/machine-clock.ts";
 import type { Timeline } from "./timeline.ts";
 
+export interface ClockSetting {
+  /** How many ms pass on the machine's clocks in one ms of true time. */
+  readonly rate: number;
+  /** How far its wall clock is from `epochMs` when the world begins. */
+  readonly offsetMs: number;
+  /** What a right wall clock shows when the world begins. Default 1,700,000,000,000. */
+  readonly epochMs?: number;
+  /** The monotonic clock counts whole milliseconds. */
+  readonly isWhole?: boolean;
+}
+
 export class SimulatedClock implements MachineTime {
-  /** What a right wall clock shows when the world begins. */
-  static readonly epochMs = 1_700_000_000_000;
   readonly uptimeGrainMs = 1_000;
   readonly #timeline: Timeline;
-  /** How many ms pass on this machine's clocks in one ms of true time. */
   readonly rate: number;
-  /** The wall clock's error. */
+  readonly #epochMs: number;
+  readonly #isWhole: boolean;
   #offsetMs: number;
   #sleptMs = 0;
 
-  constructor(timeline: Timeline, { rate, offsetMs }: { readonly rate: number; readonly offsetMs: number }) {
+  constructor(timeline: Timeline, { rate, offsetMs, epochMs = 1_700_000_000_000, isWhole = false }: ClockSetting) {
     this.#timeline = timeline;
     this.rate = rate;
     this.#offsetMs = offsetMs;
+    this.#epochMs = epochMs;
+    this.#isWhole = isWhole;
   }
 
   monotonicMs(): number {
-    return (this.#timeline.nowMs - this.#sleptMs) * this.rate + 1_000;
+    const ms = (this.#timeline.nowMs - this.#sleptMs) * this.rate + 1_000;
+    return this.#isWhole ? Math.floor(ms) : ms;
   }
 
   wallMs(): number {
-    return Math.floor(SimulatedClock.epochMs + this.#offsetMs + this.#timeline.nowMs * this.rate);
+    return Math.floor(this.#epochMs + this.#offsetMs + this.#timeline.nowMs * this.rate);
   }
 
   uptimeMs(): number {

@@ -1,6 +1,6 @@
 /**
- * The definition of a world, for both the simulator and the model checker: nodes with their apps, the calls of clients,
- * and the properties that must hold. Data and types; nothing runs here. world.ts (sim) and app-model.ts (check) run it.
+ * What a user declares for the simulator and the model checker: nodes with their apps, the calls of clients, and the
+ * properties that must hold. Checks the declaration, and runs no node.
  */
 import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -112,7 +112,7 @@ export interface WorldView {
  */
 export type Predicate = (world: WorldView) => boolean | string;
 
-/** A liveness property: it is about whole runs, not about single states. */
+/** A property of whole runs, not of single states. */
 export type LivenessProperty =
   | { readonly kind: "eventually" | "eventuallyAlways"; readonly name: string; readonly holds: Predicate }
   | { readonly kind: "leadsTo"; readonly name: string; readonly from: Predicate; readonly holds: Predicate };

@@ -1,6 +1,7 @@
 /**
- * Mistakes in a declared world. The functions of a world run in the middle of the simulator and the model checker: what
- * one of them throws is reported with its name, and with the reason if that is a service that is not there yet.
+ * Reports mistakes in a declared world. Its functions (properties, effects, clients) run deep inside the simulator and
+ * the model checker, so an error that one of them throws is reported with its name. If the cause is a service that is
+ * not there yet, the error says so.
  */
 import type { Address } from "../../base/address.ts";
 import { AssertionFailure } from "../../base/assert.ts";

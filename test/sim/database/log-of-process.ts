@@ -11,7 +11,7 @@ import type { Disk } from "#maceken/log/disk/disk.js";
 import { StartAgain } from "#maceken/node/moving/new-process.js";
 import { Standby } from "#maceken/node/moving/new-database-standby.js";
 import type { FollowedNode, LoadingProcess, ReplicatedLog } from "#maceken/sim/machines/replicated-logs.js";
-import { dataPath } from "#maceken/sim/machines/restored-disk.js";
+import { dataPath } from "#maceken/sim/machines/simulated-process.js";
 import type { ProcessPorts } from "./process-ports.ts";
 
 export interface StartOptions {
