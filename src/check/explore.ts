@@ -9,11 +9,11 @@ import { AppModel } from "./world/app-model.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
 import { canBeShared, SearchOnCores } from "./cores/cores.ts";
 import type { Cores } from "./cores/core-helper.ts";
-import { EveryState } from "./search/searches.ts";
+import { EveryState } from "./search/every-state.ts";
 import { Walks } from "./search/walks.ts";
 import type { Found } from "./search/trace-walk.ts";
 import { stateDifference } from "./node/state-difference.ts";
-import { traceOf } from "./world/trace.ts";
+import { traceOf } from "./trace/trace.ts";
 
 const progressEveryMs = 200;
 /** How many states are looked at closely when nothing was found. */

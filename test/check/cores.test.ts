@@ -9,7 +9,7 @@ import { Worker } from "node:worker_threads";
 import type { WorldDefinition } from "#maceken/check/check.js";
 import type { Cores, HelperThread } from "#maceken/check/cores/core-helper.js";
 import { explore as exploreShared } from "#maceken/check/explore.js";
-import { traceOf } from "#maceken/check/world/trace.js";
+import { traceOf } from "#maceken/check/trace/trace.js";
 import { AppModel } from "#maceken/check/world/app-model.js";
 import { walkActions } from "#maceken/check/search/trace-walk.js";
 import { coresFor } from "#maceken/cli/check/check-cores.js";

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { AppModel, type ModelOptions } from "../world/app-model.ts";
-import { traceOf } from "../world/trace.ts";
+import { traceOf } from "./trace.ts";
 import type { StepTaken } from "../tables/model.ts";
 import type { TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
 import { walkActions } from "../search/trace-walk.ts";

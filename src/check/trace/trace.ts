@@ -3,13 +3,13 @@
  * changed.
  */
 import { createHash } from "node:crypto";
-import type { AppModel } from "./app-model.ts";
+import type { AppModel } from "../world/app-model.ts";
 import { outcomeInWords, valuesInWords } from "../../sim/world/value-words.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";
 import { stateDifference } from "../node/state-difference.ts";
-import type { SentMessage, TraceStep } from "../trace/counterexample.ts";
+import type { SentMessage, TraceStep } from "./counterexample.ts";
 import type { StepTaken } from "../tables/model.ts";
 
 export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep[] {
