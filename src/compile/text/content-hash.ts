@@ -1,4 +1,5 @@
 /** Hashes that tell texts apart and detect damage: for the names of cache entries and of call frames, and for cached bytes. */
+import { mix } from "../../base/hash.ts";
 
 /**
  * A 128-bit hash of text, after MurmurHash3's x86_128 (Austin Appleby, public domain) but over UTF-16 code units. It
@@ -51,12 +52,6 @@ export function contentHash(text: string): string {
 
 function rotate(value: number, bits: number): number {
   return (value << bits) | (value >>> (32 - bits));
-}
-
-function mix(value: number): number {
-  let h = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
-  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return h ^ (h >>> 16);
 }
 
 function hex(value: number): string {

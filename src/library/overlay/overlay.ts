@@ -54,7 +54,7 @@ export interface OverlayUser {
  * @group Supporting types
  */
 export interface Found {
-  /** That node. */
+  /** It was responsible when it was asked. That may have changed since. */
   readonly owner: Place;
   /** How many times the question went from one node to another. */
   readonly hops: number;

@@ -94,7 +94,7 @@ interface RunningStep extends Step {
  * @group Supporting types
  */
 export interface Saga {
-  /** Its steps. */
+  /** The steps of one stage run together; stages follow each other. */
   readonly stages: readonly (readonly RunningStep[])[];
   /** Answers the caller of `run`. */
   readonly answer: Deferred<readonly unknown[]>;
