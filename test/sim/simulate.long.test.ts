@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 import { describe, test } from "node:test";
 import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { check } from "#maceken/check/check.js";
-import { RecordedChoices, ReplayedChoices, SeededChoices, type ChoiceSource } from "#maceken/sim/time/choices.js";
+import { SeededChoices, type ChoiceSource } from "#maceken/sim/time/choices.js";
 import { drawPlan } from "#maceken/sim/faults/fault-plan.js";
 import {
   always,
@@ -31,6 +31,7 @@ import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { shops } from "./worlds.ts";
 import { appOf, Clock, Counter, Relay } from "../lib/services.ts";
+import { RecordedChoices, ReplayedChoices } from "./recorded-choices.ts";
 
 const campaignSeeds = 40;
 

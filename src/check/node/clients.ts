@@ -5,9 +5,9 @@
 import { assert } from "../../base/assert.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
-import { bytesKey } from "./messages.ts";
 import type { Name, Naming } from "../tables/naming.ts";
 import { PairTable } from "../tables/pair-table.ts";
+import { PayloadTable } from "./messages.ts";
 
 interface ClientState {
   readonly made: number;
@@ -18,17 +18,16 @@ export class ClientStates {
   readonly #states: ClientState[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #outcomes: Outcome<unknown>[] = [];
-  readonly #outcomeNumbers = new Map<string, number>();
+  readonly #payloads: PayloadTable;
   readonly #called = new PairTable();
   readonly #answered = new PairTable();
   /** The state of a client that has made no call. */
   readonly first = this.#enterState({ made: 0, answers: [] });
-  readonly #nameOutcome: Name | undefined;
   readonly #nameState: Name | undefined;
 
   /** `naming`: given when several cores search, so that all of them use the same numbers. */
   constructor(naming?: Naming) {
-    this.#nameOutcome = naming?.table((reader) => void this.#enterOutcome(reader.raw(reader.remaining)));
+    this.#payloads = new PayloadTable(naming);
     this.#nameState = naming?.table((reader) => {
       const made = reader.uint();
       this.#enterState({ made, answers: Array.from({ length: reader.uint() }, () => reader.uint()) });
@@ -63,32 +62,19 @@ export class ClientStates {
   }
 
   answersOf(state: number): readonly Outcome<unknown>[] {
-    return this.#states[state]!.answers.map((outcome) => this.#outcomes[outcome]!);
+    return this.#states[state]!.answers.map((outcome) => this.outcome(outcome));
   }
 
   outcomeNumber(outcome: Outcome<unknown>): number {
-    const bytes = outcomePayload(0, outcome, "an answer");
-    const key = bytesKey(bytes);
-    const known = this.#outcomeNumbers.get(key);
-    if (known !== undefined) return known;
-    return this.#nameOutcome === undefined
-      ? this.#enterOutcome(bytes, key)
-      : this.#nameOutcome(
-          () => this.#outcomeNumbers.get(key),
-          (writer) => writer.raw(bytes),
-        );
-  }
-
-  #enterOutcome(bytes: Uint8Array, key = bytesKey(bytes)): number {
-    const payload = readPayload(bytes);
-    assert(payload.kind === "outcome", "an answer is an outcome");
-    const number = this.#outcomes.push(payload.outcome) - 1;
-    this.#outcomeNumbers.set(key, number);
-    return number;
+    return this.#payloads.numberOf(outcomePayload(0, outcome, "an answer"));
   }
 
   outcome(number: number): Outcome<unknown> {
-    return this.#outcomes[number]!;
+    const known = this.#outcomes[number];
+    if (known !== undefined) return known;
+    const payload = readPayload(this.#payloads.payloadOf(number));
+    assert(payload.kind === "outcome", "an answer is an outcome");
+    return (this.#outcomes[number] = payload.outcome);
   }
 
   #numberOf(state: ClientState): number {

@@ -7,36 +7,30 @@ import { assert } from "../../base/assert.ts";
 import type { Name, Naming } from "../tables/naming.ts";
 import { PairTable } from "../tables/pair-table.ts";
 
-export class MessageTable {
+/** Gives numbers to payloads, so that equal ones have the same. */
+export class PayloadTable {
   readonly #payloads: Uint8Array[] = [];
   readonly #numbers = new Map<string, number>();
-  /** By queue: its first message, and the queue behind that. */
-  readonly #heads: number[] = [-1];
-  readonly #tails: number[] = [0];
-  readonly #queues = new PairTable();
-  readonly #appended = new PairTable();
-  readonly #nameMessage: Name | undefined;
-  readonly #nameQueue: Name | undefined;
+  readonly #name: Name | undefined;
 
   /** `naming`: given when several cores search, so that all of them use the same numbers. */
   constructor(naming?: Naming) {
-    this.#nameMessage = naming?.table((reader) => void this.#enterMessage(reader.raw(reader.remaining)));
-    this.#nameQueue = naming?.table((reader) => void this.#enterQueue(reader.uint(), reader.uint()));
+    this.#name = naming?.table((reader) => void this.#enter(reader.raw(reader.remaining)));
   }
 
   numberOf(payload: Uint8Array): number {
     const key = bytesKey(payload);
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
-    return this.#nameMessage === undefined
-      ? this.#enterMessage(payload, key)
-      : this.#nameMessage(
+    return this.#name === undefined
+      ? this.#enter(payload, key)
+      : this.#name(
           () => this.#numbers.get(key),
           (writer) => writer.raw(payload),
         );
   }
 
-  #enterMessage(payload: Uint8Array, key = bytesKey(payload)): number {
+  #enter(payload: Uint8Array, key = bytesKey(payload)): number {
     const number = this.#payloads.push(payload) - 1;
     this.#numbers.set(key, number);
     return number;
@@ -44,6 +38,20 @@ export class MessageTable {
 
   payloadOf(number: number): Uint8Array {
     return this.#payloads[number]!;
+  }
+}
+
+export class MessageTable extends PayloadTable {
+  /** By queue: its first message, and the queue behind that. */
+  readonly #heads: number[] = [-1];
+  readonly #tails: number[] = [0];
+  readonly #queues = new PairTable();
+  readonly #appended = new PairTable();
+  readonly #nameQueue: Name | undefined;
+
+  constructor(naming?: Naming) {
+    super(naming);
+    this.#nameQueue = naming?.table((reader) => void this.#enterQueue(reader.uint(), reader.uint()));
   }
 
   /** The oldest message of a queue that is not empty. */

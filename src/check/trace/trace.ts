@@ -52,12 +52,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       ),
     },
   ];
-  for (const from of model.nodes)
-    note(
-      from.name,
-      0,
-      underWay.filter((message) => message.from === from.name),
-    );
+  for (const message of underWay) note(message.from!, 0, [message]);
   for (let at = 1; at < steps.length; at++) {
     const before = steps[at - 1]!.state;
     const actions = [...model.actions(before)];

@@ -11,7 +11,6 @@
 import { MaceKenError, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "./failure-detector.ts";
 import { Silence } from "./silence.ts";
-import { nodeOf } from "../node-of.ts";
 
 /**
  * Whom a `Swim` knows, and when it gives a node up.
@@ -280,7 +279,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
     this.#silence.heard(from);
     const better: Member[] = [];
     for (const each of news) {
-      const member = this.#member(nodeOf(each.node));
+      const member = this.#member(nameOf(each.node));
       if (outweighs(member, each)) better.push(member);
       if (!outweighs(each, member)) continue;
       // No other node knows this one better than it does itself.
@@ -303,7 +302,7 @@ export class Swim extends Service implements FailureDetector, SwimApi {
     member.incarnation = incarnation;
     if (standing === "suspected") this.#news.delete(member);
     else this.#news.set(member, Math.ceil(spread * Math.log(this.#members.size)));
-    if (member !== this.#own) this.#tell(nodeOf(member.node), isNew, wasGone, standing === "gone");
+    if (member !== this.#own) this.#tell(nameOf(member.node), isNew, wasGone, standing === "gone");
   }
 
   #tell(node: string, isNew: boolean, wasGone: boolean, isGone: boolean) {
@@ -314,6 +313,10 @@ export class Swim extends Service implements FailureDetector, SwimApi {
       else if (isNew) user.onJoined?.(node);
     }
   }
+}
+
+function nameOf({ address }: Ref<SwimApi>): string {
+  return address.slice(0, address.indexOf("/"));
 }
 
 function toNews({ node, standing, incarnation }: Member): MemberNews {

@@ -154,13 +154,12 @@ export class MemoryDisk implements Disk {
     const inode = emptyInode();
     if (this.isUnread(path)) inode.isUnread = true;
     entries.set(name, inode);
-    this.#note({ kind: "link", directory, name, inode, abandoned: false });
+    this.#unsynced.push({ kind: "link", directory, name, inode, abandoned: false });
     return new MemoryFile(path, inode, true);
   }
 
   close(file: DiskFile): void {
-    const opened = this.#file("close", file);
-    opened.closed = true;
+    this.#file("close", file).closed = true;
   }
 
   read(file: DiskFile, position: number, into: Uint8Array): number {
@@ -192,7 +191,7 @@ export class MemoryDisk implements Disk {
   truncate(file: DiskFile, sizeBytes: number): void {
     const { inode } = this.#file("truncate", file);
     inode.cache.resize(sizeBytes);
-    this.#note({ kind: "truncate", inode, size: sizeBytes, abandoned: false });
+    this.#unsynced.push({ kind: "truncate", inode, size: sizeBytes, abandoned: false });
   }
 
   size(file: DiskFile): number {
@@ -219,7 +218,7 @@ export class MemoryDisk implements Disk {
     if (inode === undefined) throw new DiskError("ENOENT", "rename", from);
     entries.delete(oldName);
     entries.set(name, inode);
-    this.#note({ kind: "rename", directory, from: oldName, name, inode, abandoned: false });
+    this.#unsynced.push({ kind: "rename", directory, from: oldName, name, inode, abandoned: false });
   }
 
   unlink(path: string): void {
@@ -229,7 +228,7 @@ export class MemoryDisk implements Disk {
     const inode = entries.get(name);
     if (inode === undefined) throw new DiskError("ENOENT", "unlink", path);
     entries.delete(name);
-    this.#note({ kind: "unlink", directory, name, inode, abandoned: false });
+    this.#unsynced.push({ kind: "unlink", directory, name, inode, abandoned: false });
   }
 
   unlinkLater(path: string, callback: DiskCallback): void {
@@ -382,11 +381,7 @@ export class MemoryDisk implements Disk {
 
   #write(inode: Inode, position: number, bytes: Uint8Array): void {
     inode.cache.write(position, bytes);
-    this.#note({ kind: "write", inode, position, bytes, abandoned: false });
-  }
-
-  #note(change: UnsyncedOperation): void {
-    this.#unsynced.push(change);
+    this.#unsynced.push({ kind: "write", inode, position, bytes, abandoned: false });
   }
 
   #copy(copyInode: (inode: Inode) => Inode, entriesOf: (directory: Directory) => Map<string, Inode>) {

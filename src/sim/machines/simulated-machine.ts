@@ -297,9 +297,7 @@ export class SimulatedMachine {
       if (!this.#living.has(process)) return;
       this.#ports.timeline.note(this.name, why);
       this.#bury(process, false);
-      const { capacityBytes } = this.disk;
       this.disk = this.disk.restart();
-      this.disk.capacityBytes = capacityBytes;
       this.#ports.timeline.after(restartAfterFaultMs, undefined, () => this.start());
     });
   }

@@ -1,11 +1,7 @@
 /**
- * The source of every decision in a world: given a number of options, it chooses one.
- *
- * Seeded choices have a separate sequence for each kind of decision, so leaving out one kind does not change the
- * others. Choices can also be recorded and replayed. If a replayed run asks for another decision than the recorded one,
- * something that the world does not control has influenced it.
+ * The source of every decision in a world: given a number of options, it chooses one. Seeded choices have a separate
+ * sequence for each kind of decision, so leaving out one kind does not change the others.
  */
-import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import { uniformInt } from "pure-rand/distribution/uniformInt";
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
@@ -40,49 +36,6 @@ export class SeededChoices implements ChoiceSource {
       this.#sequences.set(what, (sequence = seededChance(hash53(name, this.#seed) | 0)));
     }
     return sequence(options);
-  }
-}
-
-export interface RecordedChoice {
-  readonly what: string;
-  readonly options: number;
-  readonly chosen: number;
-}
-
-/** Passes choices on and records them. */
-export class RecordedChoices implements ChoiceSource {
-  readonly record: RecordedChoice[] = [];
-  readonly #source: ChoiceSource;
-
-  constructor(source: ChoiceSource) {
-    this.#source = source;
-  }
-
-  choose(options: number, what: string): number {
-    const chosen = this.#source.choose(options, what);
-    this.record.push({ what, options, chosen });
-    return chosen;
-  }
-}
-
-export class ReplayedChoices implements ChoiceSource {
-  readonly #record: readonly RecordedChoice[];
-  #next = 0;
-
-  constructor(record: readonly RecordedChoice[]) {
-    this.#record = record;
-  }
-
-  choose(options: number, what: string): number {
-    const recorded = this.#record[this.#next++];
-    if (recorded === undefined || recorded.options !== options || recorded.what !== what) {
-      const then = recorded === undefined ? "none" : `${recorded.what}, one of ${recorded.options}`;
-      throw new MaceKenError(
-        "MK_NONDETERMINISTIC",
-        `decision ${this.#next} is ${what}, one of ${options}; in the run that is replayed it was ${then}`,
-      );
-    }
-    return recorded.chosen;
   }
 }
 

@@ -99,7 +99,7 @@ function replaceAll(): () => void {
   };
   const refuse = (what: string) => (native: (...args: unknown[]) => unknown) => {
     const trap = function (this: unknown, ...args: unknown[]): unknown {
-      if (running !== undefined) throw refusal(what);
+      if (running !== undefined) throw refusal(what, trap);
       return Reflect.apply(native, this, args);
     };
     return Object.defineProperties(trap, Object.getOwnPropertyDescriptors(native));
@@ -150,13 +150,11 @@ function trappedDate(native: DateConstructor, undo: (() => void)[]): DateConstru
   return trap;
 }
 
-function refusal(what: string): MaceKenError {
-  const error = new MaceKenError("MK_NONDETERMINISTIC", `a handler used ${what}, which differs from run to run`);
-  // The first line of the stack outside this file is the place where the function was used.
-  const at = error.stack
-    ?.split("\n")
-    .slice(1)
-    .find((line) => !/turn-traps|Proxy/.test(line) && line.includes("at "))
-    ?.trim();
-  return at === undefined ? error : new MaceKenError("MK_NONDETERMINISTIC", `${error.message} (${at})`);
+/** `trap`: the function that the handler has called. */
+function refusal(what: string, trap: (...args: never[]) => unknown): MaceKenError {
+  const caller: { stack?: string } = {};
+  Error.captureStackTrace(caller, trap);
+  const at = /^\s*(at .*)$/m.exec(caller.stack ?? "")?.[1];
+  const place = at === undefined ? "" : ` (${at})`;
+  return new MaceKenError("MK_NONDETERMINISTIC", `a handler used ${what}, which differs from run to run${place}`);
 }
