@@ -1,7 +1,6 @@
 /**
  * The data directory of one node and its manifest: creates the directory if it is missing, accepts an empty one, and
- * refuses one that belongs to somebody else. Does not lock it (directory-lock-node.ts) and does not open the
- * log.
+ * refuses one that belongs to somebody else. Does not lock it (directory-lock-node.ts) and does not open the log.
  *
  * A directory that may hold durable turns never gets a new identity: log files without a manifest count as damage, and
  * so does an empty log once the manifest says `born`.

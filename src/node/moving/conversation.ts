@@ -2,9 +2,9 @@
  * How a node moves from an old process to a new one, and what the two say to each other. Released versions speak the
  * same messages, so these never change.
  *
- * 1. The new process asks for the node. On the same machine it uses the control socket (new-same-machine.ts, old-same-
- *    machine.ts). If the log is in a database it is a standby (new-database-standby.ts) and asks through the database;
- *    the old process then connects to it (new-database-line.ts, old-database.ts).
+ * 1. The new process asks for the node. On the same machine it uses the control socket (new-same-machine.ts and
+ *    old-same-machine.ts). If the log is in a database it is a standby (new-database-standby.ts) and asks through the
+ *    database; the old process then connects to it (new-database-line.ts and old-database.ts).
  * 2. "read": the old process keeps its segments and goes on working (old-process.ts). The new one loads the log beside
  *    it, and tries its first turn on a copy.
  * 3. "end": the old process pauses its clients, makes everything durable, lets go of the log, and says "ended".

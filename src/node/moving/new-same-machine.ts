@@ -54,7 +54,7 @@ export class TakeOver implements Predecessor {
   readonly #heard: FromOld[] = [];
   readonly #lock: RenewableLock;
   #old: Read | undefined;
-  /** Of the old process; undefined if it is in another container. */
+  /** Of the old process; null if it is in another container. */
   #pid: number | null | undefined;
   readonly #listeners: [HttpPort, SocketHandle][] = [];
   #http: NodeHttp | undefined;

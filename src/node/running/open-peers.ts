@@ -4,9 +4,9 @@ import type { FoundLog } from "../../driver/node-log.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import { plainWire, type Wire } from "../../transport/wire.ts";
 import type { NodeStorage } from "./storage.ts";
-import { Driver } from "../../driver/driver.ts";
+import type { Driver } from "../../driver/driver.ts";
 import { TcpTransport } from "../../transport/tcp-transport.ts";
-import { ConnectionNotes } from "../watching/peer-notes.ts";
+import type { ConnectionNotes } from "../watching/peer-notes.ts";
 
 /**
  * The node's key, and the wire on which the node proves that it has this key. A node without peers needs neither TLS

@@ -2,7 +2,7 @@
  * The connections of an HTTP server while its node is handed over to another process. Nothing is read from those that wait for a request, so that
  * what clients send stays in the operating system: for the other process, which gets the connections, or for this one if it goes on.
  */
-import { Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { Server } from "node:http";
 import type { PlainConnections } from "./plain-connection.ts";
 
@@ -12,8 +12,6 @@ export interface SocketHandle {
   close(): void;
   readStart(): void;
   readStop(): void;
-  getsockname(address: { address?: string; port?: number }): number;
-  listen?(backlog: number): number;
   onconnection?(status: number, handle: SocketHandle): void;
 }
 

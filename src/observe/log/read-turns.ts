@@ -3,7 +3,7 @@
  * copy of the state in memory, because a change can only be described if the state before it is known.
  */
 import type { Disk } from "../../log/disk/disk.ts";
-import { Kernel } from "../../kernel/kernel.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import { LogFollower } from "../../log/reading/log-follower.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
