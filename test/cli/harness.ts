@@ -12,7 +12,6 @@ import { fileURLToPath } from "node:url";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const main = join(root, "dist/bundle/main.js");
 const oneProcess = fileURLToPath(new URL("one-process.mjs", import.meta.url));
-const services = fileURLToPath(new URL("../lib/services.ts", import.meta.url));
 /** They load no program, so that one process can run them again and again. */
 const asking = [
   "inspect",
@@ -29,6 +28,12 @@ const asking = [
   "explain",
   "help",
 ];
+
+/** test/lib/services.ts as a module of a program, which imports it as "./services.ts". */
+export const servicesModule = readFileSync(new URL("../lib/services.ts", import.meta.url), "utf8").replace(
+  "#maceken/index.js",
+  "maceken",
+);
 
 export const bankApp = `import { app, Rejection, Service, type Messages } from "maceken";
 export class Bank extends Service {
@@ -83,7 +88,7 @@ export class Folder {
 
   /** Writes a program whose app is `appOf(classes)` of test/lib/services.ts. `more`: statements to run before it is made. */
   writeApp(name: string, classes: Readonly<Record<string, new () => object>>, more = ""): void {
-    this.write("services.ts", readFileSync(services, "utf8").replace("#maceken/index.js", "maceken"));
+    this.write("services.ts", servicesModule);
     const fields = Object.entries(classes).map(([service, Class]) => `${service}: services.${Class.name}`);
     const app = `services.appOf({ ${fields.join(", ")} })`;
     this.write(name, `import * as services from "./services.ts";\n${more}\nexport default ${app};\n`);

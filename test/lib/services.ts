@@ -2,7 +2,8 @@
  * The services that tests use when they need some service, and not a particular one. A test declares its own class when the class is its
  * subject: its text, its fields, its guards, the order of its steps.
  *
- * This file imports only the public interface, so that `Folder.writeApp` of test/cli/harness.ts can copy it into a program.
+ * This file imports only the public interface, so that `Folder.writeApp` of test/cli/harness.ts can copy it into a program, and only what
+ * 0.1.0 has, because tests of compatibility run it on every release.
  */
 import {
   app,
@@ -32,17 +33,28 @@ export class Idle extends Service {}
 
 /** Counts. */
 export class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true };
+  static readonly messages: Messages<Counter> = { add: true, addLater: true };
   count = 0;
 
   add(by = 1): number {
     return (this.count += by);
   }
+  /** Sleeps first, so that the call is under way for that long. */
+  async addLater(time: Duration): Promise<number> {
+    await this.turn.sleep(time);
+    return this.add();
+  }
 }
 
-/** A counter with two more messages, which count too and then go wrong. */
+/** A counter with more messages, which count too and then go wrong. */
 export class FaultyCounter extends Counter {
-  static override readonly messages: Messages<FaultyCounter> = { add: true, fail: true, hang: true };
+  static override readonly messages: Messages<FaultyCounter> = {
+    ...Counter.messages,
+    fail: true,
+    hang: true,
+    die: true,
+    dieLater: true,
+  };
   readonly unanswered: Deferred<never>[] = [];
 
   /** Throws, so that the turn is undone. */
@@ -56,6 +68,56 @@ export class FaultyCounter extends Counter {
     const answer = this.turn.deferReply<never>();
     this.unanswered.push(answer);
     return answer;
+  }
+  /** Ends the process, or keeps it busy until something else does. */
+  die(how: Death): void {
+    this.count++;
+    if (how === "abort") process.abort();
+    if (how === "kill") process.kill(process.pid, "SIGKILL");
+    if (how === "spin") for (;;);
+    const hoard = [];
+    if (how === "memory") for (;;) hoard.push(new Array(1_000_000).fill(0.5));
+  }
+  /** Sets a timer for `die`, and timers that count and are due just before and behind it. */
+  dieLater(how: Death, delay: Duration, { before = 0, behind = 0 } = {}): number {
+    for (let i = 0; i < before; i++) this.turn.schedule(this.tick, delay);
+    this.turn.schedule(this.die, delay, how);
+    for (let i = 0; i < behind; i++) this.turn.schedule(this.tick, delay);
+    return this.add();
+  }
+  private tick(): void {
+    this.count++;
+  }
+}
+
+type Death = "abort" | "kill" | "spin" | "memory";
+
+/** Answers with what it gets, and keeps nothing. */
+export class Echo extends Service {
+  static readonly messages: Messages<Echo> = { echo: true, repeat: true };
+
+  echo(...args: unknown[]): unknown[] {
+    return args;
+  }
+  /** A long answer to a short request. */
+  repeat(text: string, times: number): string {
+    return text.repeat(times);
+  }
+}
+
+/** Keeps values by their keys. */
+export class Store extends Service {
+  static readonly messages: Messages<Store> = { put: true, get: true, remove: true };
+  readonly values = new Map<string, unknown>();
+
+  put(key: string, value: unknown): void {
+    this.values.set(key, value);
+  }
+  get(key: string): unknown {
+    return this.values.get(key) ?? null;
+  }
+  remove(key: string): void {
+    this.values.delete(key);
   }
 }
 
@@ -153,9 +215,10 @@ export class Talker extends Service {
     for (const bytes of sizes) ref<Talker>(`${node}/talker`).hear(++this.told, "x".repeat(bytes));
     return this.told;
   }
-  /** Messages whose answers it waits for. */
-  ask(node: string, count = 1): void {
+  /** Messages whose answers it waits for. Returns the last number. */
+  ask(node: string, count = 1): number {
     for (let i = 0; i < count; i++) this.turn.when(ref<Talker>(`${node}/talker`).hear(++this.told, ""), this.onAnswer);
+    return this.told;
   }
   hear(number: number, _text: string): number {
     return this.heard.push(number);

@@ -1,7 +1,7 @@
 /** A node as the published command runs it, under a loop that starts it again whenever it ends. */
 import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { Folder, type Started } from "../cli/harness.ts";
+import { Folder, servicesModule, type Started } from "../cli/harness.ts";
 import { freePorts } from "./free-ports.ts";
 
 /** Nobody waits longer than this for ten runs, on a machine that does much else. */
@@ -17,7 +17,7 @@ export class Supervised {
   #node: Started;
   #stopped = false;
 
-  /** `app`: the text of a module with a service `shop`. */
+  /** `app`: the text of a module with a service `shop`. It may import "./services.ts". */
   static async start(app: string, env: Record<string, string> = {}, ...more: string[]): Promise<Supervised> {
     const [port] = await freePorts(1);
     return new Supervised(app, port!, env, more);
@@ -27,6 +27,7 @@ export class Supervised {
     // Before the folder's own, which ends what still runs.
     after(() => (this.#stopped = true));
     this.folder = new Folder();
+    this.folder.write("services.ts", servicesModule);
     this.folder.write("shop.ts", app);
     this.url = `http://127.0.0.1:${port}`;
     this.#args = ["run", "shop.ts", "--name", "shop", "--data", "data", "--http", String(port), ...more];
