@@ -14,7 +14,7 @@ import { DirectoryStore } from "#maceken/archive/directory-store.js";
 import { fetchAnswers, fetchMoment } from "#maceken/archive/fetch-moment.js";
 import { gapsBetween, stretchesIn, stretchWith, type Wanted } from "#maceken/archive/stretches.js";
 import { MaceKenError } from "#maceken/base/error.js";
-import { app, type MaceNode, type Messages, ref, Service, startNode } from "#maceken/index.js";
+import { type MaceNode, startNode } from "#maceken/index.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
@@ -24,38 +24,26 @@ import { identityName } from "#maceken/transport/identity-node.js";
 import { releases } from "../fixtures/releases.ts";
 import { effort, generator, testSeed } from "../log/harness.ts";
 import { MemoryStore } from "./memory-store.ts";
+import { appOf, Counter, Echo, Talker } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-archive-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 const disk = new NodeDisk();
 const day = 86_400_000;
 
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true, long: true, mail: true };
-  value = 0;
-  add() {
-    return ++this.value;
-  }
-  long(letter: string) {
-    return letter.repeat(1_000_000);
-  }
-  mail(count: number) {
-    for (let i = 0; i < count; i++) ref<Counter>("away/counter").long("x".repeat(65_000));
-  }
-}
-const counterApp = app({ version: 1 }).service("counter", () => new Counter());
+const counterApp = appOf({ counter: Counter, echo: Echo, talker: Talker });
 
 /** A node whose turns are archived when the test says so. */
 class Archived {
   readonly store = new MemoryStore();
   readonly directory = mkdtempSync(join(root, "node-"));
   readonly #options: { readonly keepMs?: number; readonly batchBytes?: number };
-  node!: MaceNode<{ counter: Counter }>;
+  node!: MaceNode<{ counter: Counter; echo: Echo; talker: Talker }>;
   writer!: ArchiveWriter;
   gaps = 0;
   /** How much later it is for the writer. */
   laterMs = 0;
-  /** `value` after each turn. */
+  /** The count after each turn. */
   readonly values = new Map<number, number>();
 
   constructor(options: { readonly keepMs?: number; readonly batchBytes?: number } = {}) {
@@ -125,7 +113,7 @@ class Archived {
 
   async valueAt(wanted: Wanted): Promise<{ readonly turn: number; readonly value: number }> {
     const { kernel } = await this.restore(wanted);
-    return { turn: kernel.executed, value: (kernel.state.services.get("counter") as unknown as Counter).value };
+    return { turn: kernel.executed, value: (kernel.state.services.get("counter") as unknown as Counter).count };
   }
 
   /** Goes on from there, as a new incarnation. */
@@ -343,8 +331,8 @@ test("what only older moments need is removed, and never the newest", async () =
 test("long answers and messages that wait for a peer are in the archive too", async () => {
   const archived = await new Archived({ batchBytes: 8 * 2 ** 20 }).start();
   const ask = (letter: string): Promise<string> =>
-    archived.node.client("counter", { idempotencyKey: letter }).long(letter);
-  await archived.node.client("counter").mail(150);
+    archived.node.client("echo", { idempotencyKey: letter }).repeat(letter, 1_000_000);
+  await archived.node.client("talker").tell("away", 150, 65_000);
   await nodeInternals(archived.node).snapshot();
   for (const letter of "abcdefghij") await ask(letter);
   while (readdirSync(archived.directory).every((name) => !name.startsWith("answers-"))) await archived.add();

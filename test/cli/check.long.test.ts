@@ -13,7 +13,7 @@ import { progressLine } from "#maceken/cli/command/progress-line.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { ReplayScreen } from "#maceken/cli/check/replay-screen.js";
 import type { TraceFile } from "#maceken/check/trace/counterexample.js";
-import { Folder } from "./harness.ts";
+import { Folder, servicesModule } from "./harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
 
@@ -226,17 +226,13 @@ test("a replay that is not the same names the step", async () => {
   rmSync(join(folder.path, "counter.ts"));
   assert.equal((await folder.run("replay", "lost.trace.json")).code, exitCode.appFailed);
   // What is cut short in words is compared as well.
+  folder.write("services.ts", servicesModule);
   folder.write(
     "long.ts",
-    `import { app, Service, type Messages } from "maceken";
-import { always, call, world } from "maceken/check";
-class Notes extends Service {
-  static readonly messages: Messages<Notes> = { add: true };
-  notes: string[] = [];
-  add(note: string) { this.notes.push(note); }
-}
-const add = call<Notes>("a/notes").add("${"x".repeat(1_000)}1");
-export default world({ nodes: { a: app({ version: 1 }).service("notes", () => new Notes()) }, clients: { c: [add] }, properties: [always("nothing is noted", (world) => world.service<Notes>("a/notes")!.notes.length === 0)] });
+    `import { always, call, world } from "maceken/check";
+import { appOf, Recorder } from "./services.ts";
+const add = call<Recorder>("a/notes").put("${"x".repeat(1_000)}1");
+export default world({ nodes: { a: appOf({ notes: Recorder }) }, clients: { c: [add] }, properties: [always("nothing is noted", (world) => world.service<Recorder>("a/notes")!.got.length === 0)] });
 `,
   );
   assert.equal((await folder.ask("check", "long.ts", "--trace", "lost.trace.json")).code, exitCode.violated);

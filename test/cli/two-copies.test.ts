@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { releases, type Release } from "../fixtures/releases.ts";
 import { repository } from "../lib/consumer-project.ts";
-import { Folder } from "./harness.ts";
+import { Folder, servicesModule } from "./harness.ts";
 
 /** 0.1.0 has neither `effect` nor `persistent`. */
 const prices = `
@@ -25,6 +25,7 @@ persistent(URL, { encode: String, decode: (text) => new URL(text) });
 const shop = `
 import { app, ref, Rejection, Service } from "maceken";
 import { fax, isRefusal, refuse, stock, TooMuch } from "prices";
+import { Counter } from "./services.ts";
 export class Shop extends Service {
   static messages = { pay: true, payLater: true, keep: true, kept: true, order: true, link: true, send: true, judge: true, remember: true, give: true, accept: true };
   last = null;
@@ -35,7 +36,7 @@ export class Shop extends Service {
     try { refuse("kept"); } catch (error) { this.last = error; }
   }
   kept() { return [this.last instanceof Rejection, this.last.message, this.last.details.code, this.total]; }
-  async order() { return [stock() === ref("a/stock"), await stock().take(2)]; }
+  async order() { return [stock() === ref("a/stock"), await stock().add(2)]; }
   remember() { this.where = stock(); return this.where.address; }
   async give() { return await ref("a/shop").accept(stock()); }
   accept(given) { return given === ref("a/stock"); }
@@ -45,12 +46,7 @@ export class Shop extends Service {
     try { throw new Rejection("mine"); } catch (error) { return isRefusal(error); }
   }
 }
-class Stock extends Service {
-  static messages = { take: true };
-  left = 10;
-  take(count) { return (this.left -= count); }
-}
-export default app({ version: 1 }).service("shop", () => new Shop()).service("stock", () => new Stock()).outside({ fax });
+export default app({ version: 1 }).service("shop", () => new Shop()).service("stock", () => new Counter()).outside({ fax });
 `;
 const run = ["run", "shop.js", "--name", "a", "--data", "data", "--http", "0"];
 
@@ -65,6 +61,7 @@ function copyInto(folder: Folder, build: Release | "newest"): string {
   symlinkSync(join(repository, "node_modules"), join(copy, "node_modules"));
   folder.write("node_modules/prices/package.json", '{ "name": "prices", "type": "module", "exports": "./index.js" }');
   folder.write("node_modules/prices/index.js", prices);
+  folder.write("services.ts", servicesModule);
   folder.write("shop.js", shop);
   return copy;
 }
@@ -94,7 +91,7 @@ for (const build of ["newest", ...releases()] as const) {
     const kept = [200, [true, "kept", "TOO_MUCH", 0]];
     assert.deepEqual(await post("kept"), kept);
     if (build === "newest") {
-      assert.deepEqual(await post("order"), [200, [true, 8]]);
+      assert.deepEqual(await post("order"), [200, [true, 2]]);
       assert.deepEqual(await post("remember"), [200, "a/stock"]);
       assert.deepEqual(await post("give"), [200, true]);
       assert.deepEqual(await post("link"), [200, "http://localhost/x"]);
@@ -141,7 +138,7 @@ exports.TooMuch = class extends Rejection {};`,
   assert.deepEqual(later[1].details, { by: 1 }, JSON.stringify(later) + node.stderr);
   assert.deepEqual(await ask(url, "keep"), [200, null]);
   assert.deepEqual(await ask(url, "kept"), [200, [true, "kept", "TOO_MUCH", 0]]);
-  assert.deepEqual(await ask(url, "order"), [200, [true, 8]]);
+  assert.deepEqual(await ask(url, "order"), [200, [true, 2]]);
   assert.deepEqual(await ask(url, "judge"), [200, [true, false]]);
   await node.kill("SIGTERM");
 });

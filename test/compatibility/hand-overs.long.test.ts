@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { servicesModule } from "../cli/harness.ts";
 import { releases, releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
@@ -19,29 +20,24 @@ const older = releasesSince(version).map((release) => ({ release, installed: new
 const data = temporaryDirectory("hand-overs");
 after(() => removeDirectory(data));
 
-const counter = (number: number): string => `import { app, Service, type Messages } from "maceken";
-export class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true, later: true };
-  count = 0;
-  add() { return ++this.count; }
-  async later() { await this.turn.sleep(500); return ++this.count; }
-}
-export default app({ version: ${number} }).service("counter", () => new Counter());
-`;
-writeFiles(newest.directory, { "counter.ts": counter(2) });
-for (const { installed } of older) writeFiles(installed.directory, { "counter.ts": counter(1) });
+const counter = (number: number) => ({
+  "services.ts": servicesModule,
+  "counter.ts": `import { appOf, Counter } from "./services.ts";\nexport default appOf({ counter: Counter }, ${number});\n`,
+});
+writeFiles(newest.directory, counter(2));
+for (const { installed } of older) writeFiles(installed.directory, counter(1));
 
 /** Sends requests to `node` until the returned function is called, which resolves with the answers. */
 function load(node: RunningNode): () => Promise<number[]> {
   let isOver = false;
   after(() => (isOver = true));
-  const add = async (method: string): Promise<number> => {
-    const { status, body } = await node.post(`counter/${method}`, []);
+  const add = async (method: string, ...args: unknown[]): Promise<number> => {
+    const { status, body } = await node.post(`counter/${method}`, args);
     assert.equal(status, 200, JSON.stringify(body));
     return body;
   };
   const clients = Array.from({ length: 4 }, async () => {
-    const answers = [await add("later")];
+    const answers = [await add("addLater", 500)];
     while (!isOver) answers.push(await add("add"));
     return answers;
   });
@@ -75,7 +71,7 @@ for (const { release, installed } of older)
 test("0.1.0 cannot hand a node over: it goes on, and the newest build says what to do", async () => {
   const [first] = releases();
   const installed = new Installation(first, first.version);
-  writeFiles(installed.directory, { "counter.ts": counter(1) });
+  writeFiles(installed.directory, counter(1));
   const start = (build: Installation, ...more: string[]) =>
     build.run("counter.ts", "counter", join(data, first.version), ...more);
   const old = await whenReady(start(installed));
@@ -115,7 +111,7 @@ describe("with the log in PostgreSQL", { skip: !isHere && "PostgreSQL is not ins
       assertEachOnce(answers);
       await Promise.all([first.kill(), second.kill()]);
 
-      writeFiles(newest.directory, { "counter.ts": counter(1) });
+      writeFiles(newest.directory, counter(1));
       let { length } = answers;
       for (const build of [newest, installed]) {
         const standby = start(build);

@@ -7,25 +7,19 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { call, Folder } from "../cli/harness.ts";
+import { call, Folder, servicesModule } from "../cli/harness.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 
-const shop = `import { app, effect, Service, type Messages } from "maceken";
+const shop = `import { effect } from "maceken";
+import { appOf, EffectUser, FaultyCounter } from "./services.ts";
 const effects = { mail: effect(async () => { await new Promise((next) => setTimeout(next, 1_000)); process.abort(); }) };
-export class Shop extends Service<typeof effects> {
-  static readonly messages: Messages<Shop> = { timer: true, effect: true, add: true };
-  count = 0;
-  timer(): void { this.turn.schedule(this.deadly, 1_000); }
-  effect(): void { this.turn.outside("mail"); }
-  private deadly(): void { process.abort(); }
-  add(): number { return ++this.count; }
-}
-export default app({ version: 1 }).service("shop", () => new Shop()).outside(effects);
+export default appOf({ shop: FaultyCounter, mailer: EffectUser }).outside(effects);
 `;
 
 export function testDeadly(servers: () => PostgresPair): void {
   const folder = new Folder();
+  folder.write("services.ts", servicesModule);
   folder.write("shop.ts", shop);
   let machines = 0;
   const start = (name: string) => {
@@ -34,16 +28,16 @@ export function testDeadly(servers: () => PostgresPair): void {
     return folder.start(["run", "shop.ts", "--name", name, "--log", servers().url, "--http", "0"], { TMPDIR });
   };
 
-  for (const [method, what] of [
-    ["timer", "shop.deadly"],
-    ["effect", "outside mail"],
+  for (const [cause, path, args, what] of [
+    ["timer", "/shop/dieLater", ["abort", 1_000], "shop.die"],
+    ["effect", "/mailer/tell", ["mail"], "outside mail"],
   ] as const) {
-    test(`F17: what ends its process on each machine is a dead letter in the end: ${method}`, async () => {
-      let node = start(method);
-      assert.equal((await call(await node.url(), `/shop/${method}`)).status, 200);
+    test(`F17: what ends its process on each machine is a dead letter in the end: ${cause}`, async () => {
+      let node = start(cause);
+      assert.equal((await call(await node.url(), path, ...args)).status, 200);
       let ends = 0;
       const letters = async (): Promise<readonly { readonly what: string }[]> => {
-        const { stdout } = await folder.run("dead", "ls", method, "--log", servers().url, "--json");
+        const { stdout } = await folder.run("dead", "ls", cause, "--log", servers().url, "--json");
         return JSON.parse(stdout);
       };
       // Two stops in a row may go by before a process writes down what it runs.
@@ -51,14 +45,15 @@ export function testDeadly(servers: () => PostgresPair): void {
         const ended = node.ended.then(() => true);
         const survives = until("a letter", async () => (await letters()).length > 0).then(() => false);
         if (!(await Promise.race([ended, survives]))) break;
-        node = start(method);
+        node = start(cause);
       }
       assert.ok(ends >= 6 && ends <= 7, `${ends} ends`);
       assert.deepEqual(
         (await letters()).map((letter) => letter.what),
         [what],
       );
-      assert.equal((await call(await node.url(), "/shop/add")).body, 1);
+      // `dieLater` has counted, and `die` has not.
+      assert.equal((await call(await node.url(), "/shop/add")).body, cause === "timer" ? 2 : 1);
       assert.equal((await node.kill("SIGTERM")).code, 0);
     });
   }

@@ -11,7 +11,7 @@ import { freePorts } from "../lib/free-ports.ts";
 import { ofTheDay } from "../lib/of-the-day.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { type Death, dieAt } from "../node/deaths.ts";
-import { Counter, upgrade } from "../node/upgraded-counter.ts";
+import { UpgradedCounter, upgrade } from "../node/upgraded-counter.ts";
 
 export function testHandOvers(servers: () => PostgresPair): void {
   const start = async (name: string, version: number, options: Partial<NodeOptions<unknown>> = {}) => {
@@ -19,7 +19,7 @@ export function testHandOvers(servers: () => PostgresPair): void {
     const taken = new Promise<void>((resolve) => (left = resolve));
     const notes: string[] = [];
     const node = (await startNode({
-      app: app({ version }).service("counter", () => new Counter()),
+      app: app({ version }).service("counter", () => new UpgradedCounter()),
       name,
       log: servers().url,
       http: "127.0.0.1:0",
@@ -27,7 +27,7 @@ export function testHandOvers(servers: () => PostgresPair): void {
       onTakenOver: left,
       onNote: ({ message }: Note) => notes.push(message),
       ...options,
-    } as never)) as MaceNode<{ counter: Counter }>;
+    } as never)) as MaceNode<{ counter: UpgradedCounter }>;
     return { node, taken, notes, url: `http://127.0.0.1:${node.address.http!.port}` };
   };
   const post = async (url: string, method: string, ...args: unknown[]): Promise<number> => {
@@ -60,7 +60,7 @@ export function testHandOvers(servers: () => PostgresPair): void {
   test("no request fails while two versions take over, nor one whose handler waits, and the old process leaves the balancer", async () => {
     const first = await start("moving", 1);
     const stop = load(first.url);
-    const slow = post(first.url, "later", 1_000);
+    const slow = post(first.url, "addLater", 1_000);
     const second = await start("moving", 2);
     const third = await start("moving", 3);
     assertEachOnce([...(await stop()), await slow]);

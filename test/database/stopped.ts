@@ -8,26 +8,18 @@ import { join } from "node:path";
 import { before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, type Ended, type Started } from "../cli/harness.ts";
+import { call, Folder, servicesModule, type Ended, type Started } from "../cli/harness.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 
-const desk = `import { app, Service, type Messages } from "maceken";
-const effects = { hang: () => new Promise<void>(() => {}) };
-class Desk extends Service<typeof effects> {
-  static readonly messages: Messages<Desk> = { wait: true, look: true };
-  readonly log: string[] = [];
-  async wait(who: string) {
-    try { await this.turn.outside("hang"); } catch (error) { this.log.push(who + " " + (error as { code: string }).code); }
-  }
-  look() { return this.log; }
-}
-export default app({ version: 1 }).service("desk", () => new Desk()).outside(effects);
+const desk = `import { appOf, EffectUser } from "./services.ts";
+export default appOf({ desk: EffectUser }).outside({ hang: () => new Promise<void>(() => {}) });
 `;
 
 export function testStopped(servers: () => PostgresPair): void {
   let pair: PostgresPair;
   const folder = new Folder();
+  folder.write("services.ts", servicesModule);
   folder.write("desk.ts", desk);
   before(() => {
     pair = servers();
@@ -43,14 +35,11 @@ export function testStopped(servers: () => PostgresPair): void {
 
   test("an effect is dropped on another machine, after a kill and after a clean stop, but not while the node runs", async () => {
     const seen: string[] = [];
-    for (const [who, signal] of [
-      ["ann", "SIGKILL"],
-      ["bob", "SIGTERM"],
-    ] as const) {
+    for (const signal of ["SIGKILL", "SIGTERM"] as const) {
       const first = node("a");
       const url = await first.url();
       await until("the start is over", async () => (await call(url, "/desk/look")).status === 200);
-      void call(url, "/desk/wait", who).catch(() => {});
+      void call(url, "/desk/attempt", "hang").catch(() => {});
       const waiting = async (): Promise<number> =>
         (JSON.parse((await on("b", "effects", "ls", "desk", "--json").ended).stdout) as unknown[]).length;
       await until("it waits", async () => (await waiting()) === 1);
@@ -75,7 +64,7 @@ export function testStopped(servers: () => PostgresPair): void {
         assert.deepEqual(readdirSync(join(folder.path, "b", left)), [], "no copy of the node's state stays");
       const again = node("c");
       const there = await again.url();
-      seen.push(`${who} MK_CANCELLED`);
+      seen.push("MK_CANCELLED");
       await until(
         "the call has its error",
         async () => String((await call(there, "/desk/look")).body) === String(seen),
@@ -87,7 +76,7 @@ export function testStopped(servers: () => PostgresPair): void {
   test("a database that takes no more writes does not keep the operator waiting for ever", async () => {
     const first = node("a");
     const url = await first.url();
-    void call(url, "/desk/wait", "eve").catch(() => {});
+    void call(url, "/desk/attempt", "hang").catch(() => {});
     await until("it waits", async () => (await on("b", "effects", "ls", "desk").ended).stdout.includes("hang"));
     await first.kill("SIGTERM");
     const sleep = "DO $$ BEGIN PERFORM pg_sleep(60); EXCEPTION WHEN query_canceled THEN END $$";

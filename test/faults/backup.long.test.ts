@@ -10,41 +10,23 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { call, Folder, type Ended, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { FaultyCounter, Relay, Store, Talker } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 
-const deskApp = `import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "maceken";
-export class Desk extends Service {
-  static readonly messages: Messages<Desk> = { put: true, keep: true, send: true, facts: true, fill: true, mail: true };
-  sent = 0;
-  got: number[] = [];
-  outcomes: Record<string, number> = {};
-  kept: Deferred<string>[] = [];
-  ballast: Uint8Array[] = [];
-  put(number: number) { return this.got.push(number); }
-  keep() { const deferred = this.turn.deferReply<string>(); this.kept.push(deferred); return deferred; }
-  send(node: string, method: "put" | "keep" = "put") {
-    const desk: Ref<Desk> = ref<Desk>(\`\${node}/desk\` as "b/desk");
-    this.turn.when(method === "put" ? desk.put(++this.sent) : desk.keep(), this.onAnswer);
-    return this.sent;
-  }
-  private onAnswer(outcome: Outcome<unknown>) {
-    const what = outcome.ok ? "ok" : (outcome.error as { code: string }).code;
-    this.outcomes[what] = (this.outcomes[what] ?? 0) + 1;
-  }
-  mail(node: string, count: number) {
-    const desk: Ref<Desk> = ref<Desk>(\`\${node}/desk\` as "b/desk");
-    for (let i = 0; i < count; i++) desk.put("x".repeat(65_000) as unknown as number);
-  }
-  facts() { return { sent: this.sent, got: this.got, outcomes: this.outcomes }; }
-  fill(megabytes: number) { for (let i = 0; i < megabytes; i++) this.ballast.push(new Uint8Array(2 ** 20).fill(i + 1)); }
-}
-export default app({ version: 1 }).service("desk", () => new Desk());
-`;
+const desk = { talker: Talker, relay: Relay, counter: FaultyCounter, store: Store };
 
 interface Facts {
-  readonly sent: number;
-  readonly got: readonly number[];
-  readonly outcomes: Readonly<Record<string, number>>;
+  readonly told: number;
+  readonly heard: readonly number[];
+  /** How many calls were answered, and how many have ended with MK_PEER_LOST. */
+  readonly answered: number;
+  readonly lost: number;
+}
+
+/** Makes the state larger, so that a copy takes time. */
+async function fill(url: string, megabytes: number): Promise<void> {
+  for (let i = 0; i < 2 * megabytes; i++)
+    assert.equal((await call(url, "/store/put", `${i}`, `${i % 10}`.repeat(2 ** 19))).status, 200);
 }
 
 class Pair {
@@ -53,7 +35,7 @@ class Pair {
   readonly nodes = new Map<string, { readonly process: Started; readonly url: string }>();
 
   constructor(ports: readonly number[]) {
-    this.folder.write("desk.ts", deskApp);
+    this.folder.writeApp("desk.ts", desk);
     this.#ports = ports;
   }
 
@@ -84,14 +66,17 @@ class Pair {
     await this.nodes.get(name)!.process.kill(signal);
   }
 
-  async ask<T>(name: "a" | "b", method: string, ...args: unknown[]): Promise<T> {
-    const { status, body } = await call(this.nodes.get(name)!.url, `/desk/${method}`, ...args);
+  async ask<T>(name: "a" | "b", path: string, ...args: unknown[]): Promise<T> {
+    const { status, body } = await call(this.nodes.get(name)!.url, path, ...args);
     assert.equal(status, 200, JSON.stringify(body));
     return body as T;
   }
 
-  facts(name: "a" | "b"): Promise<Facts> {
-    return this.ask(name, "facts");
+  async facts(name: "a" | "b"): Promise<Facts> {
+    const { told, heard, answers } = await this.ask<ReturnType<Talker["look"]>>(name, "/talker/look");
+    const all = [...answers, ...(await this.ask<unknown[]>(name, "/relay/answers"))];
+    const answered = all.filter((answer) => typeof answer === "number").length;
+    return { told, heard, answered, lost: all.filter((answer) => answer === "MK_PEER_LOST").length };
   }
 
   stderr(name: "a" | "b"): string {
@@ -111,10 +96,7 @@ b: ${this.stderr("b")}`,
   settled(ends: (facts: Facts) => boolean = () => true): Promise<void> {
     return this.until("all is answered", async () => {
       const [a, b] = [await this.facts("a"), await this.facts("b")];
-      return (
-        [a, b].every((facts) => (facts.outcomes["ok"] ?? 0) + (facts.outcomes["MK_PEER_LOST"] ?? 0) >= facts.sent) &&
-        ends(a)
-      );
+      return [a, b].every((facts) => facts.answered + facts.lost >= facts.told) && ends(a);
     });
   }
 
@@ -123,14 +105,11 @@ b: ${this.stderr("b")}`,
       ["a", "b"],
       ["b", "a"],
     ] as const) {
-      const before = (await this.facts(from)).outcomes["ok"] ?? 0;
-      const got = (await this.facts(to)).got.length;
-      for (let i = 0; i < 3; i++) await this.ask(from, "send", to);
-      await this.until(
-        `${from} reaches ${to}`,
-        async () => ((await this.facts(from)).outcomes["ok"] ?? 0) >= before + 3,
-      );
-      assert.equal((await this.facts(to)).got.length, got + 3, "once each");
+      const before = (await this.facts(from)).answered;
+      const got = (await this.facts(to)).heard.length;
+      for (let i = 0; i < 3; i++) await this.ask(from, "/talker/ask", to);
+      await this.until(`${from} reaches ${to}`, async () => (await this.facts(from)).answered >= before + 3);
+      assert.equal((await this.facts(to)).heard.length, got + 3, "once each");
     }
   }
 }
@@ -148,15 +127,15 @@ test("F12: a backup of a node under load is whole; restored, both sides begin an
   await pair.start("b");
   await pair.start("a");
   await pair.flows();
-  await pair.ask("a", "send", "b", "keep");
-  await pair.ask("b", "send", "a", "keep");
-  await pair.ask("a", "fill", 3);
+  await pair.ask("a", "/relay/ask", "b/counter.hang");
+  await pair.ask("b", "/relay/ask", "a/counter.hang");
+  await fill(pair.nodes.get("a")!.url, 3);
 
   let stop = false;
   let answered = 0;
   const load = Promise.all(
     Array.from({ length: 8 }, async () => {
-      while (!stop) answered = Math.max(answered, await pair.ask<number>("a", "send", "b"));
+      while (!stop) answered = Math.max(answered, await pair.ask<number>("a", "/talker/ask", "b"));
     }),
   );
   const backups: { readonly name: string; readonly answered: number; readonly turn: number }[] = [];
@@ -195,16 +174,16 @@ test("F12: a backup of a node under load is whole; restored, both sides begin an
     ),
     "MK_DIRECTORY_BACKUP",
   );
-  assert.match((await folder.run("inspect", name, "desk.sent")).stdout, /^\d+$/m);
+  assert.match((await folder.run("inspect", name, "talker.told")).stdout, /^\d+$/m);
   refused(await folder.run("backup", "a", name), "MK_DIRECTORY_NOT_EMPTY");
   refused(await folder.run("restore", name, "b"), "MK_DIRECTORY_LOCKED");
   refused(await folder.run("restore", name, "monday"), "MK_DIRECTORY_NOT_EMPTY");
 
   const lost = await pair.facts("a");
-  const gotBefore = (await pair.facts("b")).got;
+  const gotBefore = (await pair.facts("b")).heard;
   assert.deepEqual(
     gotBefore,
-    Array.from({ length: lost.sent }, (_, i) => i + 1),
+    Array.from({ length: lost.told }, (_, i) => i + 1),
   );
   await pair.end("a", "SIGKILL");
   rmSync(join(folder.path, "a"), { recursive: true });
@@ -218,21 +197,20 @@ test("F12: a backup of a node under load is whole; restored, both sides begin an
   assert.ok(json(restored).peers[0].calls >= 1);
   await pair.start("a");
   const back = await pair.facts("a");
-  assert.ok(back.sent >= promised && back.sent < lost.sent, `${promised} <= ${back.sent} < ${lost.sent}`);
+  assert.ok(back.told >= promised && back.told < lost.told, `${promised} <= ${back.told} < ${lost.told}`);
   await pair.until("b notices", () => /a restarted with new or restored data/.test(pair.stderr("b")));
   await pair.until("a says so", () =>
     /this node was restored from a backup and continues from turn \d+/.test(pair.stderr("a")),
   );
   await pair.until(
     "who waits is told on both sides",
-    async () =>
-      (await pair.facts("a")).outcomes["MK_PEER_LOST"]! >= 1 && (await pair.facts("b")).outcomes["MK_PEER_LOST"] === 1,
+    async () => (await pair.facts("a")).lost >= 1 && (await pair.facts("b")).lost === 1,
   );
   await pair.flows();
-  const got = (await pair.facts("b")).got.slice(gotBefore.length);
+  const got = (await pair.facts("b")).heard.slice(gotBefore.length);
   assert.deepEqual(
     got,
-    [1, 2, 3].map((i) => back.sent + i),
+    [1, 2, 3].map((i) => back.told + i),
     "the new incarnation's messages, once and in order",
   );
   assert.doesNotMatch(pair.stderr("a") + pair.stderr("b"), /MK_PEER_ROLLED_BACK/);
@@ -242,7 +220,7 @@ test("F12: a backup of a node under load is whole; restored, both sides begin an
   await pair.start("a");
   await pair.flows();
   assert.equal([...pair.stderr("b").matchAll(/restarted with new or restored data/g)].length, 1);
-  assert.equal((await pair.facts("b")).outcomes["MK_PEER_LOST"], 1);
+  assert.equal((await pair.facts("b")).lost, 1);
   for (const each of ["a", "b"] as const) await pair.end(each, "SIGTERM");
   // The second backup of a node that does not run holds its lock.
   sound(await folder.run("backup", "a", "stopped"));
@@ -268,10 +246,10 @@ test("F12: a directory put back by hand is refused on both sides, with what to d
     for (const name of ["a", "b"] as const)
       await pair.until(`${name} refuses`, () => /MK_PEER_ROLLED_BACK/.test(pair.stderr(name)));
     assert.match(pair.stderr("a") + pair.stderr("b"), /maceken restore OLD-DIR NEW-DIR.*maceken peers forget/);
-    const got = (await pair.facts("b")).got.length;
-    await pair.ask("a", "send", "b");
+    const got = (await pair.facts("b")).heard.length;
+    await pair.ask("a", "/talker/ask", "b");
     await delay(500);
-    assert.equal((await pair.facts("b")).got.length, got, "nothing passes");
+    assert.equal((await pair.facts("b")).heard.length, got, "nothing passes");
     if (end === "forget") sound(await folder.run("peers", "forget", "b", "a"));
     else {
       refused(await folder.run("restore", "a", "new"), "MK_DIRECTORY_LOCKED");
@@ -284,7 +262,7 @@ test("F12: a directory put back by hand is refused on both sides, with what to d
     await pair.until("b takes the new incarnation up", () =>
       (end === "forget" ? /a was removed from the peers/ : /a restarted with/).test(pair.stderr("b")),
     );
-    await pair.until("a is told", async () => ((await pair.facts("a")).outcomes["MK_PEER_LOST"] ?? 0) >= 1);
+    await pair.until("a is told", async () => (await pair.facts("a")).lost >= 1);
     await pair.flows();
     for (const name of ["a", "b"] as const) await pair.end(name, "SIGTERM");
   }
@@ -303,11 +281,11 @@ async function killedAt({ child, ended }: Started, directory: string, files: num
 
 test("F12, F01: a backup or restore that is killed leaves nothing that is taken for whole, and can be made again", async () => {
   const folder = new Folder();
-  folder.write("desk.ts", deskApp);
+  folder.writeApp("desk.ts", desk);
   const at = (name: string): string => join(folder.path, name);
   const run = ["run", "desk.ts", "--name", "a", "--data", "a", "--http", "0"];
   const node = folder.start(run);
-  assert.equal((await call(await node.url(), "/desk/fill", 20)).status, 200);
+  await fill(await node.url(), 20);
   sound(await folder.run("backup", "a", "first"));
   let killed = 0;
   for (let tries = 0; goesOn(tries, killed); tries++) {
@@ -348,14 +326,14 @@ test("F12, F01: a backup or restore that is killed leaves nothing that is taken 
   if (existsSync(at("new")) && existsSync(join(at("new"), "maceken.manifest"))) rmSync(at("new"), { recursive: true });
   sound(await folder.run("restore", "first", "new"));
   const again = folder.start(run.map((arg, at_) => (run[at_ - 1] === "--data" ? "new" : arg)));
-  assert.equal((await call(await again.url(), "/desk/send", "nobody")).body, 1);
+  assert.equal((await call(await again.url(), "/talker/ask", "nobody")).body, 1);
   await again.kill("SIGTERM");
   assert.ok(killed > 0, "some restores were killed in the middle");
 });
 
 test("F12: a backup has the messages that wait for peers, in memory or on disk; a restore makes them dead letters, and no less", async () => {
   const folder = new Folder();
-  folder.write("desk.ts", deskApp);
+  folder.writeApp("desk.ts", desk);
   const at = (name: string): string => join(folder.path, name);
   const [away] = await freePorts(1);
   const run = (data: string): string[] => [
@@ -374,7 +352,7 @@ test("F12: a backup has the messages that wait for peers, in memory or on disk; 
   ];
   const node = folder.start(run("a"));
   const url = await node.url();
-  for (let i = 0; i < 10; i++) assert.equal((await call(url, "/desk/mail", "b", 30)).status, 200);
+  for (let i = 0; i < 10; i++) assert.equal((await call(url, "/talker/tell", "b", 30, 65_000)).status, 200);
   const made = await folder.run("backup", "a", "backup", "--json");
   sound(made);
   const blocks = readdirSync(at("backup")).filter((name) => name.startsWith("outbox-"));

@@ -8,28 +8,8 @@ import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { Supervised } from "../lib/supervised.ts";
 
-const shop = `import { app, Service, type Messages } from "maceken";
-export class Shop extends Service {
-  static readonly messages: Messages<Shop> = { add: true, swallow: true, later: true, many: true, look: true };
-  count = 0;
-  add() { return ++this.count; }
-  look() { return this.count; }
-  later(how: string) { this.turn.schedule(this.swallow, 50, how); this.turn.schedule(this.add, 60); return ++this.count; }
-  many(timers: number, which: number, how: string) {
-    for (let i = 0; i < timers; i++) {
-      if (i === which) this.turn.schedule(this.swallow, 500, how);
-      this.turn.schedule(this.add, 500);
-    }
-  }
-  swallow(how: string) {
-    this.count = 1000;
-    if (how === "kill") process.kill(process.pid, "SIGKILL");
-    if (how === "spin") for (;;);
-    const hoard = [];
-    if (how === "memory") for (;;) hoard.push(new Array(1_000_000).fill(0.5));
-  }
-}
-export default app({ version: 1 }).service("shop", () => new Shop());
+const shop = `import { appOf, FaultyCounter } from "./services.ts";
+export default appOf({ shop: FaultyCounter });
 `;
 
 const manners = [
@@ -43,7 +23,7 @@ for (const { how, code, env, more } of ofTheDay(manners, 3)) {
     skip: process.platform === "win32",
   }, async () => {
     const node = await Supervised.start(shop, env, ...more);
-    assert.deepEqual(await node.until("the first answer", () => node.ask("k1", "later", how)), {
+    assert.deepEqual(await node.until("the first answer", () => node.ask("k1", "dieLater", how, 50, { behind: 1 })), {
       status: 200,
       body: 1,
     });
@@ -53,9 +33,9 @@ for (const { how, code, env, more } of ofTheDay(manners, 3)) {
     });
     assert.deepEqual(
       letters.map(({ what, attempts }) => [what, attempts]),
-      [["shop.swallow", 5]],
+      [["shop.die", 5]],
     );
-    assert.match(letters[0]!.error, /ended 5 times while shop\.swallow ran/);
+    assert.match(letters[0]!.error, /ended 5 times while shop\.die ran/);
     // The other timer ran once, and nothing of the deadly one is there.
     assert.deepEqual(await node.until("an answer", () => node.ask("k2", "add")), { status: 200, body: 3 });
     // The first run may have ended before anything was suspected.
@@ -63,10 +43,10 @@ for (const { how, code, env, more } of ofTheDay(manners, 3)) {
     assert.deepEqual(new Set(node.codes), new Set([code]));
     const ended = await node.stop();
     assert.equal(ended.code, 0);
-    assert.match(ended.stderr, /warn {2}the process ended while shop\.swallow ran \(timer \d+\): 5 of 5 times/);
+    assert.match(ended.stderr, /warn {2}the process ended while shop\.die ran \(timer \d+\): 5 of 5 times/);
     const { stdout } = await node.folder.run("log", "data");
-    assert.match(stdout, /attempt of shop\.swallow \(timer \d+\)/);
-    assert.match(stdout, /timer shop\.swallow parked: the process ended each time it ran/);
+    assert.match(stdout, /attempt of shop\.die \(timer \d+\)/);
+    assert.match(stdout, /timer shop\.die parked: the process ended each time it ran/);
     assert.match(stdout, /stopped cleanly/);
   });
 }
@@ -76,11 +56,12 @@ test("F17: one of thousands of timers that are due ends the process: it is parke
 }, async () => {
   // A look at the whole heap after each of thousands of turns would take a minute.
   const node = await Supervised.start(shop, {}, "--audit", "off");
-  await node.until("the first answer", () => node.ask("k1", "many", 3_000, 2_000, "kill"));
-  await node.until("all timers", async () => ((await node.ask("", "look"))?.body === 3_000 ? true : undefined));
+  await node.until("the first answer", () => node.ask("k1", "dieLater", "kill", 500, { before: 2_000, behind: 1_000 }));
+  // The request has counted too.
+  await node.until("all timers", async () => ((await node.ask("", "add", 0))?.body === 3_001 ? true : undefined));
   assert.deepEqual(
     (await node.letters()).map(({ what, attempts }) => [what, attempts]),
-    [["shop.swallow", 5]],
+    [["shop.die", 5]],
   );
   // Beside the five that count, the first one, and those that narrowed it down.
   assert.ok(node.codes.length >= 6 && node.codes.length <= 8, node.history());
@@ -91,20 +72,20 @@ test("F17: a request whose client repeats it under its key gets MK_PARKED in the
   skip: process.platform === "win32",
 }, async () => {
   const node = await Supervised.start(shop);
-  const answer = await node.until("an answer", () => node.ask("k1", "swallow", "kill"));
+  const answer = await node.until("an answer", () => node.ask("k1", "die", "kill"));
   assert.deepEqual([answer.status, answer.body.code], [500, "MK_PARKED"]);
   assert.match((answer.body as { remedy?: string }).remedy!, /the process ended each time it ran.*dead retry/);
   assert.ok(node.codes.length === 5 || node.codes.length === 6, node.history());
   assert.deepEqual(
     (await node.letters()).map(({ what }) => what),
-    ["shop.swallow"],
+    ["shop.die"],
   );
   assert.deepEqual(await node.until("an answer", () => node.ask("k2", "add")), { status: 200, body: 1 });
   const ended = await node.stop();
   assert.equal(ended.code, 0);
   assert.match(
     ended.stderr,
-    /the process ended while shop\.swallow ran \(request shop\.swallow, Idempotency-Key with digest \w+\): 5 of 5 times/,
+    /the process ended while shop\.die ran \(request shop\.die, Idempotency-Key with digest \w+\): 5 of 5 times/,
     "not a key of a node, nor the client's key itself",
   );
 });

@@ -16,7 +16,7 @@ import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
-import { FaultyCounter, Recorder } from "../lib/services.ts";
+import { FaultyCounter, Recorder, Relay } from "../lib/services.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
@@ -116,29 +116,10 @@ test("F38: the same key twice, at once, after a crash, with another body; the sa
   assert.deepEqual(await open("third", "a"), [200, 3]);
 });
 
-/** Counts in the first node what the second one has counted: each call is a message there and an answer back. */
-const ringApp = `import { app, ref, Service, type Deferred, type Messages, type Outcome } from "maceken";
-export class Ring extends Service {
-  static readonly messages: Messages<Ring> = { add: true, count: true, counts: true };
-  next = ref<Ring>("b/ring");
-  asked = 0;
-  counted: string[] = [];
-  add(id: string) {
-    const deferred = this.turn.deferReply<number>();
-    this.asked++;
-    this.turn.when(this.next.count(id), this.onCount, deferred);
-    return deferred;
-  }
-  private onCount(outcome: Outcome<number>, deferred: Deferred<number>) { if (outcome.ok) deferred.resolve(outcome.value); else deferred.reject(outcome.error); }
-  count(id: string) { return this.counted.push(id); }
-  counts() { return this.counted; }
-}
-export default app({ version: 1 }).service("ring", () => new Ring());
-`;
-
 test("F37: nodes restarted one after the other under load, then all killed at once: nothing lost or doubled", async () => {
   const folder = new Folder();
-  folder.write("ring.ts", ringApp);
+  // Each call of a is a message to b and an answer back.
+  folder.writeApp("ring.ts", { relay: Relay, recorder: Recorder });
   const [peerA, peerB, httpA, httpB] = (await freePorts(4)) as [number, number, number, number];
   const args = {
     a: [
@@ -186,10 +167,10 @@ test("F37: nodes restarted one after the other under load, then all killed at on
       for (;;) {
         // The same key until there is an answer, as clients must.
         const headers = { "content-type": "application/json", "idempotency-key": id };
-        const response = await fetch(`http://127.0.0.1:${httpA}/ring/add`, {
+        const response = await fetch(`http://127.0.0.1:${httpA}/relay/forward`, {
           method: "POST",
           headers,
-          body: JSON.stringify([id]),
+          body: JSON.stringify(["b/recorder.put", id]),
         }).catch(() => undefined);
         const value = (await response?.json().catch(() => undefined)) as number | undefined;
         if (response?.status === 200 && value !== undefined) {
@@ -219,7 +200,7 @@ test("F37: nodes restarted one after the other under load, then all killed at on
   await until("work goes on", () => told.size >= before + 20);
   loading = false;
   await Promise.all(clients);
-  const counted = (await call(`http://127.0.0.1:${httpB}`, "/ring/counts")).body as string[];
+  const counted = (await call(`http://127.0.0.1:${httpB}`, "/recorder/all")).body as string[];
   assert.equal(new Set(counted).size, counted.length, "nothing doubled");
   assert.equal(counted.length, told.size, "nothing lost");
   for (const [id, value] of told) assert.equal(counted[value - 1], id);

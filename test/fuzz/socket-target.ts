@@ -9,28 +9,18 @@ import { connect, type NetConnectOpts, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
-import { app, Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
+import { startNode, type MaceNode } from "#maceken/index.js";
 import { valueMediaType } from "#maceken/node/http/http-protocol.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { controlFileName } from "#maceken/node/process/renewable-lock.js";
 import { openIdentity, type NodeIdentity } from "#maceken/transport/identity-node.js";
 import { exactText } from "../lib/exact.ts";
 import type { Draw } from "../lib/random.ts";
+import { appOf, Counter, Echo } from "../lib/services.ts";
 import { corpusArguments } from "./corpus.ts";
 import { jsonBodies } from "./http-target.ts";
 import { joined, mutated, randomBytes } from "./mutations.ts";
 import type { FuzzTarget, Tally } from "./target.ts";
-
-class Keeper extends Service {
-  static readonly messages: Messages<Keeper> = { keep: true, echo: true };
-  kept = 0;
-  keep(): number {
-    return ++this.kept;
-  }
-  echo(...args: unknown[]): unknown {
-    return args;
-  }
-}
 
 const atOnce = 16;
 /** A connection that nobody closes by then hangs. Handshakes have 5 s. */
@@ -40,16 +30,16 @@ export class SocketTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
   readonly #random: Draw;
   readonly #root: string;
-  readonly #node: MaceNode<{ keeper: Keeper }>;
+  readonly #node: MaceNode<{ counter: Counter }>;
   readonly #stranger: NodeIdentity;
   readonly #control: string;
   readonly #fatal: unknown[];
-  #kept = 0;
+  #count = 0;
 
   private constructor(
     random: Draw,
     root: string,
-    node: MaceNode<{ keeper: Keeper }>,
+    node: MaceNode<{ counter: Counter }>,
     stranger: NodeIdentity,
     fatal: unknown[],
   ) {
@@ -65,7 +55,7 @@ export class SocketTarget implements FuzzTarget {
     const root = mkdtempSync(join(tmpdir(), "maceken-fuzz-"));
     const fatal: unknown[] = [];
     const node = await startNode({
-      app: app({ version: 1 }).service("keeper", () => new Keeper()),
+      app: appOf({ counter: Counter, echo: Echo }),
       name: "a",
       data: join(root, "node"),
       listen: "127.0.0.1:0",
@@ -89,14 +79,14 @@ export class SocketTarget implements FuzzTarget {
     }
     assert.deepEqual(this.#fatal, [], "the node goes on");
     assert.equal(this.#state(), before, "nothing of it changed the state");
-    const client = this.#node.client("keeper");
-    assert.equal(await client.keep(), ++this.#kept, "and it works");
-    const response = await fetch(`http://127.0.0.1:${this.#node.address.http!.port}/keeper/keep`, {
+    const client = this.#node.client("counter");
+    assert.equal(await client.add(), ++this.#count, "and it works");
+    const response = await fetch(`http://127.0.0.1:${this.#node.address.http!.port}/counter/add`, {
       method: "POST",
       headers: { "content-type": "application/json" },
       body: "[]",
     });
-    assert.deepEqual([response.status, await response.json()], [200, ++this.#kept]);
+    assert.deepEqual([response.status, await response.json()], [200, ++this.#count]);
     const answer = await talk(
       { path: this.#control },
       [Buffer.from(`${JSON.stringify({ directory: this.#directory, request: { command: "status" } })}\n`)],
@@ -175,7 +165,7 @@ export class SocketTarget implements FuzzTarget {
     const body =
       random(2) === 0 ? mutated(random, bodies[random(bodies.length)]!, bodies) : bodies[random(bodies.length)]!;
     const length = random(8) === 0 ? ["-1", "99999999999999", "0x10", "1, 2", ""][random(5)]! : String(body.length);
-    const path = ["/keeper/echo", "/keeper/constructor", "/nobody/x", "/livez", "/keeper/echo?x"][random(5)]!;
+    const path = ["/echo/echo", "/echo/constructor", "/nobody/x", "/livez", "/echo/echo?x"][random(5)]!;
     const head = Uint8Array.from(
       Buffer.from(
         `POST ${path} HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Type: ${isValue ? valueMediaType : "application/json"}\r\nContent-Length: ${length}\r\n\r\n`,
@@ -204,9 +194,9 @@ export class SocketTarget implements FuzzTarget {
       -1,
       0.5,
       "",
-      "keeper",
-      "keeper.kept",
-      "keeper[",
+      "counter",
+      "counter.count",
+      "counter[",
       [],
       {},
       { command: 1 },
@@ -220,7 +210,7 @@ export class SocketTarget implements FuzzTarget {
       { command: "dead ls" },
       { command: "peers ls" },
       { command: "inspect", path: odd },
-      { command: "inspect", path: "keeper", depth: odd, items: odd },
+      { command: "inspect", path: "counter", depth: odd, items: odd },
       { command: "dead retry", id: odd },
       { command: "dead drop", id: odd },
       { command: "peers forget", peer: odd },

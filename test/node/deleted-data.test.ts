@@ -10,26 +10,14 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { appOf, Echo, Store } from "../lib/services.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "maceken-deleted-"));
 after(() => rmSync(folder, { recursive: true }));
 
-class Customers extends Service {
-  static readonly messages: Messages<Customers> = { add: true, remove: true, echo: true };
-  readonly all = new Map<number, string>();
-  add(id: number, about: string): void {
-    this.all.set(id, about);
-  }
-  echo(about: string): string {
-    return about;
-  }
-  remove(id: number): void {
-    this.all.delete(id);
-  }
-}
-const customers = app({ version: 1 }).service("customers", () => new Customers());
+const customers = appOf({ customers: Store, echo: Echo });
 
 /** The files of a directory that contain the text. */
 const filesWith = (directory: string, text: string): string[] =>
@@ -45,9 +33,9 @@ const backup = (name: string, to: string) =>
 test("deleted data are in the log until a snapshot after a restart, and not in later backups", async () => {
   let node = await start("data");
   // So much that segments are used again, with old content in them.
-  for (let i = 0; i < 40; i++) await node.client("customers").add(1, "Zebediah ".repeat(100_000));
+  for (let i = 0; i < 40; i++) await node.client("customers").put("1", "Zebediah ".repeat(100_000));
   await nodeInternals(node).snapshot();
-  await node.client("customers").remove(1);
+  await node.client("customers").remove("1");
   await backup("data", "early");
   assert.notDeepEqual(filesWith("early", "Zebediah"), []);
   await node.stop();
@@ -61,7 +49,7 @@ test("deleted data are in the log until a snapshot after a restart, and not in l
 test("so are answers to idempotency keys, when they have expired", async () => {
   let node = await start("answers");
   for (const length of [1, 100_000])
-    await node.client("customers", { idempotencyKey: `${length}` }).echo("Zebediah ".repeat(length));
+    await node.client("echo", { idempotencyKey: `${length}` }).echo("Zebediah ".repeat(length));
   await backup("answers", "backup 0");
   assert.notDeepEqual(filesWith("backup 0", "Zebediah"), []);
   for (let i = 1; filesWith(`backup ${i - 1}`, "Zebediah").length > 0; i++) {

@@ -8,13 +8,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { inspect, isDeepStrictEqual } from "node:util";
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { app, startNode } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import everythingApp, { answer, everything, Item } from "../fixtures/everything-app.ts";
 import { type Release, releases, unpackData } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { Recorder } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-fixtures-"));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -86,15 +87,6 @@ function compare(found: any): void {
   assert.ok(Object.isFrozen(found.frozen) && Object.isSealed(found.sealed) && !Object.isFrozen(found.sealed));
   assert.ok(found.items[0] instanceof Item && found.errors[1] instanceof TypeError);
   assert.equal(found.refs[0], found.refs[1]);
-}
-
-/** Keeps what comes for it. */
-class Shelf extends Service {
-  static readonly messages: Messages<Shelf> = { put: true };
-  readonly got: string[] = [];
-  put(what: string): number {
-    return this.got.push(`${what.length} of ${what[0]}`);
-  }
 }
 
 for (const release of releases()) {
@@ -237,7 +229,7 @@ for (const release of releases()) {
     ]);
     assert.deepEqual((kernel.state.services.get("everything") as unknown as { log: string[] }).log, ["effect"]);
 
-    const shelf = new Shelf();
+    const shelf = new Recorder<string>();
     await using absent = await startNode({
       app: app({ version: 1 }).service("shelf", () => shelf),
       name: "absent",
@@ -248,7 +240,7 @@ for (const release of releases()) {
     const { outbox } = kernel.channels.get("absent")!;
     for (let i = 0; i < 1000 && outbox.length > 0; i++) await new Promise((next) => setTimeout(next, 5));
     assert.deepEqual(
-      shelf.got,
+      shelf.got.map((what) => `${what.length} of ${what[0]}`),
       ["0", "1", "2", "3"].map((digit) => `${1 << 20} of ${digit}`),
     );
     assert.equal(absent.turn > 0, true);

@@ -8,45 +8,16 @@ import { mkdtempSync, rmSync, writeFileSync, mkdirSync, readdirSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import {
-  app,
-  ref,
-  Service,
-  startNode,
-  type Deferred,
-  type MaceNode,
-  type Messages,
-  type Outcome,
-  type Ref,
-} from "#maceken/index.js";
+import { app, Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
-import { appOf, Recorder } from "../lib/services.ts";
+import { appOf, Counter, Recorder, Relay } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-node-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-class Shop extends Service {
-  static readonly messages: Messages<Shop> = { buy: true, count: true };
-  bank: Ref<Recorder> = ref<Recorder>("bank/bank");
-  count_ = 0;
-  buy(who: string, amount: number) {
-    const deferred = this.turn.deferReply<number>();
-    this.turn.when(this.bank.put([who, amount]), this.onPut, deferred);
-    return deferred;
-  }
-  private onPut(outcome: Outcome<number>, deferred: Deferred<number>) {
-    this.count_++;
-    if (outcome.ok) deferred.resolve(outcome.value);
-    else deferred.reject(outcome.error);
-  }
-  count() {
-    return this.count_;
-  }
-}
-
 const bankApp = appOf({ bank: Recorder });
-const shopApp = app({ version: 1 }).service("shop", () => new Shop());
+const shopApp = appOf({ relay: Relay, sales: Counter });
 type BankNode = MaceNode<{ bank: Recorder }>;
 
 const startBank = (data: string, listen = "127.0.0.1:0"): Promise<BankNode> =>
@@ -71,8 +42,9 @@ describe("a node", () => {
       data: join(root, "shop"),
       peers: { bank: `127.0.0.1:${bank.address.listen!.port}` },
     });
-    assert.equal(await shop.client("shop").buy("ann", 5), 1);
-    assert.equal(await shop.client("shop").buy("bob", 7), 2);
+    assert.equal(await shop.client("relay").forward("bank/bank.put", ["ann", 5]), 1);
+    assert.equal(await shop.client("relay").forward("bank/bank.put", ["bob", 7]), 2);
+    await shop.client("sales").add(2);
     await shop.stop();
     await bank.stop();
     bank = await startBank("bank");
@@ -82,9 +54,9 @@ describe("a node", () => {
       data: join(root, "shop"),
       peers: { bank: `127.0.0.1:${bank.address.listen!.port}` },
     });
-    assert.equal(await shop.client("shop").buy("cid", 1), 3);
+    assert.equal(await shop.client("relay").forward("bank/bank.put", ["cid", 1]), 3);
     assert.equal(await totalOf(bank), 13);
-    assert.equal(await shop.client("shop").count(), 3);
+    assert.equal(await shop.client("sales").add(), 3);
     const { log } = nodeInternals(bank);
     assert.ok(log!.counters.syncs > 0 && log!.counters.groups <= log!.counters.syncs, "every group was synced");
     await shop.stop();

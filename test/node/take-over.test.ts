@@ -11,13 +11,13 @@ import { after, describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
 import { beginHandOver } from "#maceken/node/moving/old-same-machine.js";
-import { Counter, upgrade } from "./upgraded-counter.ts";
+import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-take-over-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-const version = (number: number) => app({ version: number }).service("counter", () => new Counter());
-type CounterNode = MaceNode<{ counter: Counter }>;
+const version = (number: number) => app({ version: number }).service("counter", () => new UpgradedCounter());
+type CounterNode = MaceNode<{ counter: UpgradedCounter }>;
 
 async function start(data: string, number: number, options: Partial<NodeOptions<unknown>> = {}) {
   let left!: () => void;
@@ -88,7 +88,7 @@ describe("A node that another process takes over", { skip: process.platform === 
   it("answers every request once, on the same port, in two hand-overs", async (context) => {
     const first = await start("under-load", 1);
     const clients = load(context, first.port);
-    const slow = post(first.port, "later", [300]);
+    const slow = post(first.port, "addLater", [300]);
     await delay(50);
     const second = await start("under-load", 2, { takeOver: true });
     assert.equal(second.port, first.port);

@@ -1,43 +1,28 @@
 /** Goal: before an upgrade, its author learns which messages of other nodes the new version would refuse. Method: simulated nodes; the log of one is read by another version. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { MessagesOfPeers } from "#maceken/cli/data/messages-of-peers.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { TestWorld } from "../lib/test-world.ts";
+import { appOf, FaultyCounter, Relay } from "../lib/services.ts";
 
-class Shelf extends Service {
-  static messages: Messages<Shelf> = { put: true, take: true, tell: true };
-  items: string[] = [];
-  put(item: string): void {
-    if (item === "bad") throw new Error("a bug");
-    this.items.push(item);
-  }
-  take(): string | undefined {
-    return this.items.pop();
-  }
-  tell(...items: string[]): void {
-    for (const item of items) ref<Shelf>("b/shelf").put(item);
-    ref<Shelf>("b/shelf").take();
-  }
-}
-
-const shelfApp = app({ version: 1 }).service("shelf", () => new Shelf()) as unknown as AppDefinition;
+const shelfApp = appOf({ relay: Relay, shelf: FaultyCounter }) as unknown as AppDefinition;
 
 test("messages that peers have sent and a new version lacks are named, also those that failed", () => {
   const world = new TestWorld();
   const a = world.node("a", shelfApp, ["b"]);
   const b = world.node("b", shelfApp, ["a"]);
   world.pass(100);
-  a.ask("shelf.tell", ["lamp", "bad", "radio"]);
-  b.ask("shelf.put", ["of a client"]);
+  a.ask("relay.tellAll", [["b/shelf.add"], ["b/shelf.fail"], ["b/shelf.add"], ["b/shelf.addLater", 1]]);
+  // Of a client, so it does not count.
+  b.ask("shelf.add");
   world.pass(3_000);
 
-  const before = Shelf.messages;
-  Shelf.messages = { take: true, tell: true } as Messages<Shelf>;
+  const { messages: before } = FaultyCounter;
+  Object.assign(FaultyCounter, { messages: { addLater: true } });
   try {
     const kernel = new Kernel({
       name: "b",
@@ -54,9 +39,12 @@ test("messages that peers have sent and a new version lacks are named, also thos
     loader.finish({ monotonicMs: 0, wallMs: 0 });
     assert.deepEqual(
       messages.refusedBy(kernel.state, (index) => kernel.channels.at(index)!.peer),
-      [{ what: "shelf.put", count: 3, from: ["a"] }],
+      [
+        { what: "shelf.add", count: 2, from: ["a"] },
+        { what: "shelf.fail", count: 1, from: ["a"] },
+      ],
     );
   } finally {
-    Shelf.messages = before;
+    Object.assign(FaultyCounter, { messages: before });
   }
 });

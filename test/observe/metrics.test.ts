@@ -7,9 +7,10 @@ import { test } from "node:test";
 import { newKernel } from "../../scripts/reference/metrics-page.ts";
 import { Histograms } from "#maceken/base/histogram.js";
 import { nameOfKey } from "#maceken/base/service-key.js";
-import { app, Service } from "#maceken/index.js";
+import { app } from "#maceken/index.js";
 import { metricsOf, metricsText, programMetrics } from "#maceken/observe/state/metrics.js";
 import type { AppDefinition } from "#maceken/service/app.js";
+import { Counter, Store } from "../lib/services.ts";
 
 const sample = /^maceken_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
 
@@ -62,13 +63,10 @@ test("times are histograms by handler and effect, and further handlers are count
 });
 
 test("the program's own metrics are read from the state; one that throws is left out and noted", () => {
-  class Shop extends Service {
-    readonly orders = new Map([["a", "packing"]]);
-  }
   const definition = app({ version: 1 })
-    .service("shop", () => new Shop())
+    .service("shop", () => new Store())
     .metrics({
-      shop_orders: ({ shop }) => shop.orders.size,
+      shop_orders: ({ shop }) => shop.values.size,
       shop_orders_total: () => ({ 'pack"ing': 2, sent: 3 }),
       shop_broken: () => {
         throw new Error("no stock");
@@ -76,7 +74,9 @@ test("the program's own metrics are read from the state; one that throws is left
       shop_text: () => "5" as never,
     }) as unknown as AppDefinition;
   const notes: string[] = [];
-  const state = { services: new Map([["shop", new Shop()]]) } as never;
+  const shop = new Store();
+  shop.put("a", "packing");
+  const state = { services: new Map([["shop", shop]]) } as never;
   const program = programMetrics(definition, state, ({ message }) => notes.push(message));
   const text = metricsText(newKernel(), { unanswered: 0, isHeldBack: false, program });
   assert.equal(
@@ -92,17 +92,16 @@ test("the program's own metrics are read from the state; one that throws is left
 });
 
 test("metrics of keyed services find a service by its key, and list keys", () => {
-  class Cart extends Service {
-    items = 2;
-  }
   const definition = app({ version: 1 })
-    .keyed(() => new Cart())
+    .keyed(() => new Counter())
     .metrics({
-      ann: (carts) => carts["ann@example.org"]!.items,
+      ann: (carts) => carts["ann@example.org"]!.count,
       carts: (carts) => Object.keys(carts).length,
-      items: (carts) => Object.values(carts).reduce((sum, { items }) => sum + items, 0),
+      items: (carts) => Object.values(carts).reduce((sum, { count }) => sum + count, 0),
     }) as unknown as AppDefinition;
-  const keyed = new Map(["ann@example.org", "bob"].map((key) => [nameOfKey(key)!, new Cart()]));
+  const keyed = new Map(
+    ["ann@example.org", "bob"].map((key) => [nameOfKey(key)!, Object.assign(new Counter(), { count: 2 })]),
+  );
   const values = programMetrics(definition, { services: new Map(), keyed } as never, ({ message }) =>
     assert.fail(message),
   );

@@ -30,7 +30,7 @@ import { World } from "#maceken/sim/world.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { shops } from "./worlds.ts";
-import { appOf, Clock, Counter, Relay } from "../lib/services.ts";
+import { appOf, Clock, Counter, EffectUser, Relay } from "../lib/services.ts";
 import { RecordedChoices, ReplayedChoices } from "./recorded-choices.ts";
 
 const campaignSeeds = 40;
@@ -234,18 +234,8 @@ test("a property that asks for what is not there is refused", async () => {
 });
 
 describe("a function of the world that throws is named, wherever the world runs", () => {
-  class Hall extends Service<{ print: (args: []) => Promise<string> }> {
-    static readonly messages: Messages<Hall> = { sell: true };
-    seats = 10;
-    async sell(): Promise<number> {
-      await this.turn.outside("print");
-      return --this.seats;
-    }
-  }
-  const hall = app({ version: 1 })
-    .service("hall", () => new Hall())
-    .outside({ print: async () => "" });
-  const there = call<Hall>("hall/hall");
+  const hall = appOf({ hall: EffectUser }).outside({ print: async () => "" });
+  const there = call<EffectUser>("hall/hall");
   const broken = (): never => {
     throw new TypeError("broken");
   };
@@ -253,13 +243,13 @@ describe("a function of the world that throws is named, wherever the world runs"
     'the property "seats"': { properties: [always("seats", broken)] },
     'the property "steps"': { properties: [everyStep("steps", broken, () => true)] },
     'the property "leads"': { properties: [leadsTo("leads", () => true, broken)] },
-    'the property "order"': { properties: [linearizable("order", { start: broken, calls: { sell: () => 9 } })] },
+    'the property "order"': { properties: [linearizable("order", { start: broken, calls: { call: () => "" } })] },
     "the effect print": { effects: { print: broken } },
     "the client ann": { clients: { ann: broken } },
   };
   for (const [what, options] of Object.entries(worlds))
     test(what, async () => {
-      const definition = world({ nodes: { hall }, clients: { ann: [there.sell()] }, ...options });
+      const definition = world({ nodes: { hall }, clients: { ann: [there.call("print")] }, ...options });
       const error = { code: "MK_WORLD_INVALID", message: `the world is invalid: ${what} threw TypeError: broken` };
       await assert.rejects(simulate(definition, { seeds: 1, faults: [] }), error);
       await assert.rejects(check(definition), error);
@@ -268,7 +258,9 @@ describe("a function of the world that throws is named, wherever the world runs"
   test("in a test with startSystem", async () => {
     const definition = world({ nodes: { hall }, effects: { print: broken } });
     const system = await startSystem<{ hall: typeof hall }>(definition);
-    await assert.rejects(system.client("hall/hall").sell(), { message: /the effect print threw TypeError: broken/ });
+    await assert.rejects(system.client("hall/hall").call("print"), {
+      message: /the effect print threw TypeError: broken/,
+    });
     await system.stop();
   });
 
@@ -276,11 +268,16 @@ describe("a function of the world that throws is named, wherever the world runs"
     const nodes = { hall, shop: appOf({ till: Counter }) };
     const reads: readonly [(view: WorldView) => boolean, RegExp, RegExp][] = [
       [
-        (view) => view.service<Hall>("hall/hall")!.seats + view.service<Counter>("shop/till")!.count > 0,
+        (view) =>
+          view.service<EffectUser>("hall/hall")!.answers.length + view.service<Counter>("shop/till")!.count === 0,
         /no (hall\/hall|shop\/till) at this time, because (hall|shop) has not started yet/,
         /^Write `\?\.` instead of `!\.`/,
       ],
-      [(view) => view.services<Hall>("hall")[0]!.seats > 0, /services\("hall"\) is empty at this time/, /is empty/],
+      [
+        (view) => view.services<EffectUser>("hall")[0]!.answers.length === 0,
+        /services\("hall"\) is empty at this time/,
+        /is empty/,
+      ],
     ];
     const [[first]] = reads as [(typeof reads)[0]];
     assert.equal((await check(world({ nodes, properties: [always("seats", first)] }))).end, "complete");
@@ -296,7 +293,7 @@ describe("a function of the world that throws is named, wherever the world runs"
   });
 
   test("what is no call, and no list of outcomes", async () => {
-    const wrong = { effects: { print: () => "paper" as never }, clients: { ann: [there.sell()] } };
+    const wrong = { effects: { print: () => "paper" as never }, clients: { ann: [there.call("print")] } };
     for (const run of [simulate, check])
       await assert.rejects(run(world({ nodes: { hall }, ...wrong })), {
         message: /the effect print does not return a list of possible outcomes/,

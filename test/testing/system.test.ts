@@ -6,17 +6,17 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, mock, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, effect, ref, Service, startNode, type MaceKenError, type Messages, type Ref } from "maceken";
+import { app, effect, Service, startNode, type MaceKenError, type Messages } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { hallWith } from "./hall.ts";
 import hallBefore from "./hall.v1.ts";
 import { ann as user, carts, orders, ordersOf, stock, type Stock } from "./shop.ts";
-import { appOf, EffectUser } from "../lib/services.ts";
+import { appOf, Clock, EffectUser, Relay } from "../lib/services.ts";
 
-class Clock extends Service {
-  static readonly messages: Messages<Clock> = { read: true, draw: true, sleep: true, breaks: true, breakLater: true };
+class Watch extends Service {
+  static readonly messages: Messages<Watch> = { read: true, draw: true, sleep: true, breaks: true, breakLater: true };
   read(): string[] {
     return [new Date(this.turn.now()).toISOString(), new Date().toISOString()];
   }
@@ -34,7 +34,7 @@ class Clock extends Service {
     throw new TypeError("the spring is broken");
   }
 }
-const clocksThat = (failure: "answer" | "hold") => app({ version: 1, failure }).service("clock", () => new Clock());
+const clocksThat = (failure: "answer" | "hold") => app({ version: 1, failure }).service("clock", () => new Watch());
 const clocks = clocksThat("answer");
 
 const folder = temporaryDirectory("testing");
@@ -354,25 +354,17 @@ describe("a mistake is named", () => {
 
   test("a call that waits for another try of an effect names the effect, the time and the error", async () => {
     const effects = { charge: effect(async () => "", { retryDelayMs: 60_000, maxRetryDelayMs: 60_000 }) };
-    class Shop extends Service {
-      static readonly messages: Messages<Shop> = { buy: true };
-      readonly till: Ref<EffectUser> = ref<EffectUser>("till/till");
-      async buy(): Promise<unknown> {
-        this.turn.schedule(this.close, "1 h");
-        return this.till.forward("charge");
-      }
-      private close(): void {}
-    }
     const charge = mock.fn(() => "paid");
     charge.mock.mockImplementationOnce(() => {
       throw new Error("the bank is closed\nfor today");
     });
     const till = appOf({ till: EffectUser }).outside(effects);
-    const shop = app({ version: 1 }).service("shop", () => new Shop());
+    const shop = appOf({ relay: Relay, clock: Clock });
     await using system = await startSystem({ shop, till }, { effects: { till: { charge } } });
-    await assert.rejects(system.client("shop/shop").buy(), {
+    await system.client("shop/clock").schedule("1 h");
+    await assert.rejects(system.client("shop/relay").forward("till/till.forward", "charge"), {
       message:
-        "shop/shop.buy has no answer while time stands still; the effect charge of till is tried again in 1 min, after the error: the bank is closed; next is a timer of shop, shop.close, in 1 h",
+        "shop/relay.forward has no answer while time stands still; the effect charge of till is tried again in 1 min, after the error: the bank is closed; next is a timer of shop, clock.fire, in 1 h",
       remedy: /^Let time pass/,
     });
     await system.advance("20 s");

@@ -16,6 +16,7 @@ import {
   type WorldOptions,
 } from "maceken/sim";
 import { Chord, foundersOf, Swim, type MemberNews, type SwimApi } from "maceken/services";
+import { Relay } from "../../lib/services.ts";
 import { TestWorld } from "../../lib/test-world.ts";
 import {
   accuracy,
@@ -158,22 +159,16 @@ test("a ring of Chord that takes nobody for gone closes after a departure, becau
 });
 
 test("a node to which there is no room to send anything is away like any other", () => {
-  class Flood extends Service {
-    static readonly messages: Messages<Flood> = { pour: true };
-    pour() {
-      ref<Flood>("ben/flood").pour();
-    }
-  }
   const test = new TestWorld();
   const ann = test.node(
     "ann",
     app({ version: 1 })
       .service("swim", () => new Swim({ known: pair, periodMs: 1_000, goneAfterMs: 3_000 }))
-      .service("flood", () => new Flood()),
+      .service("relay", () => new Relay()),
     ["ben"],
     { outboxQuotaBytes: 400 },
   );
-  while (ann.call("flood.pour").ok);
+  while (ann.call("relay.tell", ["ben/flood.pour"]).ok);
   assert.equal(ann.service<Swim>("swim").newsOf("ben")!.standing, "alive");
   test.pass(10_000);
   assert.ok(ann.service<Swim>("swim").isGone("ben"));

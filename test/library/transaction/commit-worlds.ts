@@ -1,25 +1,9 @@
 /** Worlds of two-phase commit: nodes with accounts, clients that move money among them, verdicts that fall at any time; and what must hold. */
 import { app, ref, Service, type Messages, type Outcome } from "maceken";
 import { always, call, world, type ClientCall, type Property, type WorldView } from "maceken/check";
-import { TwoPhaseCommit, type FailureDetector, type FailureUser, type TwoPhaseCommitApi } from "maceken/services";
+import { TwoPhaseCommit, type TwoPhaseCommitApi } from "maceken/services";
+import { Verdicts } from "../tree/verdicts.ts";
 import { Accounts, type Change } from "./accounts.ts";
-
-/** Says that a node is gone when it is told to. */
-export class Verdicts extends Service implements FailureDetector {
-  static readonly messages: Messages<Verdicts, Pick<Verdicts, "declareGone">> = { declareGone: true };
-  readonly #users: FailureUser[] = [];
-  readonly #gone = new Set<string>();
-  register(user: FailureUser) {
-    this.#users.push(user);
-  }
-  isGone(node: string) {
-    return this.#gone.has(node);
-  }
-  declareGone(node: string) {
-    this.#gone.add(node);
-    for (const user of this.#users) user.onGone(node);
-  }
-}
 
 export interface CommitWorldOptions {
   /** By node, its accounts. */
@@ -36,7 +20,7 @@ export interface CommitWorldOptions {
 export const whenQuiet = (name: string, holds: Property["holds"]): Property =>
   always(name, (view) => !view.isQuiet || holds(view));
 
-export const gone = (at: string, node: string): ClientCall => call<Verdicts>(`${at}/verdicts`).declareGone(node);
+export const gone = (at: string, node: string): ClientCall => call<Verdicts>(`${at}/verdicts`).gone(node);
 const total = (balances: Iterable<number>): number => [...balances].reduce((sum, cents) => sum + cents, 0);
 const balancesOf = (view: WorldView): Map<string, number> =>
   new Map(
