@@ -8,6 +8,7 @@ import { nodeOf, ref, Service, serviceOf, type Messages } from "#maceken/index.j
 import { timerReports } from "#maceken/observe/state/timers.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Clock } from "../lib/services.ts";
+import { nextTime } from "#maceken/turn/state/timetable.js";
 
 function clockAt(start: string): {
   readonly world: TestWorld;
@@ -69,6 +70,65 @@ test("a daily time in a time zone follows both changes of the clocks, and a rest
       fired(),
       expected.map((at) => `${at} tick`),
     );
+  }
+});
+
+test("lists, ranges and steps: a time in the gap comes right after it, and one that comes twice counts once", () => {
+  for (const [cron, timeZone, from, expected] of [
+    ["30 2,14 * * *", "Europe/Berlin", "2026-03-28T20:00Z", "01:00 12:30 00:30"],
+    ["30 2,14 * * *", "Europe/Berlin", "2026-10-24T21:30Z", "00:30 13:30 01:30"],
+    ["0 1-4 * * *", "Europe/Berlin", "2026-03-28T23:30Z", "00:00 01:00 02:00 23:00"],
+    ["*/30 * * * *", "Europe/Berlin", "2026-03-29T00:10Z", "00:30 01:00 01:30"],
+    ["*/30 * * * *", "Europe/Berlin", "2026-10-24T23:50Z", "00:00 00:30 02:00 02:30"],
+    // Set while the hour is repeated.
+    ["45 2 * * *", "Europe/Berlin", "2026-10-25T01:10Z", "01:45 01:45"],
+    ["* * * * * *", "Europe/Berlin", "2026-10-25T01:10Z", "02:00 02:00"],
+    ["15,45 1 * * *", "America/New_York", "2026-11-01T04:00Z", "05:15 05:45 06:15"],
+    // Half an hour; midnight; a whole day, when Samoa crossed the date line.
+    ["15 2,3 * * *", "Australia/Lord_Howe", "2026-10-03T12:00Z", "15:30 16:15 15:15"],
+    ["0 0,12 * * *", "America/Santiago", "2026-09-05T20:00Z", "04:00 15:00 03:00"],
+    ["0 9 * * *", "Pacific/Apia", "2011-12-29T20:00Z", "10:00 19:00 19:00"],
+    ["0 9 * * *", "Asia/Kathmandu", "2026-01-01T00:00Z", "03:15 03:15"],
+  ] as const) {
+    let at = Date.parse(from);
+    const times = expected
+      .split(" ")
+      .map(() => new Date((at = nextTime({ cron, timeZone }, at))).toISOString().slice(11, 16));
+    assert.equal(times.join(" "), expected, `${cron} in ${timeZone} after ${from}`);
+  }
+});
+
+test("schedules agree with a clock that is read every minute around its changes", () => {
+  for (const [timeZone, day] of [
+    ["Europe/Berlin", "2026-03-28"],
+    ["Europe/Berlin", "2026-10-24"],
+    ["America/Havana", "2026-10-31"],
+    ["Australia/Lord_Howe", "2026-04-03"],
+  ] as const) {
+    const format = new Intl.DateTimeFormat("sv", { timeZone, dateStyle: "short", timeStyle: "short" });
+    const minutes = Array.from({ length: 3 * 1440 }, (_, i) => Date.parse(day) + i * 60_000);
+    const readings = minutes.map((at) => Date.parse(`${format.format(at).replace(" ", "T")}Z`));
+    for (const [cron, fits] of [
+      ["*/20 * * * *", (_hour: number, minute: number) => minute % 20 === 0],
+      ["10,40 0-3 * * *", (hour: number, minute: number) => hour <= 3 && minute % 30 === 10],
+      ["0 */2 * * *", (hour: number, minute: number) => hour % 2 === 0 && minute === 0],
+    ] as const) {
+      let passed = readings[0]!;
+      const expected = minutes.filter((_, i) => {
+        let isDue = false;
+        while (passed < readings[i]!) {
+          const reading = new Date((passed += 60_000));
+          isDue ||= fits(reading.getUTCHours(), reading.getUTCMinutes());
+        }
+        return isDue;
+      });
+      let at = minutes[0]!;
+      assert.deepEqual(
+        expected.map(() => (at = nextTime({ cron, timeZone }, at))),
+        expected,
+        `${cron} in ${timeZone}`,
+      );
+    }
   }
 });
 

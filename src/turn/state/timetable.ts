@@ -1,6 +1,7 @@
 /**
- * Schedules of periodic timers: when they fire, in which time zone, and under which name. Computes times with croner,
- * which follows the changes of local clocks; a time is computed once, in the turn that sets the timer, and stored.
+ * Schedules of periodic timers: when they fire, in which time zone, and under which name. croner finds the next
+ * reading of the local clock that fits; this file finds its moment, also where the clocks change. A time is computed once,
+ * in the turn that sets the timer, and stored.
  */
 import { Cron } from "croner";
 import { millisecondsOf } from "../../base/duration.ts";
@@ -44,12 +45,60 @@ export function plan(schedule: Schedule, now: number): Planned {
  */
 export function nextTime({ cron = "", timeZone = "UTC" }: Timetable, now: number): number {
   let next: Date | null;
+  let zone: Zone;
   try {
+    zone = zoneOf(timeZone);
+    // While the clock repeats an hour, all its readings up to the change have been used.
+    const change = changeNear(zone, now);
+    const used = Math.max(
+      now + zone(now),
+      change !== undefined && change.at <= now ? change.at + change.before - 1 : 0,
+    );
     // croner also takes expressions with seconds, in front.
-    next = new Cron(cron, { timezone: timeZone, paused: true, mode: "5-or-6-parts" }).nextRun(new Date(now));
+    next = new Cron(cron, { utcOffset: 0, paused: true, mode: "5-or-6-parts" }).nextRun(new Date(used));
   } catch (error) {
     throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" in ${timeZone} is no schedule: ${messageOf(error)}`);
   }
   if (next === null) throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" never comes`);
-  return next.getTime();
+  const reading = next.getTime();
+  const change = changeNear(zone, reading);
+  if (change === undefined) return reading - zone(reading);
+  return reading - change.before < change.at ? reading - change.before : Math.max(change.at, reading - change.after);
+}
+
+/** How far the local clock is ahead of UTC at a moment, ms. */
+type Zone = (at: number) => number;
+
+/** Making a format takes twenty times as long as using it. Callers may choose the spelling, so few are kept. */
+const zones = new Map<string, Zone>();
+const mostZones = 1_000;
+
+function zoneOf(timeZone: string): Zone {
+  if (timeZone === "UTC") return () => 0;
+  const known = zones.get(timeZone);
+  if (known !== undefined) return known;
+  const format = new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
+  const zone: Zone = (at) => {
+    const [, sign, hours = 0, minutes = 0] = /GMT(?:([+-])(\d+):(\d+))?/.exec(format.format(at))!;
+    return (sign === "-" ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
+  };
+  if (zones.size >= mostZones) zones.clear();
+  zones.set(timeZone, zone);
+  return zone;
+}
+
+/** More than any clock is off UTC and any change moves it, and less than half the time between two changes. */
+const nearMs = 2 * 86_400_000;
+
+/** The first moment of the new offset, and the offsets around it; undefined if the clocks do not change near `at`. */
+function changeNear(zone: Zone, at: number): Record<"at" | "before" | "after", number> | undefined {
+  let [early, late] = [at - nearMs, at + nearMs];
+  const [before, after] = [zone(early), zone(late)];
+  if (before === after) return undefined;
+  while (late - early > 1) {
+    const middle = Math.floor((early + late) / 2);
+    if (zone(middle) === before) early = middle;
+    else late = middle;
+  }
+  return { at: late, before, after };
 }
