@@ -31,7 +31,7 @@ import { machineTime, nodeScheduler } from "./process/node-time.ts";
 import type { OpenedParts } from "./running/opened-parts.ts";
 import { openWire, transportTo } from "./running/open-peers.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
-import { randomName } from "./process/random-name.ts";
+import { newIncarnation } from "./process/random-name.ts";
 import { RunningNode } from "./running/running-node.ts";
 import { openStorage } from "./running/storage.ts";
 import { withSettingsNoted } from "./watching/stored-settings.ts";
@@ -101,7 +101,7 @@ export async function start<S>(options: CheckedOptions, opened: OpenedParts): Pr
     ...options.kernel,
     peering: { ...options.peering, key: options.isPlain ? "" : key },
     random: Math.random,
-    newIncarnation: () => randomName("hex"),
+    newIncarnation,
     ...(restoredAs === undefined ? {} : { restoredAs }),
     watch,
     tracer,

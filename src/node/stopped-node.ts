@@ -15,7 +15,7 @@ import type { TurnLog } from "../log/writing/turn-log.ts";
 import { kernelWithoutApp, neverStarted } from "../observe/log/read-directory.ts";
 import { controlHandler } from "./operators/control-commands.ts";
 import { writeAsOwner } from "./operators/directory-owner.ts";
-import { randomName, randomUint32 } from "./process/random-name.ts";
+import { randomUint32, newIncarnation } from "./process/random-name.ts";
 import { lockWorkingDirectory } from "./running/storage.ts";
 import { RenewableLock } from "./process/renewable-lock.ts";
 
@@ -67,7 +67,7 @@ export class StoppedNode {
       { onDurable: (turn) => this.#durable(turn), onFailed: (error) => this.#failed(error) },
     ));
     if (log.empty) throw neverStarted(directory);
-    const kernel = kernelWithoutApp(manifest, () => randomName("hex"));
+    const kernel = kernelWithoutApp(manifest, newIncarnation);
     const loader = new KernelLoader(kernel);
     log.load(loader);
     loader.finishForInspection();

@@ -7,6 +7,7 @@ import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { endingIncarnation, type Channel } from "./channel.ts";
 import { leastMaxMessageBytes, type Hello } from "./frame.ts";
+import { beginningOf, isLater } from "./incarnation.ts";
 
 /**
  * Throws if this greeting ends the connection, with the reason. `proved`: the transport has proved the peer's key, so
@@ -72,6 +73,8 @@ export function judgeGreeting(hello: Hello, channel: Channel, { self, ended }: A
   const { node, incarnation, knownIncarnation } = hello;
   const knowsUs = knownIncarnation === self;
   const spoken = channel.received > 0 || channel.acknowledged > 0;
+  if (!knowsUs && beginningOf(knownIncarnation) !== undefined && !isLater(self, knownIncarnation))
+    throw otherData("this node", self, node, knownIncarnation);
   if (incarnation === channel.incarnation) {
     if (knowsUs) {
       checkNumbers(hello, channel);
@@ -86,14 +89,39 @@ export function judgeGreeting(hello: Hello, channel: Channel, { self, ended }: A
   }
   if (ended.includes(incarnation))
     throw rolledBack(`${node} is back with data that it has replaced since: these are older data, or a copy of them`);
-  if (knowsUs && (hello.received > 0 || hello.acknowledged > 0))
+  const mayReplace = isLater(incarnation, channel.incarnation);
+  if (!mayReplace && beginningOf(channel.incarnation) !== undefined)
+    throw otherData(node, incarnation, "this node", channel.incarnation);
+  const hasTalked = hello.received > 0 || hello.acknowledged > 0;
+  if (knowsUs && hasTalked)
     throw rolledBack(
       `${node} has exchanged messages with this node, which knows nothing of it: this node's data are older than that`,
     );
   if (channel.incarnation === "") return "meet";
   if (!knowsUs && knownIncarnation !== "" && spoken)
     throw rolledBack(`${node} knows this node only from before they exchanged messages: its data are older than that`);
+  // It has talked with another incarnation of this node, so it is not new.
+  if (!mayReplace && hasTalked) throw otherData(node, incarnation, "this node", channel.incarnation);
   return "begin anew";
+}
+
+/** The node `who` runs as `incarnation`, which is not known to be later than the one that `peer` has met. */
+function otherData(who: string, incarnation: string, peer: string, known: string): MaceKenError {
+  const inWords = (each: string): string => {
+    const ms = beginningOf(each);
+    return ms === undefined ? each : `${each} from ${new Date(ms).toISOString()}`;
+  };
+  const verdict =
+    beginningOf(incarnation) === undefined
+      ? "it cannot be known which are the right ones"
+      : "an old directory was started again";
+  return new MaceKenError(
+    "MK_PEER_ROLLED_BACK",
+    `${who} has other data (incarnation ${inWords(incarnation)}) than ${peer} has met (${inWords(known)}): ${verdict}`,
+    {
+      remedy: `\`maceken status DIR\` shows the incarnation of each directory of ${who}: run only the one that was restored last. If that is the one that is refused, run \`maceken peers forget\` on ${peer}.`,
+    },
+  );
 }
 
 /** Throws when a number went back: one of the two nodes runs on older data than the other has seen of it. */

@@ -61,8 +61,10 @@ interface Pair {
   readonly b: TestNode;
 }
 
-function pair(dialler: "a" | "b" | "both" = "a"): Pair {
+/** `isTimed`: incarnations say when they began, as since 0.3.0. */
+function pair(dialler: "a" | "b" | "both" = "a", isTimed = false): Pair {
   const test = new TestWorld();
+  if (isTimed) test.world.incarnationClock = () => test.world.nowMs;
   const a = test.node("a", deskApp(), dialler === "b" ? [] : ["b"]);
   const b = test.node("b", deskApp(), dialler === "a" ? [] : ["a"]);
   test.pass(500);
@@ -118,6 +120,80 @@ function flows(both: Pair, what: string): void {
     );
   }
 }
+
+describe("the old directory, started by mistake after a restore", () => {
+  const said = ({ node }: TestNode): string => node.notes.map(({ message }) => message).join("\n");
+
+  /** Runs `a` on the old data, and then on the right ones again. Returns what `b` said to the old. */
+  function mistake(both: Pair, old: DiskCopy): string {
+    const { test, a, b } = both;
+    const right = test.world.copyDisk(a.node);
+    const [got, known] = [stateOf(b).got.length, b.kernel.channels.get("a")!.incarnation];
+    goBack(both, a, old);
+    tell(both, a, b, "from the old directory");
+    assert.deepEqual([stateOf(b).got.length, b.kernel.channels.get("a")!.incarnation], [got, known]);
+    assert.ok(codesOf(b).includes("MK_PEER_ROLLED_BACK"));
+    const reason = said(b);
+    goBack(both, a, right);
+    flows(both, "the right directory");
+    return reason;
+  }
+
+  const pasts: Record<string, (both: Pair) => void> = {
+    "both were restored, and have not talked since": (both) => {
+      both.test.world.crash(both.a.node, "none");
+      both.a.node.staysDown = true;
+      restore(both, both.b, both.test.world.copyDisk(both.b.node));
+      restore(both, both.a, both.test.world.copyDisk(both.a.node));
+    },
+    "its peer has forgotten it since": (both) => {
+      restore(both, both.a, both.test.world.copyDisk(both.a.node));
+      forget(both, both.b, "a");
+    },
+    "its peer is new, and never met the old one": (both) => {
+      restore(both, both.a, both.test.world.copyDisk(both.a.node));
+      goBack(both, both.b, { durable: [], snapshot: undefined, blocks: new Map(), restoredAs: undefined });
+    },
+    "it was restored more often than peers keep incarnations": (both) => {
+      for (let i = 0; i < 18; i++) restore(both, both.a, both.test.world.copyDisk(both.a.node));
+    },
+  };
+  for (const [past, happen] of Object.entries(pasts))
+    for (const dialler of ["a", "b", "both"] as const)
+      it(`F12: is refused, and the right one is not: ${past} (${dialler} dials)`, () => {
+        const both = pair(dialler, true);
+        flows(both, "first");
+        const old = both.test.world.copyDisk(both.a.node);
+        happen(both);
+        assert.match(mistake(both, old), /from 2\d{3}-.* from 2\d{3}-.*an old directory was started again/);
+      });
+
+  for (const isRestoreTimed of [false, true])
+    it(`F12: is refused if 0.2.0 has made it, and ${isRestoreTimed ? "this version" : "0.2.0"} the restore`, () => {
+      const both = pair();
+      const { world } = both.test;
+      flows(both, "first");
+      const old = world.copyDisk(both.a.node);
+      if (isRestoreTimed) world.incarnationClock = () => world.nowMs;
+      pasts["both were restored, and have not talked since"]!(both);
+      assert.match(mistake(both, old), /it cannot be known which are the right ones/);
+    });
+
+  it("F12: a restore and a forgotten peer count as later, though the clock was a year ahead before", () => {
+    const both = pair("both", true);
+    const { test, a } = both;
+    test.world.incarnationClock = () => test.world.nowMs + 365 * 86_400_000;
+    forget(both, a, "b");
+    test.world.incarnationClock = () => test.world.nowMs;
+    forget(both, a, "b");
+    flows(both, "forgotten");
+    restore(both, a, test.world.copyDisk(a.node));
+    const { incarnation } = a.kernel;
+    a.restart();
+    flows(both, "restored");
+    assert.equal(a.kernel.incarnation, incarnation);
+  });
+});
 
 describe("put back by hand", () => {
   for (const dialler of ["a", "b", "both"] as const) {
@@ -582,7 +658,8 @@ it("F12: random histories: what was meant begins anew and is never suspected, wh
   const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
   let refused = 0;
   for (let round = 0; round < 60 * effort; round++) {
-    const both = pair((["a", "b", "both"] as const)[below(3)]);
+    const isTimed = round % 2 === 0;
+    const both = pair((["a", "b", "both"] as const)[below(3)], isTimed);
     const { test, a, b } = both;
     const nodes = [a, b] as const;
     const copies: {
@@ -630,8 +707,8 @@ it("F12: random histories: what was meant begins anew and is never suspected, wh
         channel.incarnation === towards ||
         (other.kernel.state.histories?.get(node.node.name)?.ended ?? []).includes(towards);
       goBack(both, node, copy);
-      // An incarnation of which the other has never heard, or that it was told to forget, may be as good as a new one.
-      if (!known) {
+      // Without a time, an incarnation of which the other has never heard, or that it was told to forget, may look new.
+      if (!known && !isTimed) {
         if (!quarantined(a, b)) flows(both, "an incarnation never heard of");
         continue;
       }

@@ -14,7 +14,7 @@ import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { damaged, withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
-import { randomName } from "../../node/process/random-name.ts";
+import { newIncarnation } from "../../node/process/random-name.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
@@ -112,7 +112,7 @@ async function renewAll(log: string): Promise<string[]> {
       ensureDirectory(disk, directory);
       const manifest = readManifest(disk, directory);
       if (manifest === null || !manifest.born) continue;
-      const renewed = { ...manifest, restoredAs: randomName("hex") };
+      const renewed = { ...manifest, restoredAs: newIncarnation() };
       withLogErrors(() => writeManifest(disk, directory, renewed));
       await each.store();
       await each.acceptLoss();
@@ -177,7 +177,7 @@ async function copyTo(
   const { backup: _, ...rest } = manifest;
   ensureDirectory(disk, target);
   const lock = await lockDirectory(target);
-  const restoredAs = randomName("hex");
+  const restoredAs = newIncarnation();
   try {
     demandEmpty(disk, target, also, shown);
     const { bytes } = withLogErrors(() =>

@@ -13,6 +13,7 @@ import { getOrCreateHistory, type NodeState } from "../../turn/state/node-state.
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
+import { laterThan, uniquePartOf } from "../../protocol/incarnation.ts";
 
 export interface RestartPorts {
   readonly channels: ChannelTable;
@@ -91,7 +92,7 @@ export class ChannelRestarts {
     const lost = this.#lost([channel]);
     if (channel.key !== "") channels.pin(channel, "", executed);
     const written = touch(getOrCreateHistory(state, peer));
-    written.incarnation = options.newIncarnation();
+    written.incarnation = laterThan(options.newIncarnation(), [incarnationTowards(state, peer)]);
     written.ended = [];
     this.#begin(channel, "");
     this.#kernel.note({
@@ -102,9 +103,11 @@ export class ChannelRestarts {
   }
 
   /** Called in the first turn after a restore: restarts all channels. Once that is durable, this does nothing. */
-  restoredAs(incarnation: string): void {
+  restoredAs(drawn: string): void {
     const { channels, executed, state } = this.#kernel;
-    if (state.incarnation === incarnation) return;
+    if (uniquePartOf(state.incarnation) === uniquePartOf(drawn)) return;
+    const towardsPeers = Array.from(state.histories?.values() ?? [], (history) => history.incarnation);
+    const incarnation = laterThan(drawn, [state.incarnation, ...towardsPeers]);
     touch(state).incarnation = incarnation;
     const lost = this.#lost(channels.all());
     for (const channel of channels.all()) {

@@ -1,8 +1,17 @@
-/** A name of 96 random bits, which nobody can guess. */
+/** Names and numbers that nobody can guess. node:crypto is loaded at the first call, since most starts need none. */
+import { wallMs } from "../../base/timers-node.ts";
+import { incarnationAt } from "../../protocol/incarnation.ts";
+
+/** 96 random bits. */
 export function randomName(encoding: "hex" | "base64url"): string {
   return process.getBuiltinModule("node:crypto").randomBytes(12).toString(encoding);
 }
 
 export function randomUint32(): number {
   return process.getBuiltinModule("node:crypto").randomInt(2 ** 32);
+}
+
+/** As long as those of earlier versions, because the keys of effects begin with it. */
+export function newIncarnation(): string {
+  return incarnationAt(randomName("hex").slice(0, 13), wallMs());
 }

@@ -25,6 +25,7 @@ import {
 } from "./simulated-node.ts";
 import { simulatedKey } from "#maceken/sim/machines/simulated-network.js";
 import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
+import { incarnationAt } from "#maceken/protocol/incarnation.js";
 
 /** The source of every decision in a run: an integer below `options`. */
 type Choose = (options: number, what: string) => number;
@@ -112,7 +113,7 @@ export class KernelWorld {
         acceptsAny,
       },
       random: () => this.#choose(1 << 20, "random") / (1 << 20),
-      newIncarnation: () => `${node.name}-${++node.incarnations}`,
+      newIncarnation: () => this.#newIncarnation(node),
       durable: true,
       crashNote: node.openCrashNote(() => this.isDying()),
       drains,
@@ -259,7 +260,15 @@ export class KernelWorld {
 
   /** Does the same as `maceken restore`. */
   restore(node: SimulatedNode, copy: DiskCopy): void {
-    this.putBack(node, { ...copy, restoredAs: `${node.name}-${++node.incarnations}` });
+    this.putBack(node, { ...copy, restoredAs: this.#newIncarnation(node) });
+  }
+
+  /** Without it, incarnations say nothing of their time, like those of 0.2.0. */
+  incarnationClock: (() => number) | undefined;
+
+  #newIncarnation(node: SimulatedNode): string {
+    const unique = `${node.name}-${++node.incarnations}`;
+    return this.incarnationClock === undefined ? unique : incarnationAt(unique, this.incarnationClock());
   }
 
   request(node: SimulatedNode, request: Omit<ExternalRequest, "kind" | "request" | "via">): number {
