@@ -9,13 +9,15 @@ test("timers ls shows when timers are due and how they repeat, running or not", 
   folder.writeApp("clock.ts", { clock: Clock });
   const node = folder.start(["run", "clock.ts", "--name", "clock", "--data", "data", "--http", "0"]);
   const url = await node.url();
+  // The list is in the order of the times, so the daily one must not come within the next hour.
+  const hour = (new Date().getUTCHours() + 12) % 24;
   await call(url, "/clock/schedule", "9 d", "once");
   await call(url, "/clock/every", { periodMs: "1 h", name: "hourly" });
-  await call(url, "/clock/every", { cron: "0 2 * * *", timeZone: "Europe/Berlin" }, "at night");
+  await call(url, "/clock/every", { cron: `0 ${hour} * * *`, timeZone: "Europe/Berlin" }, "at night");
   const running = await folder.run("timers", "ls", "data");
   assert.match(
     running.stdout,
-    /^ID +DUE +WHAT +NAME +AGAIN\n *\d+ +\S+Z +clock\.fire\("tick"\) +hourly +every 1 h\n *\d+ +\S+Z +clock\.fire\("at night"\) +- +0 2 \* \* \* in Europe\/Berlin\n *\d+ +\S+Z +clock\.fire\("once"\) +- +-\n$/,
+    /^ID +DUE +WHAT +NAME +AGAIN\n *\d+ +\S+Z +clock\.fire\("tick"\) +hourly +every 1 h\n *\d+ +\S+Z +clock\.fire\("at night"\) +- +0 \d+ \* \* \* in Europe\/Berlin\n *\d+ +\S+Z +clock\.fire\("once"\) +- +-\n$/,
   );
   node.child.kill("SIGTERM");
   await node.ended;

@@ -179,8 +179,9 @@ export class SocketTarget implements FuzzTarget {
       true,
     );
     const status = /^HTTP\/1\.1 (\d+)/.exec(answer)?.[1];
+    // RFC 9110 and 9112 want 501 for a method or a transfer coding that a server does not know.
     assert.ok(
-      answer === "" || (status !== undefined && status < "500"),
+      answer === "" || (status !== undefined && (status < "500" || status === "501")),
       `an answer that is no refusal: ${answer.slice(0, 300)}`,
     );
     this.tally[status === "200" ? "accepted" : "refused"]++;
