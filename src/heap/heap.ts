@@ -25,7 +25,7 @@ import type { UnwrittenParts } from "./images/unwritten-parts.ts";
 import { shapeIn } from "./objects/mark.ts";
 import { markConstants, ReferencedConstants } from "./objects/referenced-constants.ts";
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
-import { demandNothingShared, markPrototypes, restoreShared } from "./objects/shared-objects.ts";
+import { demandNothingShared, markPrototypes, restoreShared } from "./objects/shared-prototypes.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.

@@ -13,7 +13,7 @@ import { Rejection, type Outcome } from "../base/rejection.ts";
 import type { Writer } from "../codec/writer.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import type { Heap } from "../heap/heap.ts";
-import { demandNothingShared } from "../heap/objects/shared-objects.ts";
+import { demandNothingShared } from "../heap/objects/shared-prototypes.ts";
 import type { AppDefinition } from "../service/app.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { setRunningTurn, type Sender } from "../service/turn-context.ts";

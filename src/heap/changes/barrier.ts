@@ -15,7 +15,7 @@ import { noteOddKey, notePrototype, unusualness } from "../classes/unusual-objec
 import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
 import { constantShape, type ReferencedConstants } from "../objects/referenced-constants.ts";
 import type { Shape, ShapeOwner } from "../objects/shapes.ts";
-import { noteSharedWrite, sharedShape } from "../objects/shared-objects.ts";
+import { noteSharedWrite, sharedShape } from "../objects/shared-prototypes.ts";
 import { ArrayChanges } from "./array-changes.ts";
 import { captureBefore, ownBefore } from "./before-image.ts";
 import { type ByteChanges, pageBytes, writtenBytes } from "./byte-changes.ts";

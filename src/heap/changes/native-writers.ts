@@ -10,7 +10,7 @@ import { isPlainPrototype } from "../classes/genuine.ts";
 import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
 import { isPersistent } from "../objects/mark.ts";
 import { isMemo, nativeDefineProperty } from "../objects/own-properties.ts";
-import { isShared } from "../objects/shared-objects.ts";
+import { isShared } from "../objects/shared-prototypes.ts";
 import { touch, touchKey } from "./barrier.ts";
 import { precedeMethod, replaceNative } from "./engine-look.ts";
 
