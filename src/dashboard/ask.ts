@@ -13,7 +13,7 @@ export type Command =
       readonly turn?: number;
     }
   | {
-      readonly command: "dead ls" | "frames ls" | "timers ls" | "effects ls";
+      readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
       readonly after: number;
     }
   | { readonly command: "effects pause" | "effects resume"; readonly names: readonly string[] }

@@ -36,7 +36,7 @@ const titles: readonly (readonly [view: string, title: string, count?: (overview
   ["turns", "Turns"],
   ["state", "State"],
   ["peers", "Peers"],
-  ["calls", "Calls", ({ waiting }) => waiting.calls],
+  ["calls", "Calls", ({ waiting }) => waiting.calls + waiting.deferred],
   ["effects", "Effects", ({ waiting }) => waiting.effects],
   ["dead", "Dead letters", ({ waiting }) => waiting.dead],
   ["timers", "Timers", ({ waiting }) => waiting.timers],

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
+import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
 import { letterText } from "../observe/words/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
@@ -100,7 +101,7 @@ function List<T extends { readonly more: boolean }, Row extends { readonly id: n
   readonly none: string;
   /** What to say of a row that was not there before. */
   news?(row: Row): string;
-  readonly command: "dead ls" | "frames ls" | "timers ls" | "effects ls";
+  readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
   rowsOf(answer: T): readonly Row[];
   children(rows: readonly Row[], again: () => Promise<void>): ComponentChildren;
   /** What comes before the list, also if that is empty. */
@@ -146,6 +147,40 @@ function List<T extends { readonly more: boolean }, Row extends { readonly id: n
 }
 
 export function CallsView() {
+  return (
+    <>
+      <SuspendedCalls />
+      <DeferredCalls />
+    </>
+  );
+}
+
+function DeferredCalls() {
+  return (
+    <List
+      title="Deferred calls"
+      none="No call waits behind a guard or an exclusive group."
+      command="deferred ls"
+      rowsOf={(answer: DeferredReports) => answer.deferred}
+    >
+      {(calls) => (
+        <Table name="Deferred calls" heads={["Call", "From", "Waits"]}>
+          {calls.map(({ id, what, from, waitsFor }) => (
+            <tr key={id}>
+              <th scope="row" class="what">
+                <code>{shown(what)}</code>
+              </th>
+              <td>{shown(from)}</td>
+              <td>for {shown(waitsFor)}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </List>
+  );
+}
+
+function SuspendedCalls() {
   return (
     <List
       title="Calls that wait"

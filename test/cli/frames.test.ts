@@ -103,3 +103,45 @@ test("calls that wait are listed with their functions, and cancelled", async () 
   const draining = await folder.run("run", "shop.ts", "--name", "shop", "--data", "data", "--drain-frames");
   assert.deepEqual([draining.code, draining.stdout.includes("no call is suspended any more")], [0, true]);
 });
+
+const gate = `import { app, Service } from "maceken";
+class Gate extends Service {
+  static messages = { enter: { guard: (gate) => gate.isOpen, otherwise: "defer" }, open: true, work: true };
+  static exclusive = ["work"];
+  isOpen = false;
+  enter(who) {}
+  open() { this.isOpen = true; }
+  async work(what) { await this.turn.sleep("1 h"); }
+}
+export default app({ version: 1 }).service("gate", () => new Gate());`;
+
+test("calls behind a guard or an exclusive group are listed with what they wait for, and counted", async () => {
+  const folder = new Folder();
+  folder.write("gate.ts", gate);
+  const node = folder.start(["run", "gate.ts", "--name", "gate", "--data", "data", "--http", "0"]);
+  const url = await node.url();
+  const list = async (...options: string[]): Promise<string> =>
+    (await folder.run("frames", "ls", "data", ...options)).stdout;
+  const count = async (): Promise<number> =>
+    Number(/^maceken_deferred_messages\S* (\d+)/m.exec(await (await fetch(`${url}/metrics`)).text())![1]);
+  const entered = call(url, "/gate/enter", "ann");
+  await until("one is deferred", async () => (await count()) === 1);
+  for (const _ of [1, 2]) void call(url, "/gate/work", "paint").catch(() => {});
+  await until("two are deferred", async () => (await count()) === 2);
+  const [working, ...others] = JSON.parse(await list("--json")) as Report[];
+  assert.deepEqual(others, []);
+  const lock = `call ${working!.id} (gate.work), which has locked its exclusive group`;
+  assert.deepEqual((await list()).split("\n").slice(-3, -1), [
+    'deferred  gate.enter("ann"), from http, waits for its guard',
+    `deferred  gate.work("paint"), from http, waits for ${lock}`,
+  ]);
+  await call(url, "/gate/open");
+  await entered;
+  assert.equal(await count(), 1);
+  await node.kill("SIGKILL");
+  const left = JSON.parse(await list("--deferred", "--json")) as { waitsFor: string }[];
+  assert.deepEqual(
+    left.map(({ waitsFor }) => waitsFor),
+    [`its guard, or for ${lock}`],
+  );
+});

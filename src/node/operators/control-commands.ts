@@ -12,6 +12,7 @@ import { idOf } from "../../heap/objects/mark.ts";
 import { effectReports } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
 import { peerReports } from "../../observe/state/peers.ts";
+import { deferredReports } from "../../observe/state/deferred.ts";
 import { suspendedCallReports } from "../../observe/state/suspended.ts";
 import { timerReports } from "../../observe/state/timers.ts";
 import { waitingCalls } from "../../turn/state/suspended-call.ts";
@@ -32,7 +33,7 @@ export type ControlRequest =
       readonly pending?: false;
     }
   | DeadRequest
-  | { readonly command: "frames ls" | "timers ls" | "effects ls"; readonly after?: number }
+  | { readonly command: "frames ls" | "deferred ls" | "timers ls" | "effects ls"; readonly after?: number }
   | EffectRequest
   | PauseRequest
   | { readonly command: "frames cancel"; readonly id: number }
@@ -164,6 +165,8 @@ export function answerFromState(
       return deadLetterReports(kernel, request, bounds.mostLetters);
     case "frames ls":
       return suspendedCallReports(kernel.state, request.after ?? 0, bounds.mostLetters);
+    case "deferred ls":
+      return deferredReports(kernel.state, request.after ?? 0, bounds.mostLetters);
     case "timers ls":
       return timerReports(kernel.state, request.after ?? 0, bounds.mostLetters);
     case "effects ls":

@@ -26,7 +26,7 @@ const entriesAtOnce = 50;
 const overviewMs = 1_000;
 
 function isList(command: string): command is ListCommand {
-  return ["dead ls", "frames ls", "timers ls", "effects ls"].includes(command);
+  return ["dead ls", "frames ls", "deferred ls", "timers ls", "effects ls"].includes(command);
 }
 
 export class Dashboard {

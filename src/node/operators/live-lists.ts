@@ -5,6 +5,7 @@
 import { pending } from "../../async/durable-promise.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
+import { deferredReport, type DeferredReports } from "../../observe/state/deferred.ts";
 import { effectReports, type EffectReports } from "../../observe/state/effects.ts";
 import { suspendedCallReport, type SuspendedCallReports } from "../../observe/state/suspended.ts";
 import { timerReports, type TimerReports } from "../../observe/state/timers.ts";
@@ -16,7 +17,7 @@ import { deadLetterReports, type DeadLetterReports } from "./dead-letters.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { inSlices } from "./slices.ts";
 
-export type ListCommand = "dead ls" | "frames ls" | "timers ls" | "effects ls";
+export type ListCommand = "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
 
 interface Part {
   /** Only entries with a greater ID. */
@@ -24,7 +25,7 @@ interface Part {
   readonly most: number;
 }
 
-type Found = Omit<SuspendedCallReports, "count"> | TimerReports | EffectReports | DeadLetterReports;
+type Found = Omit<SuspendedCallReports, "count"> | DeferredReports | TimerReports | EffectReports | DeadLetterReports;
 
 export async function partOfList(
   { kernel, effects }: { readonly kernel: Kernel; readonly effects: Pick<OutsideEffects, "progressOf"> },
@@ -43,6 +44,11 @@ export async function partOfList(
       // Some may have ended while others were looked at.
       const calls = found.slice(0, most).filter((call) => call!.promise.state === pending);
       return { calls: calls.map((call) => suspendedCallReport(call!, state)), more: found.length > most };
+    }
+    case "deferred ls": {
+      const found = await lowest(state.deferred.keys(), (id) => id, part);
+      const ids = found.slice(0, most).filter((id) => state.deferred.has(id));
+      return { deferred: ids.map((id) => deferredReport(id, state)), more: found.length > most };
     }
     case "timers ls": {
       const found = await lowest(

@@ -106,6 +106,11 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
     kernel.hasState ? (kernel.state.suspended?.size ?? 0) : 0,
   );
   gauge(
+    "deferred_messages",
+    "Calls that have not begun, because their guard is closed or their exclusive group is locked.",
+    kernel.hasState ? kernel.state.deferred.size : 0,
+  );
+  gauge(
     "peer_connected",
     "1 while the peer is connected, or both nodes are idle because there is nothing to send.",
     perPeer(kernel, (channel) => Number(["connected", "resting"].includes(kernel.peers.reachOf(channel.peer).state))),

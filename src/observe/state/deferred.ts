@@ -1,0 +1,56 @@
+/**
+ * Describes deferred messages for operators: calls that have not begun, because their guard is closed or their
+ * `exclusive` group is locked. Reads the heap between turns, and asks no guard.
+ */
+import { idOf } from "../../heap/objects/mark.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { isLockedOut } from "../../turn/running/exclusive.ts";
+import type { NodeState, RequestMessage } from "../../turn/state/node-state.ts";
+import { findService } from "../../turn/state/service-table.ts";
+import { requestText } from "./payload-words.ts";
+
+export interface DeferredReport {
+  /** Counted apart from the IDs of suspended calls. */
+  readonly id: number;
+  /** `gate.enter("ann")` */
+  readonly what: string;
+  /** The name of the node that has sent it, or else the kind of sender, such as `http`. */
+  readonly from: string;
+  /** `its guard`, `call 12 (bank.transfer), which has locked its exclusive group` */
+  readonly waitsFor: string;
+}
+
+export interface DeferredReports {
+  /** The oldest first. */
+  readonly deferred: readonly DeferredReport[];
+  /** Whether more follow the last one listed. */
+  readonly more: boolean;
+}
+
+/** The first `most` deferred messages with an ID greater than `after`. */
+export function deferredReports(state: NodeState, after: number, most: number): DeferredReports {
+  const ids = [...state.deferred.keys()].filter((id) => id > after).sort((a, b) => a - b);
+  return { deferred: ids.slice(0, most).map((id) => deferredReport(id, state)), more: ids.length > most };
+}
+
+export function deferredReport(id: number, state: NodeState): DeferredReport {
+  const request = state.deferred.get(id)!;
+  const { kind, name = kind } = request.sender;
+  return { id, what: requestText(request), from: kind === "node" ? name : kind, waitsFor: obstacleOf(request, state) };
+}
+
+function obstacleOf({ service, method }: RequestMessage, state: NodeState): string {
+  const call = state.holds?.get(service)?.call;
+  const receiver = findService(state, service);
+  if (call === undefined || receiver === undefined) return "its guard";
+  const lock = `call ${idOf(call.promise)} (${call.what}), which has locked its exclusive group`;
+  const type = classOfService(receiver);
+  // Without the app's code, nobody knows which messages belong to the group.
+  if (type.exclusive === undefined) return `its guard, or for ${lock}`;
+  return isLockedOut(state, type, service, method) ? lock : "its guard";
+}
+
+/** `deferred  gate.enter("ann"), from http, waits for its guard` */
+export function deferredText({ what, from, waitsFor }: DeferredReport): string {
+  return `deferred  ${what}, from ${from}, waits for ${waitsFor}\n`;
+}
