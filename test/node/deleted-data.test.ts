@@ -12,6 +12,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { Past } from "#maceken/node/operators/past.js";
 import { appOf, Echo, Store } from "../lib/services.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "maceken-deleted-"));
@@ -59,4 +60,30 @@ test("so are answers to idempotency keys, when they have expired", async () => {
     await backup("answers", `backup ${i}`);
   }
   await node.stop();
+});
+
+test("older turns outlive backups and restarts, are in no backup, and go with a quota of 0", async () => {
+  const data = join(folder, "history");
+  const log = async (): Promise<string> =>
+    (await promisify(execFile)(process.execPath, ["dist/cli/main.js", "log", data])).stdout;
+  let node = await start("history");
+  await node.client("customers").put("1", "Zebediah");
+  await node.client("customers").remove("1");
+  for (const name of ["monday", "tuesday"]) {
+    await backup("history", name);
+    await node.stop();
+    node = await start("history");
+  }
+  assert.match(await log(), /^1 [^]*Zebediah/);
+  assert.deepEqual(filesWith("tuesday", "Zebediah"), []);
+  const past = new Past(data);
+  const { turns } = JSON.parse(await past.ask({ command: "turns", upTo: 5 }));
+  const state = await past.ask({ command: "search", text: "Zebediah", turn: turns.at(-1).turn + 1 });
+  await past.stop();
+  assert.equal(turns.length, 5, "the dashboard has them too");
+  assert.match(state, /Zebediah/);
+  await node.stop();
+  await (await startNode({ app: customers, name: "shop", data, historyQuotaBytes: 0 })).stop();
+  assert.match(await log(), /^turns up to \d+ were replaced/);
+  assert.deepEqual(filesWith("history", "Zebediah"), []);
 });

@@ -21,7 +21,7 @@ export const command: CommandSpec = {
   name: "log",
   summary: "show what each turn in the log changed",
   description: [
-    "Turns older than the last snapshot are no longer there. The arguments of a message are in the log of the node that sent it.",
+    "`maceken run --history-quota` says how far it reaches back. The arguments of a message are in the log of the node that sent it.",
     "Some turns are the node's own: `meet auction`, `pin the key of auction`, `start`, `stopped cleanly`,",
     "and `attempt of bank.add`: after a process has died, the next one notes what it is about to run, in case it dies of that.",
     "--groups shows the records on disk instead, including replaced groups, copies and torn writes.",
@@ -64,7 +64,7 @@ async function run(input: CommandInput): Promise<number> {
   const read = turnsInWords(disk, directory, manifest, first);
   const service = input.values["service"];
   const shown = { turns: 0 };
-  await printAll(turnLines(read, { json, service, shown, changeLine }));
+  await printAll(turnLines(read, { first, json, service, shown, changeLine }));
   if (shown.turns === 0) {
     if (service !== undefined && !read.services().includes(service))
       throw noSuchService(manifest.name, service, read.services());
@@ -100,6 +100,7 @@ function nothingText(first: number, last: number, service: string | undefined): 
 }
 
 interface LineOptions {
+  readonly first: number;
   readonly json: boolean;
   readonly service: string | undefined;
   readonly changeLine: (change: Change, width: number) => string;
@@ -108,7 +109,8 @@ interface LineOptions {
 }
 
 function* turnLines({ kernel, snapshotTurn, turns }: TurnsRead, options: LineOptions): Iterable<string> {
-  if (!options.json && snapshotTurn > 0) yield `turns up to ${snapshotTurn} were replaced by a snapshot`;
+  if (!options.json && snapshotTurn >= Math.max(1, options.first))
+    yield `turns up to ${snapshotTurn} were replaced by a snapshot`;
   for (const whole of turns) {
     const turn = options.service === undefined ? whole : partFor(whole, options.service);
     if (turn === undefined) continue;

@@ -102,6 +102,13 @@ export const command: CommandSpec = {
       value: "MB",
       help: "disk space for answers that are kept for idempotency keys; default 4096",
     },
+    "history-quota": {
+      type: "number",
+      least: 0,
+      most: mostMegabytes,
+      value: "MB",
+      help: "disk space for older turns that `maceken log` shows; default what the log leaves unused",
+    },
     "keep-answers": {
       type: "string",
       value: "TIME",
@@ -186,6 +193,7 @@ export async function runNode(
   const {
     "outbox-quota": outboxQuota,
     "answers-quota": answersQuota,
+    "history-quota": historyQuota,
     "max-message": maxMessage,
     "max-turn-ms": maxTurnMs,
     "http-keep-alive-ms": httpKeepAliveMs,
@@ -216,6 +224,7 @@ export async function runNode(
     ...(input.values["audit"] === undefined ? {} : { audit: input.values["audit"] as "full" }),
     ...(outboxQuota === undefined ? {} : { outboxQuotaBytes: outboxQuota * megabyte }),
     ...(answersQuota === undefined ? {} : { answersQuotaBytes: answersQuota * megabyte }),
+    ...(historyQuota === undefined ? {} : { historyQuotaBytes: historyQuota * megabyte }),
     ...(maxMessage === undefined ? {} : { maxMessageBytes: maxMessage * megabyte }),
     durable: input.flags["without-ken"] !== true,
     drainFrames: input.flags["drain-frames"] === true,

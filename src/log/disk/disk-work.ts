@@ -60,8 +60,7 @@ export class DiskWork {
   }
 
   /** The same for a file that a recovery needed until now: an archive may still have to read it. */
-  retire(path: string): void {
-    const release = (): void => this.remove(path);
+  retire(path: string, release = (): void => this.remove(path)): void {
     if (this.#archive === undefined) release();
     else this.#archive.add({ kind: "file", group: this.#lastGroup(), bytes: this.#sizeOf(path), release });
   }

@@ -49,7 +49,7 @@ function digits(value: number): string {
 }
 
 export function isLogFile(name: string): boolean {
-  return pattern.test(name);
+  return pattern.test(name) || pastPattern.test(name);
 }
 
 export function listLogFiles(disk: Disk, directory: string): LogFiles {
@@ -68,4 +68,31 @@ export function listLogFiles(disk: Disk, directory: string): LogFiles {
   }
   for (const list of Object.values(files) as NumberedFile[][]) list.sort((a, b) => a.number - b.number);
   return files;
+}
+
+/** past-GROUP-log-…, past-GROUP-snapshot-…: a file that a snapshot has replaced, kept as history. No recovery reads it. */
+export interface PastFile extends NumberedFile {
+  readonly kind: "segment" | "snapshot";
+  /** The last group of a segment; the first group that a snapshot does not replace. */
+  readonly group: number;
+}
+
+const pastPattern = /^past-(\d+)-((?:log|snapshot)-\d{10})$/;
+
+/** What the segment or snapshot with this name becomes. */
+export function pastFile(name: string, group: number): PastFile {
+  const kind = name.startsWith("log-") ? "segment" : "snapshot";
+  return { name: `past-${digits(group)}-${name}`, number: Number(name.slice(-10)), kind, group };
+}
+
+export function listPastFiles(disk: Disk, directory: string): PastFile[] {
+  const matches = disk.list(directory).map((name) => pastPattern.exec(name));
+  return matches
+    .flatMap((match) => (match === null ? [] : [{ ...pastFile(match[2]!, Number(match[1])), name: match[0] }]))
+    .sort(inOrderOfLog);
+}
+
+/** A snapshot comes before the segments that are read after it. */
+export function inOrderOfLog(a: PastFile, b: PastFile): number {
+  return a.group - b.group || Number(a.kind === "segment") - Number(b.kind === "segment") || a.number - b.number;
 }

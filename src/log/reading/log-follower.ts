@@ -20,11 +20,19 @@ export interface FollowedGroup {
   entries(): Iterable<LogEntry>;
 }
 
+/** Where to begin in a log with its history. */
+export interface EarlierStart {
+  /** Null for the node's birth. */
+  readonly snapshot: SnapshotReader | null;
+  segments(): readonly NumberedFile[];
+}
+
 export class LogFollower {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #salt: number;
   readonly #snapshot: SnapshotReader | null;
+  readonly #segments: () => readonly NumberedFile[];
   /** The number of the newest snapshot that was seen. */
   #newest: number;
   readonly #firstGroup: number;
@@ -37,22 +45,28 @@ export class LogFollower {
   /** The highest group that was durable when one of the frames was written that were read. */
   durableGroup = 0;
 
-  /** `after`: to begin behind this group, and without a snapshot. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED. */
-  constructor(disk: Disk, directory: string, salt: number, after?: number) {
+  /** `start`: a number to begin behind this group, and without a snapshot. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED. */
+  constructor(disk: Disk, directory: string, salt: number, start?: number | EarlierStart) {
     this.#disk = disk;
     this.#directory = directory;
     this.#salt = salt;
     const files = withLogErrors(() => listLogFiles(disk, directory));
-    const { segments } = files;
-    this.#snapshot = after === undefined ? withLogErrors(() => newestSnapshot(disk, directory, salt, files)) : null;
+    const earlier = typeof start === "object" ? start : undefined;
+    const after = typeof start === "number" ? start : undefined;
+    this.#segments = earlier?.segments ?? (() => withLogErrors(() => listLogFiles(disk, directory)).segments);
+    const segments = earlier?.segments() ?? files.segments;
+    this.#snapshot =
+      start === undefined
+        ? withLogErrors(() => newestSnapshot(disk, directory, salt, files))
+        : (earlier?.snapshot ?? null);
     this.#newest = this.#snapshot?.sequence ?? 0;
     this.#group = after ?? anchorOf(this.#snapshot).group;
     this.#firstGroup = this.#group + 1;
     this.#segment = segments[0];
     // The writer may remove segments that are not needed any more.
-    for (const next of after === undefined ? [] : segments.slice(1)) {
+    for (const next of start === undefined ? [] : segments.slice(1)) {
       const group = this.#firstGroupOf(next);
-      if (group === undefined || group > after!) break;
+      if (group === undefined || group > this.#group) break;
       this.#segment = next;
     }
   }
@@ -149,7 +163,7 @@ export class LogFollower {
   /** Goes on to the segment that continues the log. There is none while the writer has only prepared it. */
   #enterNext({ number }: NumberedFile): boolean {
     const position = this.#position;
-    for (const next of withLogErrors(() => listLogFiles(this.#disk, this.#directory)).segments) {
+    for (const next of this.#segments()) {
       if (next.number <= number || (this.#firstGroupOf(next) ?? Infinity) > this.#group + 1) continue;
       this.#segment = next;
       return true;

@@ -50,9 +50,9 @@ export class SnapshotReader {
   readonly #name: string;
   readonly #salt: number;
 
-  constructor(disk: Disk, directory: string, sequence: number, salt: number) {
+  constructor(disk: Disk, directory: string, sequence: number, salt: number, name = snapshotName(sequence)) {
     this.#disk = disk;
-    this.#name = snapshotName(sequence);
+    this.#name = name;
     this.#path = pathIn(directory, this.#name);
     this.sequence = sequence;
     this.#salt = salt;

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import { closeFile, pathIn, type Disk, type DiskFile, withFile } from "../disk/disk.ts";
 import type { Chain } from "../format/chain.ts";
-import { freeName, segmentName, type LogFiles } from "../disk/file-names.ts";
+import { freeName, listPastFiles, segmentName, type LogFiles } from "../disk/file-names.ts";
 import { alignFrame, frameHeaderBytes, getU32, sealFrame } from "../format/group-format.ts";
 import { damaged, isExhaustion } from "../disk/log-error.ts";
 import type { ScannedSegment } from "../format/scan.ts";
@@ -35,6 +35,7 @@ export function beginSegment(
   const path = pathIn(directory, segmentName(use));
   const makeRoom = (): void => {
     for (const name of superfluous.splice(0)) disk.unlink(pathIn(directory, name));
+    for (const { name } of listPastFiles(disk, directory)) disk.unlink(pathIn(directory, name));
     for (const segment of segments) if (segment.lastGroup > 0) cut(disk, directory, segment, segment.readBytes);
   };
   const file = openFresh(disk, reusable.shift(), path);

@@ -9,6 +9,7 @@ import { DiskError, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
 import type { DiskWork } from "../disk/disk-work.ts";
 import { freeName, segmentName } from "../disk/file-names.ts";
 import { alignFrame, frameHeaderBytes } from "../format/group-format.ts";
+import type { History } from "./history.ts";
 import { SegmentReserve, type ReserveOptions } from "./segment-reserve.ts";
 
 export interface CurrentSegment {
@@ -46,15 +47,24 @@ export class Segments {
   readonly #directory: string;
   readonly #segmentBytes: number;
   readonly #archive: KeptForArchive | undefined;
+  readonly #history: History | undefined;
   current: CurrentSegment;
   #closed: ClosedSegment[];
 
-  constructor(disk: Disk, work: DiskWork, options: ReserveOptions, begun: BegunSegment, archive?: KeptForArchive) {
+  constructor(
+    disk: Disk,
+    work: DiskWork,
+    options: ReserveOptions,
+    begun: BegunSegment,
+    archive?: KeptForArchive,
+    history?: History,
+  ) {
     this.#disk = disk;
     this.#work = work;
     this.#directory = options.directory;
     this.#segmentBytes = options.segmentBytes;
     this.#archive = archive;
+    this.#history = history;
     this.current = begun.current;
     this.#closed = begun.closed;
     this.reserve = new SegmentReserve(disk, work, begun.free, options);
@@ -89,6 +99,7 @@ export class Segments {
     assert(next.use === use, "segments are used in the order of their numbers");
     this.#close(this.current);
     this.current = { use, file: next.file, capacityBytes: this.#segmentBytes, position: 0, lastGroup: 0 };
+    this.#history?.trim();
     this.prepareNext();
     return this.current;
   }
@@ -98,16 +109,19 @@ export class Segments {
    * them is durable. An archive may still have to read them.
    */
   releaseBefore(group: number): void {
-    const kept: ClosedSegment[] = [];
-    for (const segment of this.#closed) {
-      if (segment.lastGroup >= group) kept.push(segment);
-      else if (this.#archive === undefined) this.#release(segment);
+    const replaced = this.#closed.filter(({ lastGroup }) => lastGroup < group);
+    this.#closed = this.#closed.filter(({ lastGroup }) => lastGroup >= group);
+    for (const segment of replaced) {
+      if (this.#archive === undefined) this.#release(segment);
       else {
         const { lastGroup, sizeBytes: bytes } = segment;
-        this.#archive.add({ kind: "segment", group: lastGroup, bytes, release: () => this.#release(segment) });
+        const release = (): void => {
+          this.#release(segment);
+          this.#history?.trim();
+        };
+        this.#archive.add({ kind: "segment", group: lastGroup, bytes, release });
       }
     }
-    this.#closed = kept;
   }
 
   stop(): void {
@@ -126,6 +140,11 @@ export class Segments {
   }
 
   #release(segment: ClosedSegment): void {
+    if (this.#history?.keepSegment(segment.name, segment.lastGroup) !== true) this.free(segment);
+  }
+
+  /** Nobody reads this segment any more. */
+  free(segment: Omit<ClosedSegment, "lastGroup">): void {
     const path = pathIn(this.#directory, segment.name);
     // Keep only segments of the usual size: shorter ones would have to be filled, and longer ones waste space.
     if (segment.sizeBytes !== this.#segmentBytes || this.reserve.freeCount >= keepFree) {

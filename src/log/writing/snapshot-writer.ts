@@ -38,6 +38,8 @@ export interface SnapshotWriterOptions {
   whenBlocksDurable(blocks: ReadonlySet<number>, callback: () => void): void;
   failed(): MaceKenError | null;
   onSyncFailed(error: DiskError): void;
+  /** The snapshot is given up because of an error with this code. */
+  onGivenUp(code: string): void;
   /**
    * The snapshot has ended. `name` is its name if it is durable and null if it failed; `blocks` are the blocks it
    * names.
@@ -229,6 +231,7 @@ export class SnapshotWriter {
       this.#work.close(this.#file);
       this.#work.remove(this.#path);
     }
+    this.#options.onGivenUp(error.code);
     this.#end(error instanceof DiskError ? logFailure(error) : error, null);
   }
 

@@ -3,6 +3,7 @@
  */
 import type { MaceKenError } from "../../base/error.ts";
 import type { KeptForArchive } from "../disk/kept-for-archive.ts";
+import type { HistoryQuota } from "./history.ts";
 import type { BegunSegment } from "./segments.ts";
 import type { SyncPolicy } from "./sync-policy.ts";
 
@@ -32,6 +33,8 @@ export interface TurnLogOptions {
   readonly syncPolicy?: SyncPolicy;
   /** An archive that reads the log beside the node. */
   readonly archive?: KeptForArchive | undefined;
+  /** Space for files that a snapshot has replaced. Without it none is kept, and those of earlier runs stay as they are. */
+  readonly history?: HistoryQuota | undefined;
 }
 
 export interface TurnLogCounters {

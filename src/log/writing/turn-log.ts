@@ -21,6 +21,7 @@ import { GroupTiming, AdaptiveSyncPolicy, type SyncPolicy } from "./sync-policy.
 import { frameHeaderBytes } from "../format/group-format.ts";
 import { isExhaustion, logFailure, lackInWords } from "../disk/log-error.ts";
 import { Segments } from "./segments.ts";
+import { History } from "./history.ts";
 import { AnswerFiles } from "./answer-files.ts";
 import { OutboxBlocks } from "./outbox-blocks.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
@@ -61,6 +62,7 @@ export class TurnLog {
   readonly #lacking = new Map<Lacking, DiskError>();
   #letGo: () => void;
   readonly #segments: Segments;
+  readonly #history: History | undefined;
   readonly #writer: GroupWriter;
   readonly #policy: SyncPolicy;
   readonly #pending: GroupBuffer;
@@ -101,10 +103,31 @@ export class TurnLog {
     const { segmentBytes } = this;
     this.blocks = new OutboxBlocks(disk, this.#work, { directory, salt, ...reporting("block") }, start.blocks);
     const reserve = { directory, segmentBytes, sliceBytes, ...reporting("segment") };
-    this.#segments = new Segments(disk, this.#work, reserve, start, archive);
+    this.#history = this.#openHistory();
+    this.#segments = new Segments(disk, this.#work, reserve, start, archive, this.#history);
     this.#writer = new GroupWriter(disk, salt, start.epoch, this.#segments, start.lastGroup, this.counters);
+    this.#history?.trim();
     this.tryReserve();
     archive?.onOpen();
+  }
+
+  #openHistory(): History | undefined {
+    const { directory, history: quota } = this.#options;
+    if (quota === undefined) return undefined;
+    return new History(this.#disk, {
+      directory,
+      quota,
+      needed: () => ({
+        liveBytes: this.liveBytes,
+        snapshotBytes: this.#snapshotBytes,
+        isTakingSnapshot: this.#snapshot !== null,
+      }),
+      discard: ({ kind, name, number }, sizeBytes) => {
+        // On a full disk, a segment in reserve would make no room for anything else.
+        if (kind === "segment" && quota !== 0 && this.reserved) this.#segments.free({ name, use: number, sizeBytes });
+        else this.#work.remove(pathIn(directory, name));
+      },
+    });
   }
 
   /** How far the archive is that reads this log; undefined if there is none. */
@@ -173,7 +196,13 @@ export class TurnLog {
     const was = this.reserved;
     if (error !== null) this.#lacking.set(part, error);
     else if (!was) this.#lacking.delete(part);
+    this.#makeRoomAfter(error?.code);
     if (this.reserved !== was) this.#options.onReserved?.(!was);
+  }
+
+  /** Requests matter more than history. */
+  #makeRoomAfter(code: string | undefined): void {
+    if ((code === "ENOSPC" || code === "EDQUOT") && !this.#closed) this.#history?.trim(0);
   }
 
   /**
@@ -302,6 +331,7 @@ export class TurnLog {
       whenBlocksDurable: (blocks, callback) => this.blocks.whenDurable(blocks, callback),
       failed: () => this.#failure,
       onSyncFailed: (error) => this.#fail(error),
+      onGivenUp: (code) => this.#makeRoomAfter(code),
       onEnded: (name, blocks) => {
         this.#snapshot = null;
         this.blocks.snapshotEnded(name === null ? null : blocks);
@@ -313,6 +343,7 @@ export class TurnLog {
     if (writer.error === null) {
       this.#snapshot = writer;
       this.blocks.snapshotBegins();
+      this.#history?.trim();
     }
     return writer;
   }
@@ -427,9 +458,17 @@ export class TurnLog {
 
   #snapshotDurable(name: string, firstGroup: number): void {
     this.counters.snapshots++;
-    for (const old of this.#snapshots.splice(0)) this.#work.retire(pathIn(this.#options.directory, old));
+    for (const old of this.#snapshots.splice(0)) {
+      const path = pathIn(this.#options.directory, old);
+      this.#work.retire(path, () => {
+        if (this.#history?.keepSnapshot(old) !== true) this.#work.remove(path);
+        // An archive may release it much later.
+        if (this.#options.archive !== undefined) this.#history?.trim();
+      });
+    }
     this.#snapshots.push(name);
     this.#segments.releaseBefore(firstGroup);
+    this.#history?.trim();
     this.tryReserve();
   }
 

@@ -7,7 +7,7 @@ import { performance } from "node:perf_hooks";
 import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { newestSnapshot } from "../../log/reading/snapshot-reader.ts";
+import { followFrom } from "../../log/reading/history-start.ts";
 import { demandDirectory, readDirectory, whileRunning, type DirectoryState } from "../../observe/log/read-directory.ts";
 import { turnsInWords } from "../../observe/log/read-turns.ts";
 import { searchState } from "../../observe/state/search-state.ts";
@@ -69,9 +69,9 @@ function stateAt(turn: number | undefined): DirectoryState {
 function turnsUpTo(upTo: number): TurnsFound {
   const disk = new NodeDisk();
   const { manifest } = demandDirectory(disk, directory);
-  const snapshotTurn = newestSnapshot(disk, directory, manifest.salt)?.atTurn;
+  const { snapshotTurn } = followFrom(disk, directory, manifest.salt, upTo - 1);
   // Reading a large state for nothing would take long.
-  if (snapshotTurn !== undefined && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
+  if (snapshotTurn > 0 && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
   const read = turnsInWords(disk, directory, manifest, Math.max(1, upTo - mostTurns + 1));
   const turns: TurnInWords[] = [];
   for (const turn of read.turns) {

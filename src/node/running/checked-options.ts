@@ -86,6 +86,7 @@ export function checkedOptions(
     storage: {
       ...options,
       waitMs: durationOf(options.waitForDirectoryMs, "waitForDirectoryMs"),
+      history: historyOf(options),
       takeOver: takeOver && durable,
       standbyReads,
       signal,
@@ -129,6 +130,12 @@ function durationOf(given: number | undefined, what: string): number | undefined
     "MK_USAGE",
     `${what} is ${given}, not a whole number of milliseconds from 0 to ${maxDurationMs}`,
   );
+}
+
+function historyOf({ historyQuotaBytes: bytes }: NodeOptions<unknown>): number | "spare" {
+  if (bytes === undefined) return "spare";
+  if (Number.isSafeInteger(bytes) && bytes >= 0) return bytes;
+  throw new MaceKenError("MK_USAGE", `historyQuotaBytes is a whole number, 0 at least, not ${bytes}`);
 }
 
 function limitsOf({

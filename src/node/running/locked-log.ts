@@ -38,7 +38,7 @@ export class LockedLog {
 
   /** Reads it, and changes nothing. `known`: what earlier calls have found. `blocks`: those with messages that a running kernel needs. */
   find(known?: KnownSegments, blocks: Iterable<number> = []): FoundLog {
-    const { disk, directory, archive } = this.#storage;
+    const { disk, directory, archive, history } = this.#storage;
     const alsoOurs = [controlFileName, crashNoteName, identityName, `${identityName}.tmp`];
     return findLog(
       disk,
@@ -50,6 +50,7 @@ export class LockedLog {
         onFailed: (error) => this.#driver.fail(error),
         onReserved: (reserved) => this.#space.reserved(reserved),
         archive: archive?.kept,
+        history,
       },
     );
   }

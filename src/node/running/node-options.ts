@@ -72,6 +72,12 @@ export interface NodeOptions<S> extends ArchiveOptions {
   readonly outboxQuotaBytes?: number;
   /** Space for kept answers, most of it on disk. When it is full, requests with a new key get MK_KEYS_FULL (503) until older ones expire. Default 4 GiB. */
   readonly answersQuotaBytes?: number;
+  /**
+   * Space for turns that a snapshot has replaced, which `maceken log` and the dashboard still show; 0 keeps none. By default they get what the
+   * log leaves unused of its own space.
+   * @example await startNode({ app, name: "shop", data: "./data", historyQuotaBytes: 2 ** 30 });
+   */
+  readonly historyQuotaBytes?: number;
   /** Limit for the arguments of one message between nodes. The smaller limit of two peers applies. Default 16 MiB, at least 300 bytes. */
   readonly maxMessageBytes?: number;
   /**

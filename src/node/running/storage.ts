@@ -10,6 +10,7 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
+import type { HistoryQuota } from "../../log/writing/history.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import { collectGarbage } from "../watching/memory-watch.ts";
 import type { Predecessor } from "../moving/new-process.ts";
@@ -26,6 +27,7 @@ export interface NodeStorage {
   readonly log: OwnedLog | undefined;
   /** Undefined if the node has none. */
   readonly archive: Archiving | undefined;
+  readonly history: HistoryQuota;
   /** Call it when the log is closed. */
   release(): Promise<void>;
 }
@@ -34,6 +36,7 @@ export interface StorageOptions extends ArchiveOptions {
   readonly name: string;
   readonly data?: string | undefined;
   readonly log?: string | undefined;
+  readonly history: HistoryQuota;
   /** How long to wait for another process that has the node; undefined if nobody has said. */
   readonly waitMs: number | undefined;
   /** Whether to take the node over if another process runs it. */
@@ -47,7 +50,7 @@ export interface StorageOptions extends ArchiveOptions {
 
 /** Errors: MK_USAGE, MK_DIRECTORY_UNUSABLE, MK_DIRECTORY_LOCKED, and those of a log in a database. */
 export async function openStorage(options: StorageOptions, onNote: (note: Note) => void): Promise<NodeStorage> {
-  const { data, log, waitMs, takeOver } = options;
+  const { data, log, waitMs, takeOver, history } = options;
   if ((data === undefined) === (log === undefined))
     throw new MaceKenError("MK_USAGE", "a node needs either a data directory or a log in a database", {
       remedy: "Give one of them: --data DIR or --log postgres://HOST/DATABASE; `data` or `log` for startNode.",
@@ -69,13 +72,13 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
     await archive?.stop();
     await lock.release();
   };
-  return { directory, disk, lock, old, log: undefined, archive, release };
+  return { directory, disk, lock, old, log: undefined, archive, history, release };
 }
 
 /** The node may be with another process. Then this one is its standby. */
 async function openDatabase(
   url: string,
-  { name, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner }: StorageOptions,
+  { name, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner, history }: StorageOptions,
   archive: Archiving | undefined,
   onNote: (note: Note) => void,
 ): Promise<NodeStorage> {
@@ -110,6 +113,7 @@ async function openDatabase(
       old,
       log,
       archive,
+      history,
       release,
     };
   } catch (error) {

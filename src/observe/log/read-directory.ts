@@ -15,7 +15,7 @@ import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { DiskError, type Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
-import { LogFollower } from "../../log/reading/log-follower.ts";
+import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { verifyLog } from "../../log/reading/verify.ts";
 import { AppDefinition } from "../../service/app.ts";
@@ -86,7 +86,7 @@ export function readDirectory(path: string, upTo = Infinity): DirectoryState {
   loadInto(loader, disk, directory, manifest.salt, upTo);
   if (upTo !== Infinity && kernel.executed !== upTo)
     throw new MaceKenError("MK_USAGE", `the log does not show the state after turn ${upTo}`, {
-      remedy: `It begins ${kernel.executed > upTo ? "after" : "before"} turn ${kernel.executed}: a snapshot replaces older turns.`,
+      remedy: `It begins ${kernel.executed > upTo ? "after" : "before"} turn ${kernel.executed}: --history-quota says how much is kept of older turns.`,
     });
   const unknownClasses = loader.finishForInspection();
   kernel.durable = kernel.executed;
@@ -119,7 +119,7 @@ export function neverStarted(path: string): MaceKenError {
 }
 
 export function loadInto(loader: KernelLoader, disk: Disk, directory: string, salt: number, upTo = Infinity): void {
-  const log = new LogFollower(disk, directory, salt);
+  const log = followFrom(disk, directory, salt, upTo);
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
   for (const { bytes } of log.entries()) loader.records(bytes, upTo);
 }

@@ -5,14 +5,14 @@
 import type { Disk } from "../../log/disk/disk.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
-import { LogFollower } from "../../log/reading/log-follower.ts";
+import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { TurnWords, type TurnInWords } from "./turn-words.ts";
 import { kernelWithoutApp } from "./read-directory.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
-  /** Turns up to this one are only known as a whole, from the snapshot. 0 without a snapshot. */
+  /** Where the reading begins; 0 at birth. If that is not before turn `first - 1`, no earlier turn is kept. */
   readonly snapshotTurn: number;
   readonly turns: Iterable<TurnInWords>;
   /** The names of the services that exist after the last turn. Call it only after reading all turns. */
@@ -35,7 +35,8 @@ export function turnsInWords(
 ): TurnsRead {
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);
-  const log = new LogFollower(disk, directory, manifest.salt);
+  // One turn earlier than needed, so that `snapshotTurn` tells whether there are turns before `first`.
+  const log = followFrom(disk, directory, manifest.salt, first - 2);
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
   const told: TurnInWords[] = [];
   const words = new TurnWords(

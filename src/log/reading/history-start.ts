@@ -1,0 +1,50 @@
+/**
+ * Finds where to begin reading for a turn that the newest snapshot has replaced: at an older snapshot, or at the node's birth
+ * (writing/history.ts). A history may have gaps, for instance from a version that keeps none; only what leads up to the present counts.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Disk } from "../disk/disk.ts";
+import { listLogFiles, listPastFiles, type NumberedFile } from "../disk/file-names.ts";
+import { withLogErrors } from "../disk/log-error.ts";
+import { LogFollower } from "./log-follower.ts";
+import { anchorOf } from "./recover.ts";
+import { newestSnapshot, SnapshotReader } from "./snapshot-reader.ts";
+
+/**
+ * Reads the log from the latest state at or before `turn`, or from the earliest that there is. Errors: MK_LOG_READ_FAILED, and
+ * MK_LOG_DAMAGED for the newest snapshot.
+ */
+export function followFrom(disk: Disk, directory: string, salt: number, turn: number): LogFollower {
+  const newest = withLogErrors(() => newestSnapshot(disk, directory, salt));
+  if (newest === null || newest.atTurn <= turn) return new LogFollower(disk, directory, salt);
+  const filesOf = (kind: "segment" | "snapshot"): NumberedFile[] =>
+    withLogErrors(() => [
+      ...listLogFiles(disk, directory)[`${kind}s`],
+      ...listPastFiles(disk, directory).filter((file) => file.kind === kind),
+    ]).sort((a, b) => a.number - b.number);
+  const from = (snapshot: SnapshotReader | null): LogFollower =>
+    new LogFollower(disk, directory, salt, { snapshot, segments: () => filesOf("segment") });
+
+  let start: SnapshotReader | null = newest;
+  const older = filesOf("snapshot").filter(({ number }) => number < newest.sequence);
+  for (const file of [...older.reverse(), null]) {
+    if (start === null || start.atTurn <= turn) break;
+    try {
+      const snapshot = file && withLogErrors(() => new SnapshotReader(disk, directory, file.number, salt, file.name));
+      if (!leadsTo(from(snapshot), snapshot, start)) break;
+      for (const _ of snapshot?.chunks() ?? []);
+      start = snapshot;
+    } catch (error) {
+      // The snapshot before a damaged one may do.
+      if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
+    }
+  }
+  return from(start);
+}
+
+function leadsTo(log: LogFollower, earlier: SnapshotReader | null, later: SnapshotReader): boolean {
+  const wanted = anchorOf(later).group;
+  if (anchorOf(earlier).group >= wanted) return true;
+  for (const { frame } of log.groups()) if (frame.group === wanted) return true;
+  return false;
+}

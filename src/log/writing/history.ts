@@ -1,0 +1,126 @@
+/**
+ * Keeps segments and snapshots that a snapshot has replaced, so that people can still read their turns (reading/history-start.ts). They
+ * get names that no recovery reads, so nothing here bears on K1 to K10: a file that cannot be kept is removed. The oldest go first
+ * when there is no more room.
+ */
+import { DiskError, type Disk, pathIn, sizeOfFile, withFile } from "../disk/disk.ts";
+import { inOrderOfLog, listPastFiles, type PastFile, pastFile } from "../disk/file-names.ts";
+import { beginBytes, decodeBegin, pieceHeaderBytes } from "../format/snapshot-format.ts";
+
+/** Bytes, or "spare": what the log leaves unused of the space that it may take anyway. */
+export type HistoryQuota = number | "spare";
+
+/** What the files take that a recovery needs. */
+export interface NeededSpace {
+  readonly liveBytes: number;
+  readonly snapshotBytes: number;
+  readonly isTakingSnapshot: boolean;
+}
+
+const mebibyte = 1024 * 1024;
+/** A process that begins without a copy of a log in a database has to fetch its history too. */
+const mostSpareElsewhereBytes = 32 * mebibyte;
+/** A smaller file counts as this much, which bounds their number. */
+const leastFileBytes = 64 * 1024;
+
+export interface HistoryPorts {
+  readonly directory: string;
+  readonly quota: HistoryQuota;
+  needed(): NeededSpace;
+  /** The file is of no use any more. */
+  discard(file: PastFile, sizeBytes: number): void;
+}
+
+interface KeptFile extends PastFile {
+  readonly sizeBytes: number;
+}
+
+const weightOf = ({ sizeBytes }: KeptFile): number => Math.max(leastFileBytes, sizeBytes);
+
+export class History {
+  readonly #disk: Disk;
+  readonly #ports: HistoryPorts;
+  /** In the order of the log. */
+  readonly #files: KeptFile[] = [];
+
+  constructor(disk: Disk, ports: HistoryPorts) {
+    this.#disk = disk;
+    this.#ports = ports;
+    succeeds(() => {
+      for (const file of listPastFiles(disk, ports.directory))
+        this.#files.push({ ...file, sizeBytes: sizeOfFile(disk, this.#pathOf(file.name)) });
+    });
+  }
+
+  /** False if the file is not kept. Call `trim` afterwards. */
+  keepSegment(name: string, lastGroup: number): boolean {
+    return this.#keep(name, () => lastGroup);
+  }
+
+  keepSnapshot(name: string): boolean {
+    return this.#keep(name, () => {
+      const begin = new Uint8Array(beginBytes);
+      withFile(this.#disk, this.#pathOf(name), "read", (file) => this.#disk.read(file, pieceHeaderBytes, begin));
+      return decodeBegin(begin).group;
+    });
+  }
+
+  #keep(name: string, group: () => number): boolean {
+    if (this.#ports.quota === 0) return false;
+    return succeeds(() => {
+      const file = { ...pastFile(name, group()), sizeBytes: sizeOfFile(this.#disk, this.#pathOf(name)) };
+      this.#disk.rename(this.#pathOf(name), this.#pathOf(file.name));
+      this.#files.push(file);
+      this.#files.sort(inOrderOfLog);
+    });
+  }
+
+  /** Gives up files until the others fit. */
+  trim(roomBytes = this.#roomBytes()): void {
+    const files = this.#files;
+    let bytes = files.reduce((sum, file) => sum + weightOf(file), 0);
+    while (bytes > roomBytes && files.length > 0) {
+      const needless = this.#needlessSnapshot();
+      // Segments cannot be read without the snapshot before them.
+      const next = files.findIndex(({ kind }, at) => at > 0 && kind === "snapshot");
+      for (const file of needless > 0 ? files.splice(needless, 1) : files.splice(0, next > 0 ? next : files.length)) {
+        bytes -= weightOf(file);
+        this.#ports.discard(file, file.sizeBytes);
+      }
+    }
+  }
+
+  /** Frequent backups leave snapshots that are larger than the log since the one before. No turn is lost with such a one. -1 if there is none. */
+  #needlessSnapshot(): number {
+    let sinceBytes = Infinity;
+    for (const [at, file] of this.#files.entries()) {
+      if (file.kind === "segment") sinceBytes += file.sizeBytes;
+      else if (sinceBytes < file.sizeBytes) return at;
+      else sinceBytes = 0;
+    }
+    return -1;
+  }
+
+  /** The bound of "spare" is that of all files (docs/internals/log.md, "How much space"), without its six segments. */
+  #roomBytes(): number {
+    const { quota, needed } = this.#ports;
+    if (quota !== "spare") return quota;
+    const { liveBytes, snapshotBytes, isTakingSnapshot } = needed();
+    const spareBytes = (isTakingSnapshot ? 3 : 4) * snapshotBytes + 48 * mebibyte - liveBytes;
+    return this.#disk.isInOrder ? Math.min(spareBytes, mostSpareElsewhereBytes) : spareBytes;
+  }
+
+  #pathOf(name: string): string {
+    return pathIn(this.#ports.directory, name);
+  }
+}
+
+function succeeds(action: () => void): boolean {
+  try {
+    action();
+    return true;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return false;
+  }
+}
