@@ -9,7 +9,7 @@ import type { DatabaseEffects, StoredMessage } from "../library/database/databas
 import { findChangedNumber } from "../node/http/json-arguments.ts";
 import { effect, hookEffect } from "../service/effect.ts";
 import type { EffectContext } from "../service/turn-context.ts";
-import { judge, outage, surviveLostConnections, type PostgresPool } from "./pool.ts";
+import { borrow, commitDurably, judge, outage, surviveLostConnections, type PostgresPool } from "./pool.ts";
 
 export const messagesTable = `CREATE TABLE maceken_messages (
   node text NOT NULL,
@@ -20,11 +20,31 @@ export const messagesTable = `CREATE TABLE maceken_messages (
   PRIMARY KEY (node, id)
 );`;
 
-/** At most 100 messages, and no more once their arguments have a million characters together. */
-const nextMessages = `WITH deleted AS (DELETE FROM maceken_messages WHERE node = $1 AND id = ANY ($2::bigint[])),
-  first AS (SELECT id, service, method, args::text FROM maceken_messages WHERE node = $1 AND id <> ALL ($2::bigint[]) ORDER BY id LIMIT 100),
+/**
+ * One transaction in one round trip, whatever the defaults of the session are. A stricter isolation could make the program's own transactions fail,
+ * and a deletion that a crash undoes would send its messages again. At most 100 messages, and no more once their arguments have a million
+ * characters together.
+ */
+function nextMessages(node: string, sent: readonly string[]): string {
+  const name = `convert_from(decode('${Buffer.from(node).toString("hex")}', 'hex'), 'UTF8')`;
+  const ids = `'{${sent.map(BigInt).join()}}'::bigint[]`;
+  return `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = '1min'; SET LOCAL lock_timeout = '10s'; ${commitDurably};
+  WITH deleted AS (DELETE FROM maceken_messages WHERE node = ${name} AND id = ANY (${ids})),
+  first AS (SELECT id, service, method, args::text FROM maceken_messages WHERE node = ${name} AND id <> ALL (${ids}) ORDER BY id LIMIT 100),
   measured AS (SELECT *, sum(length(args)) OVER (ORDER BY id) - length(args) AS before FROM first)
   SELECT id::text, service, method, args FROM measured WHERE before < 1000000 ORDER BY measured.id`;
+}
+
+async function rowsOf(pool: PostgresPool, statements: string, signal: EffectContext["signal"]): Promise<Row[]> {
+  const { client, giveBack } = await borrow(pool, signal);
+  try {
+    const results = (await client.query(statements)) as readonly { readonly rows: Row[] }[];
+    giveBack(false);
+    return results.at(-1)!.rows;
+  } finally {
+    giveBack(true);
+  }
+}
 
 /**
  * The effect of the service `DatabaseMessages`. `pool` is a pool of the package `pg`. Needs the table `maceken_messages`. `pollMs` is the
@@ -45,11 +65,12 @@ export function postgresMessages(
       remedy: durationRemedy,
     });
   const read = async ({ signal }: EffectContext, node: string, sent: readonly string[]) => {
+    const statements = nextMessages(node, sent);
     for (let pauseMs = 10; ; pauseMs *= 2) {
-      const { rows } = await pool.query(nextMessages, [node, sent]).catch((error: unknown) => {
+      const rows = await rowsOf(pool as PostgresPool, statements, signal).catch((error: unknown) => {
         throw outage(error, "maceken_messages", messagesTable);
       });
-      if (rows.length > 0) return (rows as Row[]).map(messageOf);
+      if (rows.length > 0) return rows.map(messageOf);
       await delay(Math.min(pauseMs, longestMs), undefined, { signal, ref: false });
     }
   };

@@ -4,6 +4,7 @@
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import type { EffectContext } from "../service/turn-context.ts";
+import { LostConnections } from "./lost-connections.ts";
 
 /**
  * A connection from the pool, such as a `PoolClient` of `pg`.
@@ -35,15 +36,27 @@ export interface PostgresPool<C = PostgresClient> {
   on(event: "error", listener: (error: Error) => void): unknown;
 }
 
-/** Pools and connections that were prepared. */
+const watches = new WeakMap<object, LostConnections>();
+/** Connections that were prepared. */
 const known = new WeakSet<object>();
 const ignore = (): void => {};
 
 /** A pool reports lost connections that nobody uses as an event, which ends the process if nothing listens. */
 export function surviveLostConnections(pool: PostgresPool<unknown>): void {
-  if (known.has(pool)) return;
-  known.add(pool);
+  if (watches.has(pool)) return;
+  watches.set(pool, new LostConnections(pool));
   pool.on("error", ignore);
+}
+
+/** Makes the commit of this transaction wait for the disk, where it would not by default. */
+export const commitDurably =
+  "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'";
+
+export interface Borrowed<C> {
+  readonly client: C;
+  /** Why the connection has ended; undefined while it has not. */
+  loss(): Error | undefined;
+  giveBack(isBroken: boolean): void;
 }
 
 /**
@@ -60,10 +73,13 @@ const noticeLostMachines =
 export async function borrow<C extends PostgresClient>(
   pool: PostgresPool<C>,
   signal: EffectContext["signal"],
-): Promise<{ readonly client: C; giveBack(isBroken: boolean): void }> {
-  const client = await pool.connect();
+): Promise<Borrowed<C>> {
+  const watch = watches.get(pool)!;
+  const client = await watch.lend(pool.connect());
+  let loss: Error | undefined;
   // Between two statements, too, a lost connection is an event.
-  client.on("error", ignore);
+  const onLoss = (error: Error): void => void (loss ??= error);
+  client.on("error", onLoss);
   let isLent = true;
   const { release } = client;
   // A program that does what the manual of `pg` says releases it too. Then another effect could get it, while it is still in use here.
@@ -72,7 +88,8 @@ export async function borrow<C extends PostgresClient>(
     if (!isLent) return;
     isLent = false;
     signal.removeEventListener("abort", close);
-    if (!isBroken) client.removeListener("error", ignore);
+    watch.returned(client);
+    if (!isBroken) client.removeListener("error", onLoss);
     release.call(client, isBroken);
   };
   const close = (): void => giveBack(true);
@@ -85,7 +102,7 @@ export async function borrow<C extends PostgresClient>(
     close();
     throw error;
   }
-  return { client, giveBack };
+  return { client, loss: () => loss, giveBack };
 }
 
 /** The SQLSTATE of an error, or that of the error from which a query builder made it. */

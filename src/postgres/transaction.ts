@@ -4,7 +4,7 @@
  * result. Once the node has the result on its own disk, no try can come any more, and the next transaction removes the
  * key. Keys that the program gave may come again at any time, so they stay.
  */
-import { MaceKenError } from "../base/error.ts";
+import { MaceKenError, messageOf } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";
 import { readMessageValue } from "../codec/message-reader.ts";
 import { writeMessageValue } from "../codec/message-writer.ts";
@@ -14,6 +14,7 @@ import { effect, hookEffect, type EffectOptions } from "../service/effect.ts";
 import type { EffectContext } from "../service/turn-context.ts";
 import {
   borrow,
+  commitDurably,
   judge,
   outage,
   sqlStateOf,
@@ -30,6 +31,9 @@ export const effectsTable =
 const longestKey = 1000;
 /** So many old keys one transaction removes. */
 const mostRemoved = 100;
+/** So often an effect may lose its connection in the program's part, for no reason that names the program, before its tries count. */
+const freeLosses = 10;
+const mostLosers = 10_000;
 
 /** `never[]` in the constraint, because `unknown[]` would make `count = 1` unknown. */
 type BehindClient<F> = F extends (client: never, ...args: infer A) => unknown ? A : never;
@@ -59,23 +63,33 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
   surviveLostConnections(pool);
   /** Keys that nothing asks for any more. */
   const old: string[] = [];
+  /** How often that has happened, by key. */
+  const losses = new Map<string, number>();
+  const losesAlways = (key: string): boolean => {
+    if (losses.size === mostLosers) losses.clear();
+    losses.set(key, (losses.get(key) ?? 0) + 1);
+    return losses.get(key)! > freeLosses;
+  };
   const run = async ({ effect: name = "", idempotencyKey, signal }: EffectContext, ...args: never[]) => {
     const key = keyLiteral(name, idempotencyKey);
-    const { client, giveBack } = await borrow(pool, signal).catch((error: unknown) => {
+    const { client, loss, giveBack } = await borrow(pool, signal).catch((error: unknown) => {
       throw outageOf(error);
     });
-    let isOurs = true;
+    let part: "begin" | "work" | "commit" = "begin";
     const removed: string[] = [];
     try {
       const known = await begin(client, key);
       if (known !== undefined) return known.result;
-      isOurs = false;
+      part = "work";
       const result = await work(client, ...args);
       const writer = new Writer();
       writeMessageValue(writer, result, `the result of ${name}`);
       const written = readMessageValue(new Reader(writer.view()));
+      if (loss() !== undefined) throw loss();
+      part = "commit";
       removed.push(...old.splice(0, mostRemoved));
       await commit(client, key, Buffer.from(writer.view()).toString("hex"), removed);
+      losses.delete(key);
       return written;
     } catch (error) {
       old.push(...removed);
@@ -84,8 +98,14 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
         () => false,
       );
       if (!isUndone) giveBack(true);
-      const isMeant = error instanceof Rejection || error instanceof MaceKenError;
-      throw isMeant || (isUndone && !isOurs && !asksToRepeat(error)) ? error : outageOf(error);
+      if (error instanceof Rejection || error instanceof MaceKenError) throw error;
+      if (part === "begin") throw outageOf(error);
+      if (isUndone) throw asksToRepeat(error) ? outageOf(error) : error;
+      // Later statements only report that there is no connection.
+      const why = sqlStateOf(loss()) === "" && sqlStateOf(error) !== "" ? error : (loss() ?? error);
+      // A commit without an answer may have happened, and only another try can tell.
+      if (isRuinedBeforeCommit(why) || (part === "work" && (hasTakenTooLong(why) || losesAlways(key)))) throw why;
+      throw outageOf(why);
     } finally {
       giveBack(false);
     }
@@ -96,8 +116,19 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
   }) as unknown as TransactionEffect<F>;
 }
 
-/** The transaction was sound, but met another one (a deadlock, a serialization failure), or the server lacked space or memory. */
-const asksToRepeat = (error: unknown): boolean => /^(?:40|53)/.test(sqlStateOf(error));
+/**
+ * The transaction was sound, but met another one (a deadlock, a serialization failure), or the server lacked space or memory. 53400 is a limit for
+ * one statement, such as `temp_file_limit`.
+ */
+const asksToRepeat = (error: unknown): boolean => /^(?:40|53(?!400))/.test(sqlStateOf(error));
+
+/** The program has exceeded `idle_in_transaction_session_timeout` or `transaction_timeout`, or has closed its connection. */
+const isRuinedBeforeCommit = (error: unknown): boolean =>
+  /^25P0[34]/.test(sqlStateOf(error)) || messageOf(error).startsWith("Client was closed");
+
+/** For the pool's `query_timeout`, or a limit of PgBouncer. They have no codes of their own. */
+const hasTakenTooLong = (error: unknown): boolean =>
+  /^(?:Query read|(?:idle )?transaction|query)[ _]timeout/.test(messageOf(error));
 
 const endedByProgram = (): MaceKenError =>
   new MaceKenError("MK_USAGE", "the function of a transaction has ended the transaction itself", {
@@ -135,7 +166,7 @@ async function begin(client: PostgresClient, key: string): Promise<{ readonly re
 async function commit(client: PostgresClient, key: string, result: string, removed: readonly string[]): Promise<void> {
   const removal = removed.length === 0 ? "" : `DELETE FROM maceken_effects WHERE key IN (${removed.join()}); `;
   const [{ rowCount }] = await client.query(
-    `UPDATE maceken_effects SET result = decode('${result}', 'hex') WHERE key = ${key} AND xmin = pg_current_xact_id()::xid; ${removal}COMMIT`,
+    `UPDATE maceken_effects SET result = decode('${result}', 'hex') WHERE key = ${key} AND xmin = pg_current_xact_id()::xid; ${removal}${commitDurably}; COMMIT`,
   );
   if (rowCount !== 1) throw endedByProgram();
 }
