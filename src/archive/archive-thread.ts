@@ -22,6 +22,7 @@ export type FromThread =
   | { readonly say: "progress"; readonly progress: ArchiveProgress }
   /** To be answered with `snapshot taken`. */
   | { readonly say: "take snapshot" }
+  | { readonly say: "only hidden" }
   | { readonly say: "line"; readonly hasGap: boolean };
 export type ToThread = "snapshot taken" | "finish";
 
@@ -66,6 +67,10 @@ const writer = new ArchiveWriter({
       else say({ say: "take snapshot" });
     }),
   onProgress: tell,
+  onCleaned: ({ trouble, isOnlyHidden }) => {
+    tell({ uncleaned: trouble });
+    if (isOnlyHidden) say({ say: "only hidden" });
+  },
   onLine: (hasGap) => say({ say: "line", hasGap }),
 });
 

@@ -11,30 +11,25 @@ import { frameHeaderBytes, getU48 } from "../log/format/group-format.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
 import { answersObjectOf, beforeGroup, lineOf, linesIn, logPieceOf, snapshotObjectOf } from "./archive-names.ts";
+import { Cleaner, type CleanerPorts } from "./cleaner.ts";
 import { framesOfPiece } from "./log-pieces.ts";
 import { getChecked } from "./object-store.ts";
 import { costOf, type LinePorts, OpenLine } from "./open-line.ts";
-import { type Superfluous, superfluousObjects } from "./retention.ts";
 
-export interface ArchiveWriterPorts extends LinePorts {
-  readonly name: string;
+export interface ArchiveWriterPorts extends LinePorts, CleanerPorts {
   readonly incarnation: string;
   /** A new line begins. `hasGap`: there is one of this incarnation, which could not be continued. */
   onLine(hasGap: boolean): void;
 }
 
-const removedAtOnce = 16;
-/** So often within `keepMs` the archive is looked through for what is too old. */
-const cleanedInKeep = 8;
-
 export class ArchiveWriter {
   readonly #ports: ArchiveWriterPorts;
   #line: OpenLine | undefined;
-  #superfluous: Superfluous[] = [];
-  #cleanAtMs = 0;
+  readonly #cleaner: Cleaner;
 
   constructor(ports: ArchiveWriterPorts) {
     this.#ports = ports;
+    this.#cleaner = new Cleaner(ports);
   }
 
   /**
@@ -53,7 +48,7 @@ export class ArchiveWriter {
       }
       // Without a first snapshot, nothing can be restored.
       if (isLast) return !line.hasSnapshot && (await line.copySnapshot());
-      return (await line.copySnapshot()) || (await this.#clean());
+      return (await line.copySnapshot()) || (await this.#cleaner.step());
     } catch (error) {
       // If the node has removed something that was not read, the next step finds the gap.
       if (!(error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE")) this.#line = undefined;
@@ -90,7 +85,7 @@ export class ArchiveWriter {
       const snapshot = (await store.list(folder, "snapshot-")).map(snapshotObjectOf).at(-1);
       const since = pieces.filter(({ turn }) => turn > (snapshot?.turn ?? 0));
       const answers = (await store.list(folder, "answers-")).map((object) => answersObjectOf(object).number);
-      const highest = Math.max(...answers);
+      const highest = answers.reduce((most, number) => Math.max(most, number), 0);
       return new OpenLine(this.#ports, folder, salt, log, {
         group: end.last,
         turn: end.turn,
@@ -114,19 +109,5 @@ export class ArchiveWriter {
       withFile(disk, pathIn(directory, first.name), "read", (file) => disk.read(file, 0, header));
       return getU48(header, 24);
     });
-  }
-
-  async #clean(): Promise<boolean> {
-    const { name, store, keepMs, nowMs } = this.#ports;
-    if (keepMs === undefined) return false;
-    if (this.#superfluous.length === 0) {
-      if (nowMs() < this.#cleanAtMs) return false;
-      this.#cleanAtMs = nowMs() + keepMs / cleanedInKeep;
-      this.#superfluous = await superfluousObjects(store, name, nowMs() - keepMs);
-    }
-    const some = this.#superfluous.splice(0, removedAtOnce);
-    await Promise.all(some.map(({ folder, name: object }) => store.remove(folder, object)));
-    for (const folder of new Set(some.map((each) => each.folder))) await store.tidy(folder);
-    return this.#superfluous.length > 0;
   }
 }

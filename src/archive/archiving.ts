@@ -43,6 +43,7 @@ export class Archiving {
   #thread: Worker | undefined;
   #ended: Promise<void> = Promise.resolve();
   #isInTrouble = false;
+  #knowsOfVersions = false;
 
   /**
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
@@ -89,6 +90,7 @@ export class Archiving {
       if (message.say === "progress") this.#reached(message.progress);
       else if (message.say === "take snapshot")
         void this.#takeSnapshot().then(() => thread.postMessage("snapshot taken" satisfies ToThread));
+      else if (message.say === "only hidden") this.#noteVersions();
       else if (!message.hasGap)
         this.#onNote({ level: "info", message: `from now on, every turn is archived in ${this.#location}` });
       else
@@ -107,7 +109,21 @@ export class Archiving {
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
   }
 
+  #noteVersions(): void {
+    if (this.#knowsOfVersions) return;
+    this.#knowsOfVersions = true;
+    this.#onNote({
+      level: "info",
+      message: `${this.#location} keeps old versions of the objects that the node removes: only a lifecycle rule of the bucket frees their space`,
+    });
+  }
+
   #reached(progress: KeptForArchive["progress"]): void {
+    if (progress.uncleaned && !this.kept.progress.uncleaned)
+      this.#onNote({
+        level: "warn",
+        message: `turns are archived, but old ones cannot be removed from ${this.#location}: ${progress.uncleaned}`,
+      });
     this.kept.reached(progress);
     const { trouble } = progress;
     if ((trouble !== null) === this.#isInTrouble) return;

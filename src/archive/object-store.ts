@@ -22,7 +22,8 @@ export interface ObjectStore {
   put(folder: string, name: string, bytes: Uint8Array): Promise<void>;
   /** Undefined if there is no such object. */
   get(folder: string, name: string): Promise<Uint8Array | undefined>;
-  remove(folder: string, name: string): Promise<void>;
+  /** "hidden": the store keeps it as an old version, which still takes space. */
+  remove(folder: string, name: string): Promise<"hidden" | void>;
   /** Removes what killed processes have left half written, and the folder if nothing else is in it. */
   tidy(folder: string): Promise<void>;
 }

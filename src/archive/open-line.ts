@@ -33,7 +33,7 @@ export interface LinePorts {
   nowMs(): number;
   /** Resolves when the node has taken a snapshot, or does not take one. */
   takeSnapshot(): Promise<void>;
-  onProgress(progress: Omit<ArchiveProgress, "trouble">): void;
+  onProgress(progress: Omit<ArchiveProgress, "trouble" | "uncleaned">): void;
 }
 
 /** How far a line is. */
@@ -83,6 +83,8 @@ export class OpenLine {
   readonly #waiting: ReadGroup[] = [];
   #waitingBytes = 0;
   #waitingSinceMs = 0;
+  /** Since when no reading has come to the end of the log; null if the last one has. */
+  #unreadSinceMs: number | null = null;
   /** The times of the segments when they were read last; empty if they may have changed in the same moment. */
   #seen = "";
   readonly #answers: Map<number, string>;
@@ -134,7 +136,7 @@ export class OpenLine {
       group: this.#group,
       files: this.#copy === undefined ? this.#group : this.#copy.group - 1,
       turn: this.#stored.turn,
-      waitingSinceMs: this.#waiting.length === 0 ? null : this.#waitingSinceMs,
+      waitingSinceMs: this.#unreadSinceMs ?? (this.#waiting.length === 0 ? null : this.#waitingSinceMs),
     });
   }
 
@@ -157,8 +159,10 @@ export class OpenLine {
     }
     // Otherwise a gap would look like a node that does nothing.
     if (!this.#isFull) this.#log.seesSnapshot();
-    if (!wasEmpty || this.#waiting.length === 0) return;
-    this.#waitingSinceMs = this.#ports.nowMs();
+    const wasBehind = this.#unreadSinceMs !== null;
+    this.#unreadSinceMs = this.#isFull ? (this.#unreadSinceMs ?? this.#ports.nowMs()) : null;
+    if (wasEmpty && this.#waiting.length > 0) this.#waitingSinceMs = this.#ports.nowMs();
+    else if (!wasBehind) return;
     this.#tell();
   }
 

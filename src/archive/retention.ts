@@ -22,7 +22,7 @@ export async function superfluousObjects(store: ObjectStore, node: string, since
       next !== undefined && next.beganMs <= sinceMs
         ? [...(await store.list(folder, "snapshot-")), ...(await store.list(folder, ""))]
         : await beforeSnapshot(store, folder, sinceMs);
-    found.push(...new Map(objects.map(({ name }) => [name, { folder, name }])).values());
+    for (const name of new Set(objects.map((object) => object.name))) found.push({ folder, name });
   }
   return found;
 }

@@ -1,83 +1,80 @@
 /**
  * An archive in a bucket of S3, or of a store that speaks its protocol. Needs only what all of them have: to put, get, list and delete objects.
- * Address, region and credentials come from where Amazon's other tools have them.
  */
-import { createRequire } from "node:module";
-import { pathToFileURL } from "node:url";
-import type { ListObjectsV2CommandInput, ListObjectsV2CommandOutput, S3Client } from "@aws-sdk/client-s3";
-import { MaceKenError, nameAndMessageOf } from "../base/error.ts";
+import { createHash, getFips } from "node:crypto";
+import type { ListObjectsV2CommandInput, ListObjectsV2CommandOutput } from "@aws-sdk/client-s3";
+import { nameAndMessageOf } from "../base/error.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
+import { BoundedRequest, type LoadedS3, loadS3, pathOfS3Client, usualPatienceMs } from "./s3-client.ts";
 
-type S3 = typeof import("@aws-sdk/client-s3");
-
-const longestRequestMs = 120_000;
-
-/** Amazon's client would wait for ever when a connection hangs. */
-function inTime(): { readonly abortSignal: AbortSignal } {
-  return { abortSignal: AbortSignal.timeout(longestRequestMs) };
-}
-
-/** Errors: MK_PACKAGE_MISSING. */
-function pathOfS3Client(): string {
-  try {
-    return createRequire(import.meta.url).resolve("@aws-sdk/client-s3");
-  } catch (error) {
-    throw new MaceKenError("MK_PACKAGE_MISSING", "an archive in S3 needs the package @aws-sdk/client-s3", {
-      remedy: "npm install @aws-sdk/client-s3",
-      cause: error,
-    });
-  }
-}
+/** With 1,000 objects each, thirty years of a busy node. */
+const mostPages = 100_000;
 
 export class S3Store implements ObjectStore {
   readonly shown: string;
   readonly #bucket: string;
   /** Ends in a slash, unless it is empty. */
   readonly #prefix: string;
+  /** Such a bucket lists only whole folders, in no order, and knows no MD5. */
+  readonly #isDirectoryBucket: boolean;
+  readonly #patienceMs: readonly number[];
   readonly #path = pathOfS3Client();
-  #loaded: Promise<{ readonly s3: S3; readonly client: S3Client }> | undefined;
+  #loaded: Promise<LoadedS3> | undefined;
 
-  constructor(bucket: string, prefix: string) {
+  constructor(bucket: string, prefix: string, patienceMs = usualPatienceMs) {
     this.#bucket = bucket;
     this.#prefix = prefix === "" ? "" : `${prefix}/`;
+    this.#isDirectoryBucket = /--xa?-s3$/.test(bucket);
+    this.#patienceMs = patienceMs;
     this.shown = `s3://${bucket}/${prefix}`;
   }
 
   async folders(): Promise<string[]> {
-    const start = this.#prefix.length;
-    const pages = await this.#pages({ Prefix: this.#prefix, Delimiter: "/" });
-    return pages.flatMap(({ CommonPrefixes = [] }) => CommonPrefixes.map(({ Prefix }) => Prefix!.slice(start, -1)));
+    const found: string[] = [];
+    for await (const { CommonPrefixes = [] } of this.#pages({ Prefix: this.#prefix, Delimiter: "/" }))
+      for (const { Prefix } of CommonPrefixes) found.push(Prefix!.slice(this.#prefix.length, -1));
+    return found;
   }
 
   /** A folder is there as soon as an object is in it. */
   async makeFolder(): Promise<void> {}
 
-  async list(folder: string, prefix: string, after?: string): Promise<StoredObject[]> {
+  async list(folder: string, prefix: string, after = ""): Promise<StoredObject[]> {
     const start = this.#key(folder, "");
-    const pages = await this.#pages({
-      Prefix: start + prefix,
-      ...(after === undefined ? {} : { StartAfter: start + after }),
-    });
-    return pages.flatMap(({ Contents = [] }) =>
-      Contents.map(({ Key, Size }) => ({ name: Key!.slice(start.length), bytes: Size ?? 0 })),
-    );
+    const input = this.#isDirectoryBucket
+      ? { Prefix: start }
+      : { Prefix: start + prefix, ...(after === "" ? {} : { StartAfter: start + after }) };
+    const found: StoredObject[] = [];
+    for await (const { Contents = [] } of this.#pages(input))
+      for (const { Key, Size = 0 } of Contents) {
+        // A copy, because a slice would keep the text of the whole page in memory.
+        const name = Buffer.from(Key!.slice(start.length)).toString();
+        if (name.startsWith(prefix) && name > after) found.push({ name, bytes: Size });
+      }
+    return found.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   async put(folder: string, name: string, bytes: Uint8Array): Promise<void> {
-    const Key = this.#key(folder, name);
-    await this.#use(({ s3, client }) =>
-      client.send(
-        new s3.PutObjectCommand({ Bucket: this.#bucket, Key, Body: bytes, ContentLength: bytes.length }),
-        inTime(),
-      ),
+    const input = { ...this.#object(folder, name), Body: bytes, ContentLength: bytes.length, ...this.#checksum(bytes) };
+    await this.#request(
+      ({ s3, client }, request) => client.send(request.bound(new s3.PutObjectCommand(input)), request.options),
+      bytes.length,
     );
   }
 
+  /** A bucket with Object Lock takes nothing without one. MD5 is the one that all other stores know. */
+  #checksum(bytes: Uint8Array): { readonly ContentMD5: string } | { readonly ChecksumSHA256: string } {
+    const digest = (algorithm: string): string => createHash(algorithm).update(bytes).digest("base64");
+    return this.#isDirectoryBucket || getFips() === 1
+      ? { ChecksumSHA256: digest("sha256") }
+      : { ContentMD5: digest("md5") };
+  }
+
   get(folder: string, name: string): Promise<Uint8Array | undefined> {
-    const Key = this.#key(folder, name);
-    return this.#use(async ({ s3, client }) => {
+    return this.#request(async ({ s3, client }, request) => {
       try {
-        const { Body } = await client.send(new s3.GetObjectCommand({ Bucket: this.#bucket, Key }), inTime());
+        const command = new s3.GetObjectCommand(this.#object(folder, name));
+        const { Body } = await client.send(request.bound(command, true), request.options);
         return await Body!.transformToByteArray();
       } catch (error) {
         if (error instanceof s3.NoSuchKey) return undefined;
@@ -86,11 +83,11 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  async remove(folder: string, name: string): Promise<void> {
-    const Key = this.#key(folder, name);
-    await this.#use(({ s3, client }) =>
-      client.send(new s3.DeleteObjectCommand({ Bucket: this.#bucket, Key }), inTime()),
+  async remove(folder: string, name: string): Promise<"hidden" | void> {
+    const { DeleteMarker } = await this.#request(({ s3, client }, request) =>
+      client.send(request.bound(new s3.DeleteObjectCommand(this.#object(folder, name))), request.options),
     );
+    if (DeleteMarker === true) return "hidden";
   }
 
   /** An object is there as a whole or not at all, and folders are only names. */
@@ -100,34 +97,38 @@ export class S3Store implements ObjectStore {
     return `${this.#prefix}${folder}/${name}`;
   }
 
-  #pages(input: Omit<ListObjectsV2CommandInput, "Bucket">): Promise<ListObjectsV2CommandOutput[]> {
-    return this.#use(async ({ s3, client }) => {
-      const pages: ListObjectsV2CommandOutput[] = [];
-      for await (const page of s3.paginateListObjectsV2({ client }, { Bucket: this.#bucket, ...input }, inTime()))
-        pages.push(page);
-      return pages;
-    });
+  #object(folder: string, name: string): { readonly Bucket: string; readonly Key: string } {
+    return { Bucket: this.#bucket, Key: this.#key(folder, name) };
   }
 
-  async #use<T>(action: (loaded: { readonly s3: S3; readonly client: S3Client }) => Promise<T>): Promise<T> {
+  /** A page may be empty though others follow: markers of deleted objects count. */
+  async *#pages(first: Omit<ListObjectsV2CommandInput, "Bucket">): AsyncGenerator<ListObjectsV2CommandOutput> {
+    const tokens = new Set<string>();
+    for (let input: ListObjectsV2CommandInput = { Bucket: this.#bucket, ...first }; ; ) {
+      const page = await this.#request(({ s3, client }, request) =>
+        client.send(request.bound(new s3.ListObjectsV2Command(input)), request.options),
+      );
+      yield page;
+      const { IsTruncated, NextContinuationToken: token } = page;
+      if (!(IsTruncated ?? token)) return;
+      if (!token || tokens.has(token) || tokens.size === mostPages)
+        throw archiveUnavailable(this.shown, undefined, "the store's list of objects does not come to its end");
+      tokens.add(token);
+      input = { ...input, ContinuationToken: token };
+    }
+  }
+
+  async #request<T>(action: (loaded: LoadedS3, request: BoundedRequest) => Promise<T>, sentBytes = 0): Promise<T> {
     try {
-      return await action(await (this.#loaded ??= this.#load()));
+      this.#loaded ??= loadS3(this.#path, this.#isDirectoryBucket).catch((error: unknown) => {
+        this.#loaded = undefined;
+        throw error;
+      });
+      const loaded = await this.#loaded;
+      return await BoundedRequest.run(this.#patienceMs, sentBytes, (request) => action(loaded, request));
     } catch (error) {
       // Its messages rarely say what the name says, such as NoSuchBucket.
       throw archiveUnavailable(this.shown, error, nameAndMessageOf(error));
     }
-  }
-
-  async #load(): Promise<{ readonly s3: S3; readonly client: S3Client }> {
-    const loaded = (await import(pathToFileURL(this.#path).href)) as S3 & { readonly default?: S3 };
-    const s3 = loaded.default ?? loaded;
-    const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL } = process.env;
-    const client = new s3.S3Client({
-      // Other stores than Amazon's rarely have a host name for each bucket, nor the latest checksums. Ours are in the names.
-      forcePathStyle: (AWS_ENDPOINT_URL_S3 ?? AWS_ENDPOINT_URL) !== undefined,
-      requestChecksumCalculation: "WHEN_REQUIRED",
-      responseChecksumValidation: "WHEN_REQUIRED",
-    });
-    return { s3, client };
   }
 }

@@ -25,6 +25,7 @@ import { releases } from "../fixtures/releases.ts";
 import { effort, generator, testSeed } from "../log/harness.ts";
 import { MemoryStore } from "./memory-store.ts";
 import { appOf, Counter, Echo, Talker } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-archive-"));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -41,6 +42,8 @@ class Archived {
   node!: MaceNode<{ counter: Counter; echo: Echo; talker: Talker }>;
   writer!: ArchiveWriter;
   gaps = 0;
+  waitingSinceMs: number | null = null;
+  uncleaned: string | null | undefined;
   /** How much later it is for the writer. */
   laterMs = 0;
   /** The count after each turn. */
@@ -78,7 +81,8 @@ class Archived {
       batchBytes: this.#options.batchBytes ?? 400,
       nowMs: () => Date.now() + this.laterMs,
       takeSnapshot: snapshot,
-      onProgress: () => {},
+      onProgress: ({ waitingSinceMs }) => void (this.waitingSinceMs = waitingSinceMs),
+      onCleaned: ({ trouble }) => void (this.uncleaned = trouble),
       onLine: (hasGap) => void (this.gaps += Number(hasGap)),
     });
   }
@@ -302,6 +306,53 @@ test("a restored node has a line of its own, and the turn of the newer incarnati
     [stretches[1]!.folder],
   );
   assert.equal((await archived.store.folders()).length, 1);
+  await archived.node.stop();
+});
+
+test("a store that refuses or hangs when it should delete still gets every turn, and loses none", async () => {
+  const archived = await new Archived({ keepMs: 8 * day }).start();
+  const { store } = archived;
+  const remove = store.remove.bind(store);
+  const work = async (days: number): Promise<void> => {
+    archived.laterMs += days * day;
+    await archived.add(4);
+    await archived.archive();
+  };
+  await work(0);
+  const first = archived.node.turn;
+  store.remove = (folder, name) =>
+    name.startsWith("snapshot-") ? Promise.reject(new Error("locked")) : remove(folder, name);
+  for (const days of [2, 7]) await work(days);
+  assert.equal(archived.uncleaned, "locked");
+  assert.equal((await archived.valueAt({ turn: first })).value, 4);
+
+  let goOn = (): void => {};
+  const hanging = new Promise<void>((resolve) => (goOn = resolve));
+  store.remove = (folder, name) => hanging.then(() => remove(folder, name));
+  archived.laterMs += day / 2;
+  await archived.writer.step();
+  await archived.add();
+  await until("the turn", async () => {
+    await archived.writer.step();
+    return (await stretchesIn(store)).at(-1)!.to.turn >= archived.node.turn;
+  });
+  goOn();
+  await archived.archive();
+  assert.equal(archived.uncleaned, null);
+  await assert.rejects(archived.valueAt({ turn: first }), isCode("MK_USAGE"));
+  await archived.node.stop();
+});
+
+test("an archive that is slower than its log is behind, although pieces arrive", async () => {
+  const archived = await new Archived().start();
+  await archived.archive();
+  await archived.add(60);
+  await archived.writer.step();
+  archived.laterMs += day;
+  for (let i = 0; i < 2; i++) await archived.writer.step();
+  assert.ok(archived.waitingSinceMs !== null && archived.waitingSinceMs <= Date.now());
+  await archived.archive();
+  assert.equal(archived.waitingSinceMs, null);
   await archived.node.stop();
 });
 

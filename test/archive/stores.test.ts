@@ -10,20 +10,13 @@ import { after, test } from "node:test";
 import { openStore } from "#maceken/archive/archive-location.js";
 import type { ObjectStore } from "#maceken/archive/object-store.js";
 import { MaceKenError } from "#maceken/base/error.js";
-import { S3Server } from "./s3-server.ts";
+import { S3Server, useS3 } from "./s3-server.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-stores-"));
 const server = await S3Server.start();
 after(() => {
   server.stop();
   rmSync(root, { recursive: true, force: true });
-});
-// Given here, so that the client looks for them nowhere else.
-Object.assign(process.env, {
-  AWS_EC2_METADATA_DISABLED: "true",
-  AWS_REGION: "us-east-1",
-  AWS_ACCESS_KEY_ID: "S3RVER",
-  AWS_SECRET_ACCESS_KEY: "S3RVER",
 });
 
 const isCode = (code: string) => (error: unknown) => error instanceof MaceKenError && error.code === code;
@@ -69,7 +62,7 @@ test("a directory", async () => {
 
 test("a bucket of S3, with other objects beside the archive", async () => {
   for (const url of [server.url, ...(process.env["MACEKEN_S3"] === undefined ? [] : [process.env["MACEKEN_S3"]])]) {
-    process.env["AWS_ENDPOINT_URL_S3"] = url;
+    useS3(url);
     await openStore("s3://bucket/other").put("x", "y", new Uint8Array(1));
     await behaves(openStore("s3://bucket/nodes/all/"));
     await openStore("s3://bucket/other").remove("x", "y");

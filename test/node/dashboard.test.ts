@@ -226,12 +226,14 @@ test("a full disk is named before the log needs more of it", () => {
   assert.deepEqual(said(2 ** 30, 2 ** 29), []);
 });
 
-test("an archive that is behind is named after a minute, with the reason", () => {
+test("an archive that is behind is named after a minute, and one that fails at once", () => {
   const { progress } = new KeptForArchive();
   const said = (change: object): string[] =>
     lateArchive({ ...progress, turn: 7, ...change }, 100_000).map(({ why, sinceMs }) => `${why} since ${sinceMs}`);
   assert.deepEqual(said({}), []);
-  assert.deepEqual(said({ waitingSinceMs: 90_000, trouble: "away" }), []);
+  assert.deepEqual(said({ waitingSinceMs: 90_000, trouble: "away" }), ["it has no turn after 7: away since 90000"]);
+  assert.deepEqual(said({ waitingSinceMs: 90_000 }), []);
+  assert.deepEqual(said({ uncleaned: "locked" }), ["locked since undefined"]);
   assert.deepEqual(said({ waitingSinceMs: 30_000, trouble: "away" }), ["it has no turn after 7: away since 30000"]);
   assert.deepEqual(said({ waitingSinceMs: 30_000 }), [
     "it has no turn after 7: it is slower than the log grows since 30000",

@@ -16,6 +16,8 @@ export interface ArchiveProgress {
   readonly waitingSinceMs: number | null;
   /** Why it cannot go on at the moment; null if it can. */
   readonly trouble: string | null;
+  /** Why what is too old could not be removed from it. */
+  readonly uncleaned?: string | null;
 }
 
 interface KeptFile {

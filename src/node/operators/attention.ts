@@ -115,17 +115,34 @@ export function shortDisk(freeBytes: number, snapshotBytes: number, directory: s
 
 /** Turns usually arrive there within some seconds. */
 export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number): Attention[] {
-  const { waitingSinceMs = null, trouble = null, turn = 0 } = archive ?? {};
-  if (waitingSinceMs === null || nowMs - waitingSinceMs < mostArchiveLagMs) return [];
-  return [
-    {
+  const { waitingSinceMs = null, trouble = null, uncleaned = null, turn = 0 } = archive ?? {};
+  const since = waitingSinceMs === null ? {} : { sinceMs: waitingSinceMs };
+  const found: Attention[] = [];
+  if (trouble !== null)
+    found.push({
+      level: "bad",
+      what: "The archive is not written",
+      why: `it has no turn after ${turn}: ${trouble}`,
+      remedy:
+        "Correct what the error names; the archive then catches up by itself. If this takes too long, it gets a gap.",
+      ...since,
+    });
+  else if (waitingSinceMs !== null && nowMs - waitingSinceMs >= mostArchiveLagMs)
+    found.push({
       level: "warn",
       what: "The archive is behind",
-      why: `it has no turn after ${turn}: ${trouble ?? "it is slower than the log grows"}`,
+      why: `it has no turn after ${turn}: it is slower than the log grows`,
       remedy: "The node goes on, and the archive catches up by itself. If this lasts too long, it gets a gap.",
-      sinceMs: waitingSinceMs,
-    },
-  ];
+      ...since,
+    });
+  if (uncleaned !== null)
+    found.push({
+      level: "warn",
+      what: "Old turns stay in the archive",
+      why: uncleaned,
+      remedy: "Allow the node to delete objects, or make --keep-archive longer than the store locks them.",
+    });
+  return found;
 }
 
 /** Those that have failed, and those for which something waits. Others may come and go. */

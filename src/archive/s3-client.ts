@@ -1,0 +1,146 @@
+/**
+ * Amazon's client for S3: loads it, with the address, region and credentials that Amazon's other tools would use, and bounds each of its answers in
+ * time and in bytes. By itself it would wait for ever, and read whatever comes.
+ */
+import { createRequire } from "node:module";
+import { pipeline, type Readable, Transform } from "node:stream";
+import { pathToFileURL } from "node:url";
+import type { S3Client, S3ClientConfig } from "@aws-sdk/client-s3";
+import { MaceKenError } from "../base/error.ts";
+import { clearTimeout, setTimeout } from "../base/timers-node.ts";
+
+export type S3 = typeof import("@aws-sdk/client-s3");
+
+export interface LoadedS3 {
+  readonly s3: S3;
+  readonly client: S3Client;
+}
+
+/** Errors: MK_PACKAGE_MISSING. */
+export function pathOfS3Client(): string {
+  try {
+    return createRequire(import.meta.url).resolve("@aws-sdk/client-s3");
+  } catch (error) {
+    throw new MaceKenError("MK_PACKAGE_MISSING", "an archive in S3 needs the package @aws-sdk/client-s3", {
+      remedy: "npm install @aws-sdk/client-s3",
+      cause: error,
+    });
+  }
+}
+
+export async function loadS3(path: string, isDirectoryBucket: boolean): Promise<LoadedS3> {
+  const loaded = (await import(pathToFileURL(path).href)) as S3 & { readonly default?: S3 };
+  const s3 = loaded.default ?? loaded;
+  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION } = process.env;
+  const found: S3Client["config"] & { serviceConfiguredEndpoint?(): Promise<unknown> } = new s3.S3Client({}).config;
+  const hasAddress = Boolean(AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || (await found.serviceConfiguredEndpoint?.()));
+  // Most other stores have no regions, but a signature needs one.
+  const configuredRegion = (): Promise<string> =>
+    hasAddress ? found.region().catch(() => "us-east-1") : found.region();
+  const options: S3ClientConfig = {
+    region: AWS_REGION || AWS_DEFAULT_REGION || (await configuredRegion()),
+    followRegionRedirects: true,
+    // Other stores than Amazon's rarely have a host name for each bucket, nor the latest checksums.
+    forcePathStyle: hasAddress && !isDirectoryBucket,
+    requestChecksumCalculation: "WHEN_REQUIRED",
+    responseChecksumValidation: "WHEN_REQUIRED",
+  };
+  return { s3, client: new s3.S3Client(options) };
+}
+
+/** How long each try of a request may go without progress. */
+export const usualPatienceMs: readonly number[] = [20_000, 40_000, 60_000];
+/** So much of an answer is progress, and so much of a request is expected to leave in a second. */
+const stepBytes = 64 * 1024;
+/** A page of a list has 1,000 names of at most 1,024 bytes. */
+const mostTextBytes = 16 * 2 ** 20;
+/** For an object whose length is announced, and for another. */
+const mostObjectBytes = 2 ** 31;
+const mostUnannouncedBytes = 256 * 2 ** 20;
+
+interface Response {
+  readonly statusCode: number;
+  readonly headers: Readonly<Record<string, string | undefined>>;
+  body: Readable;
+}
+
+/** One try of a request. */
+export class BoundedRequest {
+  readonly #controller = new AbortController();
+  readonly #timer: NodeJS.Timeout;
+  readonly #failed: Promise<never>;
+  #fail: (error: Error) => void = () => {};
+  /** It has hung or was cut off, which the client does not try again by itself. */
+  #mayRepeat = false;
+
+  /** Calls `action` once for each of `patienceMs`, at most. `sentBytes`: the size of what it uploads. */
+  static async run<T>(
+    patienceMs: readonly number[],
+    sentBytes: number,
+    action: (request: BoundedRequest) => Promise<T>,
+  ): Promise<T> {
+    for (let at = 0; ; at++) {
+      const request = new BoundedRequest(patienceMs[at]! + Math.floor(sentBytes / stepBytes) * 1_000);
+      try {
+        return await Promise.race([action(request), request.#failed]);
+      } catch (error) {
+        if (!request.#mayRepeat || at === patienceMs.length - 1) throw error;
+      } finally {
+        clearTimeout(request.#timer);
+      }
+    }
+  }
+
+  private constructor(ms: number) {
+    this.#failed = new Promise((_, reject) => (this.#fail = reject));
+    this.#timer = setTimeout(() => this.#end(`the store has not answered for ${ms / 1_000} s`, true), ms);
+  }
+
+  /** The options for `send`. */
+  get options(): { readonly abortSignal: AbortSignal } {
+    return { abortSignal: this.#controller.signal };
+  }
+
+  /** Returns the command, whose answer is then bounded. `isObject`: it is an object, and no XML. */
+  bound<C extends { readonly middlewareStack: object }>(command: C, isObject = false): C {
+    type Handler = (args: unknown) => Promise<{ readonly response: Response }>;
+    const middleware =
+      (next: Handler): Handler =>
+      async (args) => {
+        const result = await next(args);
+        this.#count(result.response, isObject);
+        return result;
+      };
+    // The last before the network.
+    const stack = command.middlewareStack as { add(middleware: unknown, options: object): void };
+    stack.add(middleware, { step: "deserialize", priority: "low" });
+    return command;
+  }
+
+  #count(response: Response, isObject: boolean): void {
+    const announced = Number(response.headers["content-length"] ?? 0);
+    const mostForObject = announced > 0 ? mostObjectBytes : mostUnannouncedBytes;
+    const mostBytes = isObject && response.statusCode < 300 ? mostForObject : mostTextBytes;
+    let bytes = 0;
+    const counted = new Transform({
+      transform: (piece: Buffer, _, done) => {
+        if ((bytes % stepBytes) + piece.length >= stepBytes) this.#timer.refresh();
+        bytes += piece.length;
+        if (Math.max(bytes, announced) <= mostBytes) return done(null, piece);
+        done(this.#end(`an answer of the store has more than ${mostBytes / 2 ** 20} MiB`, false));
+      },
+    });
+    response.body = pipeline(response.body, counted, (error) => {
+      if (error) this.#end(`an answer of the store was cut off: ${error.message}`, true);
+    });
+  }
+
+  #end(why: string, mayRepeat: boolean): Error {
+    const error = new Error(why);
+    if (this.#controller.signal.aborted) return error;
+    this.#mayRepeat = mayRepeat;
+    this.#fail(error);
+    this.#controller.abort();
+    return error;
+  }
+}
