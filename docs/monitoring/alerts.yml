@@ -7,6 +7,48 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} does not answer. Its exit code says why: see its supervisor's log" }
+      # Also when only standbys are left, or no target at all. Silence it for a node that you retire.
+      - alert: MaceKenNobodyHasNode
+        expr: >-
+          count by (job, name) (last_over_time(maceken_info[6h]))
+          unless count by (job, name) (maceken_info unless on (job, instance) maceken_standby_age_seconds)
+        for: 2m
+        labels: { severity: page }
+        annotations: { summary: "No process runs {{ $labels.name }}: start one. `maceken status DIR` and the notes of a standby say why it does not take over" }
+      - alert: MaceKenRequestsFail
+        expr: >-
+          sum by (job, instance) (increase(maceken_http_answers_total{outcome="failed"}[10m])) > 3
+          > 0.02 * sum by (job, instance) (increase(maceken_http_answers_total{outcome!="refused"}[10m]))
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} answers requests with status 500: its dashboard and its notes say why" }
+      # `for` is longer than the range, so that a deployment or a failover is over before it fires.
+      - alert: MaceKenRequestsUnavailable
+        expr: >-
+          sum by (job, instance) (rate(maceken_http_answers_total{outcome="unavailable"}[3m]))
+          > 0.05 * sum by (job, instance) (rate(maceken_http_answers_total{outcome!="refused"}[3m]))
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} answers requests with status 503: the answers and `maceken status DIR` say why" }
+      - alert: MaceKenHandlersFail
+        expr: increase(maceken_failures_total[10m]) > 10 > 0.05 * increase(maceken_turns_total[10m])
+        for: 2m
+        labels: { severity: page }
+        annotations: { summary: "Handlers on {{ $labels.instance }} throw: its dashboard names them, and its notes have the stacks" }
+      - alert: MaceKenEffectsFail
+        expr: >-
+          sum by (job, instance, effect) (increase(maceken_effect_tries_total{outcome="failed"}[10m])) > 3
+          > 0.05 * sum by (job, instance, effect) (increase(maceken_effect_tries_total{outcome!="retried"}[10m]))
+        for: 1m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.effect }} on {{ $labels.instance }} fails at every try: the node's notes say why" }
+      - alert: MaceKenEffectsWait
+        expr: >-
+          sum by (job, instance, effect) (rate(maceken_effect_tries_total{outcome="retried"}[3m]))
+          > 4 * sum by (job, instance, effect) (rate(maceken_effect_tries_total{outcome="ok"}[3m]))
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.effect }} on {{ $labels.instance }} is tried again and again: `maceken effects ls DIR`" }
       - alert: MaceKenRequestsRefused
         expr: maceken_held_back == 1
         for: 1m
@@ -17,18 +59,39 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} has {{ $value }} turns that are not durable yet: its disk is slow or stuck" }
+      - alert: MaceKenSlowCommits
+        expr: rate(maceken_log_sync_seconds_sum[3m]) / rate(maceken_log_sync_seconds_count[3m]) > 0.5
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "Each answer of {{ $labels.instance }} waits {{ $value | humanizeDuration }} for its log: the disk or the database is slow, or a replica is behind" }
+      - alert: MaceKenStandbyBehind
+        expr: maceken_standby_age_seconds > 60
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "The standby {{ $labels.instance }} does not follow its node: its notes say why" }
       - alert: MaceKenStandbyMissing
         expr: >-
           quantile_over_time(0.5, count by (job, name) (maceken_info)[1w:10m])
-          > count by (job, name) (maceken_info unless on (job, instance) maceken_standby_age_seconds > 60)
+          > count by (job, name) (maceken_info)
         for: 10m
         labels: { severity: ticket }
-        annotations: { summary: "{{ $labels.name }} has fewer processes than in most of the last week, or a standby that is behind: start it, or see its notes" }
+        annotations: { summary: "{{ $labels.name }} has fewer processes than in most of the last week: start its standby" }
       - alert: MaceKenArchiveBehind
         expr: maceken_archive_behind_seconds > 300
         for: 5m
-        labels: { severity: ticket }
+        labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} is not archived: its dashboard and its notes say why" }
+      # Also when the log gets through, but snapshots do not.
+      - alert: MaceKenArchiveFails
+        expr: avg_over_time(maceken_archive_failing[5m]) > 0.5
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} cannot write its archive: its dashboard and its notes say why" }
+      - alert: MaceKenArchiveGrows
+        expr: maceken_archive_uncleaned == 1
+        for: 3h
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} cannot remove old turns from its archive: its dashboard says why" }
       - alert: MaceKenDeadLetters
         expr: maceken_dead_letters > 0
         labels: { severity: ticket }

@@ -32,6 +32,8 @@ export function metricsPage(): string {
     log,
     turnTimes: times,
     pausedEffects: ["sendMail"],
+    answers: { ok: 0, refused: 0, unavailable: 0, failed: 0 },
+    effectTries: new Map([["sendMail", { ok: 0, retried: 0, failed: 0 }]]),
     effectTimes: { ok: times, failed: times },
   });
 }

@@ -1,9 +1,8 @@
 /**
  * Goal: the alerts and the dashboard in docs/monitoring ask for metrics that nodes have, in Prometheus' language, and each alert
- * fires when it should. Method: promtool, on a node's page of metrics and on histories that are made up. CI installs it.
+ * fires when it should. Method: promtool, on a node's page of metrics and on histories that are made up. Recorded ones are in alerts.long.test.ts.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,18 +10,11 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { metricsPage, standbyPage } from "../../scripts/reference/metrics-page.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
+import { promtool, skip } from "./promtool.ts";
 
 const folder = fileURLToPath(new URL("../../docs/monitoring/", import.meta.url));
 const scratch = mkdtempSync(join(tmpdir(), "maceken-monitoring-"));
 after(() => rmSync(scratch, { recursive: true, force: true }));
-
-const isMissing = spawnSync("promtool", ["--version"]).error !== undefined;
-const skip = isMissing && process.env["CI"] === undefined ? "promtool is not installed" : false;
-
-function promtool(args: readonly string[], input = ""): void {
-  const { status, stdout, stderr } = spawnSync("promtool", args, { input, encoding: "utf8" });
-  assert.equal(status, 0, stdout + stderr);
-}
 
 interface Dashboard {
   readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];
@@ -57,9 +49,19 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['up{job="maceken",instance="a"}', "0x60", "MaceKenNodeDown"],
     ['maceken_held_back{instance="a"}', "1x60", "MaceKenRequestsRefused"],
     ['maceken_turn_executed{instance="a"}', "5000x60", "MaceKenSlowDisk"],
-    // One of its two processes is gone. That of "s" does not follow.
+    // One of its two processes is gone.
     ['maceken_info{instance="a",name="n"}', "1x30 _x30", "MaceKenStandbyMissing"],
     ['maceken_archive_behind_seconds{instance="a"}', "0+60x60", "MaceKenArchiveBehind"],
+    ['maceken_archive_failing{instance="a"}', "1x60", "MaceKenArchiveFails"],
+    ['maceken_archive_uncleaned{instance="a"}', "1x240", "MaceKenArchiveGrows"],
+    ['maceken_info{instance="e",name="gone"}', "1x35", "MaceKenNobodyHasNode"],
+    ['maceken_standby_age_seconds{instance="d"}', "0x20 0+60x40", "MaceKenStandbyBehind"],
+    ['maceken_http_answers_total{instance="a",outcome="failed"}', "0+1x60", "MaceKenRequestsFail"],
+    ['maceken_http_answers_total{instance="a",outcome="unavailable"}', "0+9x60", "MaceKenRequestsUnavailable"],
+    ['maceken_failures_total{instance="a"}', "0+9x60", "MaceKenHandlersFail"],
+    ['maceken_effect_tries_total{instance="a",effect="e",outcome="failed"}', "0+1x60", "MaceKenEffectsFail"],
+    ['maceken_effect_tries_total{instance="a",effect="e",outcome="retried"}', "0+4x60", "MaceKenEffectsWait"],
+    ['maceken_log_sync_seconds_sum{instance="a"}', "0+60x60", "MaceKenSlowCommits"],
     ['maceken_dead_letters{instance="a"}', "0x30 2x30", "MaceKenDeadLetters"],
     ['maceken_peer_connected{instance="a",peer="b"}', "0x60", "MaceKenPeerAway"],
     ['maceken_outbox_bytes{instance="a",peer="b"}', "100000000+1000000x60", "MaceKenOutboxGrows"],
@@ -71,14 +73,16 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     { series: 'maceken_info{instance="b",name="n"}', values: "1x60" },
     { series: 'maceken_info{instance="c",name="s"}', values: "1x60" },
     { series: 'maceken_info{instance="d",name="s"}', values: "1x60" },
-    { series: 'maceken_standby_age_seconds{instance="d"}', values: "0x20 0+60x40" },
+    { series: 'maceken_turns_total{instance="a"}', values: "0+90x60" },
+    { series: 'maceken_effect_tries_total{instance="a",effect="e",outcome="ok"}', values: "0x60" },
+    { series: 'maceken_log_sync_seconds_count{instance="a"}', values: "0+30x60" },
     { series: 'maceken_turn_durable{instance="a"}', values: "0x60" },
     { series: 'maceken_turn_seconds_bucket{instance="a",handler="h",le="0.5"}', values: "0+10x60" },
     { series: 'maceken_turn_seconds_bucket{instance="a",handler="h",le="+Inf"}', values: "0+10x60" },
   );
   const firing = ill.map(([, , alert]) => ({
     expr: `count(ALERTS{alertname="${alert}",alertstate="firing"})`,
-    value: alert === "MaceKenStandbyMissing" ? 2 : 1,
+    value: 1,
   }));
   const well = [
     ['up{job="maceken",instance="a"}', "1x60"],
@@ -93,6 +97,12 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_standby_age_seconds{instance="b"}', "0.2x20"],
     ['maceken_standby_age_seconds{instance="c"}', "_x26 0.2x34"],
     ['maceken_archive_behind_seconds{instance="a"}', "10x60"],
+    // A failover of the database, which is over after a minute.
+    ['maceken_http_answers_total{instance="a",outcome="ok"}', "0+100x60"],
+    ['maceken_http_answers_total{instance="a",outcome="unavailable"}', "0x20 100x40"],
+    ['maceken_effect_tries_total{instance="a",effect="e",outcome="ok"}', "0x60"],
+    ['maceken_effect_tries_total{instance="a",effect="e",outcome="retried"}', "0x20 60x40"],
+    ['maceken_archive_failing{instance="a"}', "0x20 1x2 0x40"],
     ['maceken_dead_letters{instance="a"}', "0x60"],
     ['maceken_peer_connected{instance="a",peer="b"}', "1x20 0x3 1x40"],
     ['maceken_outbox_bytes{instance="a",peer="b"}', "200000000-1000000x60"],
@@ -108,7 +118,7 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     input_series: input,
     promql_expr_test: expected.map(({ expr, value }) => ({
       expr,
-      eval_time: "50m",
+      eval_time: expr.includes("ArchiveGrows") ? "4h" : "50m",
       exp_samples: value === undefined ? [] : [{ labels: "{}", value }],
     })),
   });
@@ -118,7 +128,10 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     JSON.stringify({
       rule_files: [join(folder, "alerts.yml")],
       evaluation_interval: "1m",
-      tests: [history(series, firing), history(well, [{ expr: "count(ALERTS)" }])],
+      tests: [
+        history(series, firing),
+        history(well, [{ expr: "count(ALERTS)" }, { expr: 'count(count_over_time(ALERTS{alertstate="firing"}[1h]))' }]),
+      ],
     }),
   );
   promtool(["test", "rules", file]);

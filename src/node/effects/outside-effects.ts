@@ -12,6 +12,7 @@ import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectProgress } from "../../observe/state/effects.ts";
+import type { TryCounts } from "../../observe/state/metrics.ts";
 import { programStack } from "../../observe/words/program-frames.ts";
 import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts";
 import type { Outside, EffectContext } from "../../service/turn-context.ts";
@@ -59,6 +60,8 @@ const nodeTimers: EffectTimers = {
 
 /** Only as many effects try as have a place, so they may do it often. */
 const longestOutagePauseMs = 1_000;
+/** A try that has run for so long after an outage has got past it. One that waits for rows may run for days. */
+const outageOverMs = 30_000;
 
 /** `attempt`: 0 if the effect could not begin. `stack`: the program's own lines, if any are known. */
 export type FailedTry = (name: string, attempt: number, error: unknown, stack: string | undefined) => void;
@@ -75,6 +78,8 @@ interface Run {
   /** Why the last try failed, and where in the program. */
   error: string | undefined;
   stack: string | undefined;
+  /** When the last try failed, if that was an outage. */
+  outageAt: number | undefined;
   /** Undefined between two tries. */
   current: Try | undefined;
   /** The pause before the next try, and when it is over. */
@@ -138,6 +143,8 @@ export class OutsideEffects {
   readonly #effects: Outside;
   /** How long tries took that succeeded, and others, by effect. */
   readonly times = { ok: new Histograms(), failed: new Histograms() };
+  /** By effect. All are there from the start, or Prometheus would miss the first failures. */
+  readonly tries = new Map<string, TryCounts>();
   readonly #done: (key: string, outcome: Outcome<unknown>) => void;
   readonly #failedTry: FailedTry;
   readonly #kinds = new Map<string, Kind>();
@@ -160,6 +167,7 @@ export class OutsideEffects {
     this.#ports = ports;
     this.#timers = ports.timers ?? nodeTimers;
     this.#effects = effects;
+    for (const name of Object.keys(effects)) this.tries.set(name, { ok: 0, retried: 0, failed: 0 });
     this.#done = done;
     this.#failedTry = failedTry;
   }
@@ -176,6 +184,7 @@ export class OutsideEffects {
       tries: 0,
       error: undefined,
       stack: undefined,
+      outageAt: undefined,
       current: undefined,
       pause: undefined,
       isAbandoned: false,
@@ -202,7 +211,9 @@ export class OutsideEffects {
   progressOf(key: string): EffectProgress | undefined {
     const run = this.#known.get(key);
     if (run === undefined) return undefined;
-    const { current, tries, error, stack, pause } = run;
+    const { current, tries, pause, outageAt = Infinity } = run;
+    if (current !== undefined && this.#timers.now() - outageAt > outageOverMs) return { isRunning: true, tries };
+    const { error, stack } = run;
     return {
       isRunning: current !== undefined,
       tries,
@@ -306,8 +317,11 @@ export class OutsideEffects {
       const verdict = policy.judge?.(error);
       run.error = messageOf(error);
       run.stack = programStack(error, policy.defined?.stack);
+      run.outageAt = undefined;
       if (verdict === "outage") {
         run.tries--;
+        run.outageAt = this.#timers.now();
+        this.#count(run, "retried");
         this.#failedTry(run.name, 0, error, run.stack);
         return "outage";
       }
@@ -323,7 +337,13 @@ export class OutsideEffects {
     }
   }
 
+  #count({ name }: Run, how: keyof TryCounts): void {
+    const counts = this.tries.get(name);
+    if (counts !== undefined) counts[how]++;
+  }
+
   #pause(run: Run, ms: number): void {
+    this.#count(run, "retried");
     run.pause = { timer: this.#timers.after(ms, () => this.#queue(run)), until: this.#timers.now() + ms };
   }
 
@@ -365,6 +385,7 @@ export class OutsideEffects {
   }
 
   #settle(run: Run, outcome: Outcome<unknown>): void {
+    this.#count(run, outcome.ok || outcome.error instanceof Rejection ? "ok" : "failed");
     this.#known.delete(run.key);
     this.#done(run.key, outcome);
   }

@@ -12,6 +12,7 @@ import { isPersistent } from "../../heap/objects/mark.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller, ExternalRequest } from "../../kernel/contract/kernel-input.ts";
+import type { AnswerCounts } from "../../observe/state/metrics.ts";
 import { programStack } from "../../observe/words/program-frames.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
@@ -69,6 +70,8 @@ export interface EdgeOptions {
   readonly http?: HttpOptions<unknown> | undefined;
   /** The pages for operators, if they are on the port of the services. */
   readonly admin?: AdminPages | undefined;
+  /** Where answers to messages are counted. */
+  readonly answers?: AnswerCounts;
   onNote?(note: Note): void;
   readonly limits?: Partial<HttpLimits>;
 }
@@ -153,7 +156,7 @@ export class HttpEdge implements HttpHandler {
     const makeRequest = (): Request => webRequest(exchange.head, target, this.#http.basePath);
     void identify(makeRequest, asked, this.#http.authenticate, this.#notes.authenticate).then((found) => {
       if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
-      else if (found.refusal !== undefined) exchange.answer(found.refusal);
+      else if (found.refusal !== undefined) exchange.answer(this.#counted(found.refusal));
       else this.#refuse(exchange, found.error, format);
     });
   }
@@ -227,7 +230,7 @@ export class HttpEdge implements HttpHandler {
     const from = { via, caller, trace, context, effects } as const;
     const request = { service, method, args, key, session, accepts, mustRead, ...from } as const;
     const answered = (outcome: Outcome<unknown>): void => {
-      const answer = outcomeAnswer(outcome, this.#optionsFor(outcome, format));
+      const answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
       if (isBeside) return exchange.answer(withAge(answer, this.#options.ageMs!()));
       exchange.answer(mustRead ? notKept(answer) : answer);
     };
@@ -279,7 +282,17 @@ export class HttpEdge implements HttpHandler {
     // Any other error is a bug in MaceKen, and must end the node and not only this request.
     if (!(error instanceof MaceKenError)) throw error;
     const status = error.code === "MK_TOO_LARGE" ? { status: 413 } : {};
-    return errorAnswer(error, { ...this.#answerOptions(format), ...status, isRepeated });
+    return this.#counted(errorAnswer(error, { ...this.#answerOptions(format), ...status, isRepeated }));
+  }
+
+  #counted(answer: HttpAnswer): HttpAnswer {
+    const { answers } = this.#options;
+    if (answers === undefined) return answer;
+    if (answer.status < 400) answers.ok++;
+    else if (answer.status < 500) answers.refused++;
+    else if (answer.status === 503) answers.unavailable++;
+    else answers.failed++;
+    return answer;
   }
 }
 

@@ -58,13 +58,15 @@ export class LazyHttp {
         () => !this.#isClosed,
       );
     const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel.state, note));
+    const answers = { ok: 0, refused: 0, unavailable: 0, failed: 0 };
     return new NodeHttp({
       ...options,
+      answers,
       http: app.httpOptions,
       isKeyed: app.perKey !== undefined,
       kindOf: (target) => kindOf(kernel, target),
       missing: (target) => missing(kernel, target),
-      metrics: () => metricsOf(kernel, { ...figures(), program: program() }),
+      metrics: () => metricsOf(kernel, { ...figures(), answers, program: program() }),
       ask: async (question) => {
         if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
         return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);

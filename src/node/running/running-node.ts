@@ -96,6 +96,7 @@ export class RunningNode {
         slowTurns: watch.slowTurns,
         turnTimes: watch.times,
         effectTimes: effects.times,
+        effectTries: effects.tries,
         pausedEffects: this.isReady ? [...(kernel.state.paused ?? [])] : [],
         log: driver.log,
       }),

@@ -14,6 +14,12 @@ import type { MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { programStack } from "../words/program-frames.ts";
 
+/** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
+export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", number>;
+
+/** Tries of one effect: with a result or a Rejection, failed and followed by another, failed for good. */
+export type TryCounts = Record<"ok" | "retried" | "failed", number>;
+
 /** Figures that the driver has and the kernel does not. */
 export interface DriverFigures {
   /** On a standby: how old the state is that it knows. It has no other figures, because they are the node's. */
@@ -28,6 +34,8 @@ export interface DriverFigures {
   /** By name. */
   readonly pausedEffects?: readonly string[];
   readonly effectTimes?: { readonly ok: Histograms; readonly failed: Histograms };
+  readonly effectTries?: ReadonlyMap<string, TryCounts>;
+  readonly answers?: AnswerCounts;
   /** Those that the program adds. */
   readonly program?: readonly ProgramMetric[];
 }
@@ -89,6 +97,17 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
   );
   counter("messages_duplicate", "Messages from peers that had been received before.", counters.duplicates);
   counter("messages_retransmitted", "Messages to peers that were sent again.", counters.retransmitted);
+  if (driver.answers !== undefined)
+    counter(
+      "http_answers",
+      "Answers to messages over HTTP: ok, refused (status 4xx), unavailable (503) or failed (other 5xx).",
+      byOutcome(driver.answers),
+    );
+  counter(
+    "effect_tries",
+    "Tries of outside effects: ok (also with a Rejection), retried, or failed for good.",
+    [...(driver.effectTries ?? [])].flatMap(([name, counts]) => byOutcome(counts, `effect=${quoted(name)},`)),
+  );
   gauge("requests_unanswered", "Requests from clients that have no answer yet.", driver.unanswered);
   gauge(
     "held_back",
@@ -149,6 +168,10 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
   return text + (driver.program ?? []).map(programText).join("");
 }
 
+function byOutcome(counts: Readonly<Record<string, number>>, labels = ""): Sample[] {
+  return Object.entries(counts).map(([outcome, count]) => [`{${labels}outcome="${outcome}"}`, count]);
+}
+
 function byLabel(label: string, times: Histograms | undefined, more = ""): [labels: string, times: Histogram][] {
   return Array.from(times?.byName ?? [], ([name, each]) => [`${label}=${quoted(name)}${more}`, each]);
 }
@@ -199,6 +222,8 @@ function logMetrics(counter: Metric, gauge: Metric, log: TurnLog): void {
   gauge("log_reserved", "1 while there is space for the log to grow.", log.reserved ? 1 : 0);
   const { archive } = log;
   if (archive === undefined) return;
+  gauge("archive_failing", "1 while the archive cannot be written.", archive.trouble === null ? 0 : 1);
+  gauge("archive_uncleaned", "1 while what is too old cannot be removed from the archive.", archive.uncleaned ? 1 : 0);
   gauge("archive_turn", "The last turn in the archive.", archive.turn);
   gauge(
     "archive_behind_seconds",
