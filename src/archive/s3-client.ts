@@ -31,14 +31,16 @@ export function pathOfS3Client(): string {
 export async function loadS3(path: string, isDirectoryBucket: boolean): Promise<LoadedS3> {
   const loaded = (await import(pathToFileURL(path).href)) as S3 & { readonly default?: S3 };
   const s3 = loaded.default ?? loaded;
-  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION } = process.env;
+  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_DEFAULT_REGION } = process.env;
   const found: S3Client["config"] & { serviceConfiguredEndpoint?(): Promise<unknown> } = new s3.S3Client({}).config;
   const hasAddress = Boolean(AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || (await found.serviceConfiguredEndpoint?.()));
-  // Most other stores have no regions, but a signature needs one.
-  const configuredRegion = (): Promise<string> =>
-    hasAddress ? found.region().catch(() => "us-east-1") : found.region();
+  const region = await found.region().catch((error: unknown) => {
+    if (!AWS_DEFAULT_REGION && !hasAddress) throw error;
+    // Most other stores have no regions, but a signature needs one.
+    return AWS_DEFAULT_REGION || "us-east-1";
+  });
   const options: S3ClientConfig = {
-    region: AWS_REGION || AWS_DEFAULT_REGION || (await configuredRegion()),
+    region,
     followRegionRedirects: true,
     // Other stores than Amazon's rarely have a host name for each bucket, nor the latest checksums.
     forcePathStyle: hasAddress && !isDirectoryBucket,

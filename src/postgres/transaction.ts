@@ -100,6 +100,8 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
       if (!isUndone) giveBack(true);
       if (error instanceof Rejection || error instanceof MaceKenError) throw error;
       if (part === "begin") throw outageOf(error);
+      // The ROLLBACK may have come behind a COMMIT that took longer than the pool waits.
+      if (isUndone && part === "commit" && sqlStateOf(error) === "") throw outageOf(error);
       if (isUndone) throw asksToRepeat(error) ? outageOf(error) : error;
       // Later statements only report that there is no connection.
       const why = sqlStateOf(loss()) === "" && sqlStateOf(error) !== "" ? error : (loss() ?? error);

@@ -144,6 +144,18 @@ describe("a database in trouble", { skip: !isHere && "PostgreSQL is not installe
       });
   });
 
+  test("a commit that the pool has not waited for does not count, because it may have happened", async (t) => {
+    await server.run(
+      "CREATE TABLE slow (id int)",
+      "CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(3); RETURN null; END $$",
+      "CREATE CONSTRAINT TRIGGER dawdle AFTER INSERT ON slow INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION dawdle()",
+    );
+    const insert = (client: pg.PoolClient) => client.query("INSERT INTO slow VALUES (1)").then(() => 1);
+    await assert.rejects(transaction(poolWith(t, { query_timeout: 2_000 }), insert)([], context("slow")), unavailable);
+    assert.equal(await transaction(poolWith(t), insert)([], context("slow")), 1);
+    assert.deepEqual(await server.run("SELECT id FROM slow"), [{ id: 1 }]);
+  });
+
   test("an effect that loses its connection each time is not tried for ever", async (t) => {
     const book = transaction(poolWith(t), (client) => client.query("SELECT pg_terminate_backend(pg_backend_pid())"));
     const verdicts = [];
