@@ -62,8 +62,10 @@ function RetryOrDrop({
   list,
   id,
   what,
+  canRetry = true,
   again,
 }: {
+  readonly canRetry?: boolean;
   readonly list: keyof typeof retried;
   readonly id: number;
   readonly what: string;
@@ -75,10 +77,12 @@ function RetryOrDrop({
   const drop = { command: `${list} drop`, ids: [id] } as const;
   return (
     <>
-      <ActionButton
-        done={again}
-        action={{ label: "Retry", about, command: retry, result: `${noun} ${id} runs again` }}
-      />
+      {canRetry && (
+        <ActionButton
+          done={again}
+          action={{ label: "Retry", about, command: retry, result: `${noun} ${id} runs again` }}
+        />
+      )}
       <ActionButton
         done={again}
         action={{ label: "Drop", about, command: drop, result: `${noun} ${id} is dropped`, warning }}
@@ -295,7 +299,7 @@ export function DeadView() {
     >
       {(letters, again) => (
         <Table name="Dead letters" heads={["ID", "Message", "Error", " Tries", ""]}>
-          {letters.map(({ id, at, what, args, error, stack = [], attempts, caller, peer, input }) => (
+          {letters.map(({ id, at, what, args, error, stack = [], attempts, caller, peer, canRetry, input }) => (
             <tr key={id}>
               <th scope="row" class="id">
                 {id}
@@ -306,6 +310,7 @@ export function DeadView() {
                   {timeText(at)}
                   {peer !== undefined && `, ${shown(peer)}`}
                   {caller === "waits" && ", its caller waits for the answer"}
+                  {!canRetry && ", cannot run again"}
                 </div>
                 <details>
                   <summary>Content</summary>
@@ -318,7 +323,7 @@ export function DeadView() {
               </td>
               <td class="number">{attempts}</td>
               <td class="actions">
-                <RetryOrDrop list="dead" id={id} what={what} again={again} />
+                <RetryOrDrop list="dead" id={id} what={what} canRetry={canRetry} again={again} />
               </td>
             </tr>
           ))}

@@ -102,6 +102,11 @@ async function list(directory: string, ids: readonly number[], peer: string | un
   else if (ids.length > 0) await print(letters.map(whole).join("\n"));
   else if (letters.length === 0) await print(`no dead letters${peer === undefined ? "" : ` of ${peer}`}\n`);
   else await print(listText(letters, process.stdout.columns));
+  const final = letters.filter(({ canRetry }) => canRetry === false).length;
+  if (!json && final > 0)
+    process.stderr.write(
+      `${count(final)} cannot be retried: see whether the work was done, repeat it if not, and then use \`dead drop\`\n`,
+    );
 }
 
 /** What the other columns take, with the beginning of the error. */

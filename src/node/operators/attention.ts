@@ -8,6 +8,7 @@ import { pending } from "../../async/durable-promise.ts";
 import { firstLine } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
+import { canRetry } from "../../kernel/operations.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
@@ -69,15 +70,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   found.push(...(await stuckCalls(kernel, nowMs)));
   found.push(...(await failingEffects(kernel, effects)));
   found.push(...pausedEffects(kernel));
-  const { size: letters } = kernel.state.dead;
-  if (letters > 0)
-    found.push({
-      level: "warn",
-      what: letters === 1 ? "1 dead letter" : `${letters} dead letters`,
-      why: "messages that failed at every try. Callers may wait for them",
-      remedy: "Repair what their errors name, and then retry them.",
-      see: "dead",
-    });
+  found.push(...(await deadLetters(kernel)));
   const { untrackedWrites } = kernel.counters;
   if (untrackedWrites > 0)
     found.push({
@@ -86,6 +79,37 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
       why: `${untrackedWrites} objects were changed in a way that MaceKen cannot see: maceken explain MK_HEAP_UNTRACKED_WRITE`,
     });
   return found.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
+}
+
+async function deadLetters({ state }: Kernel): Promise<Attention[]> {
+  let [failed, final] = [0, 0];
+  await inSlices(state.dead.values(), (letter) => void (canRetry(state, letter) ? failed++ : final++));
+  const some = (count: number, more: string, why: string, remedy: string): Attention[] =>
+    count === 0
+      ? []
+      : [
+          {
+            level: "warn",
+            what: `${count} dead ${count === 1 ? "letter" : "letters"}${more}`,
+            why,
+            remedy,
+            see: "dead",
+          },
+        ];
+  return [
+    ...some(
+      failed,
+      "",
+      "messages that failed at every try. Callers may wait for them",
+      "Repair what their errors name, and then retry them.",
+    ),
+    ...some(
+      final,
+      " that cannot run again",
+      "messages that a peer may have missed because of a restore or lost data, or whose code is gone",
+      "See whether their work was done, repeat it if not, and then drop them.",
+    ),
+  ];
 }
 
 function freeBytesOf(directory: string): number {

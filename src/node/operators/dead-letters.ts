@@ -32,6 +32,8 @@ export interface DeadLetterReport {
    * letter is retried, or an error when it is dropped. Absent if there is no caller.
    */
   readonly caller?: "told" | "waits";
+  /** False if it can only be dropped, such as a message to a peer that was lost or restored. */
+  readonly canRetry: boolean;
   readonly input: View;
 }
 
@@ -90,7 +92,10 @@ export function deadLetterReports(
   const chosen = (ids === undefined ? [...state.dead.keys()] : [...new Set(ids)])
     .filter((id) => id > after && (peer === undefined || peerOf(state.dead.get(id)!.input) === peer))
     .sort((a, b) => a - b);
-  const letters = chosen.slice(0, most).map((id) => reportOf(id, state.dead.get(id)!, whole));
+  const letters = chosen.slice(0, most).map((id) => {
+    const letter = state.dead.get(id)!;
+    return { ...reportOf(id, letter, whole), canRetry: canRetry(state, letter) };
+  });
   return { letters, more: chosen.length > most };
 }
 
@@ -119,7 +124,7 @@ export async function operateOnLetters(
     for (const id of chosen) {
       const letter = state.dead.get(id);
       if (letter === undefined) throw noSuchLetter(id);
-      if (isRetry && !canRetry(state, letter)) throw cannotRetry(id);
+      if (isRetry && !canRetry(state, letter)) throw cannotRetry(id, letter);
     }
   }
   const now = chosen.slice(0, request.ids === undefined ? mostAtOnce : undefined);
@@ -135,7 +140,21 @@ function noSuchLetter(id: number): MaceKenError {
   });
 }
 
-function cannotRetry(id: number): MaceKenError {
+/** A message that may not have reached a peer before one of the two was restored or forgotten. */
+function isUndelivered({ input }: DeadLetter): boolean {
+  return (input as SomeInput).kind === "undelivered";
+}
+
+function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
+  if (isUndelivered(letter))
+    return new MaceKenError(
+      "MK_USAGE",
+      `dead letter ${id} cannot be sent again: its peer may have handled it already`,
+      {
+        remedy:
+          "Look whether the peer has what `maceken dead ls DIR ID` shows, and repeat the work if not. Then `dead drop` deletes the letter.",
+      },
+    );
   return new MaceKenError(
     "MK_USAGE",
     `dead letter ${id} cannot run again: this node has no handler for it, or no code in which it could go on, or the call was cancelled`,
@@ -162,7 +181,11 @@ interface SomeInput {
   readonly effect?: { readonly args: readonly unknown[] };
 }
 
-function reportOf(id: number, { at, input, error, attempts }: DeadLetter, whole: boolean): DeadLetterReport {
+function reportOf(
+  id: number,
+  { at, input, error, attempts }: DeadLetter,
+  whole: boolean,
+): Omit<DeadLetterReport, "canRetry"> {
   const peer = peerOf(input);
   const { kind, service, method, node, payload, what: call } = input as SomeInput;
   const caller = callerOf(input);
