@@ -135,6 +135,14 @@ export interface Turn<O extends Outside, U = unknown> {
    * const first = this.turn.choose(["ann", "bob", "cy"]);
    */
   choose<const V>(values: readonly V[]): V;
+  /**
+   * When the node first started after its latest `maceken restore`, in ms since 1970; 0 if it was never restored. A restore sets counters back.
+   * One that continues from this time is above all its lost numbers, unless it gave more than one for each millisecond.
+   * @example
+   * let last = 4005;
+   * last = Math.max(last, this.turn.restoredAt) + 1;
+   */
+  readonly restoredAt: number;
   /** The caller of this turn. */
   readonly sender: Sender<U>;
   /**
@@ -243,9 +251,11 @@ export interface Turn<O extends Outside, U = unknown> {
    */
   outside<K extends keyof O & string>(effect: K, ...args: EffectArgs<O[K]>): Reply<EffectResult<O[K]>>;
   /**
-   * The same with an idempotency key of your own, such as the number of an order.
+   * The same with an idempotency key of your own, which also holds for work that is done again after a restore. Make it from an id that the
+   * caller has chosen, never from a counter of the node: after a restore, a new order would get the key of a lost one.
    * @example
-   * await this.turn.outside({ effect: "sendMail", idempotencyKey: "order 17" }, "ann", "hello");
+   * const orderId = "9b1deb4d-3b7d-4bad-9bdd-2b0d7b3dcb6d"; // from the request
+   * await this.turn.outside({ effect: "sendMail", idempotencyKey: `confirm ${orderId}` }, "ann", "hello");
    */
   outside<K extends keyof O & string>(
     effect: { readonly effect: K; readonly idempotencyKey: string },

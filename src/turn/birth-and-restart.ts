@@ -58,7 +58,9 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   for (const type of types) checkExclusive(type as unknown as ServiceClass, app.failure);
   work.bringUpToDate();
   noteConstructed(state, work.unset);
+  const { incarnation } = state;
   work.adoptIncarnation();
+  if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
   for (const { park } of work.lost) park(turn);
   if (state.returned !== undefined) delete touch(state).returned;
   let stayed = [...state.services];
@@ -78,6 +80,8 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
         callHook(state.services.get(name)!, "born"),
       );
     touch(state).version = app.version;
+    if (isWayBack) touch(state).takenBack = Math.max(from, state.takenBack ?? 0);
+    else if (state.takenBack !== undefined && state.takenBack <= app.version) delete touch(state).takenBack;
   }
   for (const { frame, method } of work.resumed)
     asPartOf("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>

@@ -65,6 +65,11 @@ test("an upgrade and the way back are told beforehand, with the values that the 
   assert.deepEqual(back.services, { born: [], removed: ["audit"], upgraded: [] });
   assert.deepEqual([back.waiting.timers.count, back.deadLetters], [1, ["timer audit.look (the service is removed)"]]);
   assert.deepEqual(await run(euros, { takeBack: true }), [500, 800], "older code cannot undo what the newer one did");
+
+  const again = (): number | undefined => tryUpgrade(data, programVersion(cents) as never, false).upgradedBefore;
+  assert.deepEqual([up.upgradedBefore, back.upgradedBefore, again()], [undefined, undefined, 2]);
+  await run(cents);
+  assert.equal(again(), undefined);
 });
 
 test("of many changed objects all count, and a few are shown", async () => {

@@ -227,3 +227,27 @@ test("upgrade asks for --dry-run, and for a directory of ours", async () => {
   assert.match(bare.stderr, /add --dry-run/);
   assert.equal((await folder.run("upgrade", "--dry-run", "nowhere", "bank.ts")).code, exitCode.usage);
 });
+
+test("after a version was taken back, the dry run ends with a warning that `upgraded` runs again", async () => {
+  const folder = new Folder();
+  const runOnce = async (version: number, ...options: string[]): Promise<void> => {
+    const node = folder.start(["run", write(version), "--name", "bank", "--data", "data", "--http", "0", ...options]);
+    await node.url();
+    await node.kill("SIGTERM");
+  };
+  const write = (version: number): string => {
+    folder.write(
+      "sum.ts",
+      `import { app, Service } from "maceken";
+      class Bank extends Service { sum = 5; upgraded() { this.sum *= 100; } }
+      export default app({ version: ${version} }).service("bank", () => new Bank());`,
+    );
+    return "sum.ts";
+  };
+  const dryRun = async (): Promise<string> => (await folder.run("upgrade", "--dry-run", "data", write(2))).stdout;
+  await runOnce(1);
+  assert.doesNotMatch(await dryRun(), /WARNING/);
+  await runOnce(2);
+  await runOnce(1, "--take-back");
+  assert.match(await dryRun(), /\n\nWARNING: upgraded\(1\) RUNS A SECOND TIME.*\n.*\n +bank\.sum: 500 -> 50000\n.*\n$/);
+});

@@ -70,6 +70,8 @@ export interface UpgradeTrial {
    * For an older version: what the upgrade to the newer one changed, which stays changed. Undefined if the log does not have that turn any more.
    */
   readonly changedBefore?: readonly ServiceChanges[] | undefined;
+  /** The version that was taken back, if `upgraded` would now run a second time on what it has changed before. */
+  readonly upgradedBefore?: number;
   /** The work that waits at present. What becomes of suspended calls is in `suspended`, and what is lost in `deadLetters`. */
   readonly waiting: PendingReport;
   /** Messages that the program logged, and warnings. */
@@ -110,7 +112,9 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
   let error: MaceKenError | null = null;
   let suspended: readonly SuspendedFate[] = [];
   let waiting: PendingReport | undefined;
+  let takenBack: number | undefined;
   loader.beforeCheck((state) => {
+    ({ takenBack } = state);
     waiting = pendingOf(state, mostWaiting);
     suspended = suspendedFates(state, app);
   });
@@ -154,6 +158,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
     changed: firstTurn && changesByService(firstTurn),
     changedObjects: firstTurn && changesByClass(firstTurn),
     ...(isWayBack && { changedBefore: turnBefore && changesByService(turnBefore) }),
+    ...(takenBack !== undefined && facts.fromVersion < app.version && { upgradedBefore: takenBack }),
     waiting: waiting!,
     peers: Array.from(kernel.channels.all(), ({ peer }) => peer),
     refused: error === null ? messages.refusedBy(kernel.state, (index) => kernel.channels.at(index)!.peer) : [],

@@ -78,6 +78,8 @@ function report(trial: UpgradeTrial, directory: string): string {
         ? [`what the upgrade to version ${fromVersion} changed; the log does not have that turn any more`]
         : changedBefore.flatMap(changeRows),
     );
+  if (isWayBack)
+    section("later", [`when a newer version is deployed again, upgraded(${toVersion}) runs a second time`]);
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);
   section("suspended", trial.suspended.map(suspendedFateText));
@@ -108,7 +110,18 @@ function report(trial: UpgradeTrial, directory: string): string {
     lines.push(
       `Not checked: messages on their way from ${shortList(peers)}. Those for a service or method that this version lacks will fail; if nobody waits for the answer, they become dead letters.`,
     );
-  return `${lines.join("\n")}\n`;
+  return `${[...lines, ...secondRun(trial)].join("\n")}\n`;
+}
+
+/** Comes last, where nobody overlooks it. */
+function secondRun({ upgradedBefore, fromVersion, changed, error }: UpgradeTrial): string[] {
+  if (upgradedBefore === undefined || error !== null || changed?.length === 0) return [];
+  return [
+    "",
+    `WARNING: upgraded(${fromVersion}) RUNS A SECOND TIME. These data had version ${upgradedBefore} and were taken back, which undid none of its changes.`,
+    ...(changed ?? []).flatMap(changeRows).map((row) => `  ${row}`),
+    "If a value is converted or added twice here, make `upgraded` skip what it has done before.",
+  ];
 }
 
 const shortList = (names: readonly string[]): string =>

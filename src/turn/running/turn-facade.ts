@@ -119,6 +119,10 @@ export class TurnFacade {
     }
   }
 
+  get restoredAt(): number {
+    return this.#live.state.restoredAt ?? 0;
+  }
+
   get self(): Turn<Outside>["self"] {
     const turn = this.#live;
     const service = turn.serviceName(this.#service);

@@ -25,6 +25,10 @@ export class NodeState {
   version: number;
   /** Made at birth or restore; a restart keeps it. */
   incarnation: string;
+  /** Node time of the first turn after the latest restore. Absent if there was none. */
+  declare restoredAt?: number;
+  /** The highest version that was taken back, until it or a higher one runs again. */
+  declare takenBack?: number;
   /** Of peers whose channel was reset. Absent while there are none. */
   declare histories?: Map<string, PeerHistory>;
   /** The services that the app names. */
