@@ -149,3 +149,19 @@ describe("with the log in PostgreSQL", { skip: !isHere && "PostgreSQL is not ins
       await node.kill();
     });
 });
+
+for (const { release, installed } of older)
+  test(`turns outlive hand-overs and backups, and ${release.version} goes on beside their files`, async () => {
+    const place = join(data, `history-${release.version}`);
+    const log = async (build: Installation): Promise<string> => (await build.start("log", place).ended).stdout;
+    await (await newest.node("counter.ts", "counter", place)).post("counter/add", [7]);
+    const next = await newest.node("counter.ts", "counter", place, "--take-over");
+    assert.equal((await newest.start("backup", place, `${place}-backup`).ended).code, 0);
+    await next.kill();
+    assert.match(await log(newest), /count: 0 -> 7/);
+    assert.equal((await installed.start("verify", place).ended).code, 0);
+    const old = await installed.node("counter.ts", "counter", place, "--take-back");
+    assert.equal((await old.post("counter/add", [1])).body, 8);
+    await old.kill();
+    assert.match(await log(newest), /count: 0 -> 7[^]*count: 7 -> 8/);
+  });

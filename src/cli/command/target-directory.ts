@@ -16,8 +16,12 @@ export interface TargetDirectory {
   keep(path: string): void;
 }
 
-/** Errors: those of the start of a node on this log. */
-export async function withTarget<T>(input: CommandInput, action: (target: TargetDirectory) => Promise<T>): Promise<T> {
+/** `acceptsLoss`: the action replaces the log, so the database may have lost commits of it. Errors: those of the start of a node on this log. */
+export async function withTarget<T>(
+  input: CommandInput,
+  action: (target: TargetDirectory) => Promise<T>,
+  { acceptsLoss = false } = {},
+): Promise<T> {
   const place = input.arguments["DIR"]!;
   const { log } = input.values;
   if (log === undefined) {
@@ -26,7 +30,7 @@ export async function withTarget<T>(input: CommandInput, action: (target: Target
   }
   const { findDatabase, OwnedLog } = await import("../../database/owned-log.ts");
   const found = await findDatabase(log, place, 0);
-  const owned = await OwnedLog.open(found, () => {});
+  const owned = await OwnedLog.open(found, () => {}, acceptsLoss);
   const { disk } = owned;
   try {
     const done = await action({
@@ -36,6 +40,7 @@ export async function withTarget<T>(input: CommandInput, action: (target: Target
       keep: (path) => disk.adopt(path),
     });
     await owned.store();
+    if (acceptsLoss) await owned.acceptLoss();
     return done;
   } catch (error) {
     disk.abandon();

@@ -3,14 +3,10 @@
  * Everything is read and checked before anything is written. The manifest is written last, so an interrupted restore is
  * never mistaken for the directory of a node.
  */
-import { readdirSync } from "node:fs";
 import { resolve } from "node:path";
-import { MaceKenError } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { clearUnfinished, copyDirectory, isUnfinished } from "../../log/reading/copy-directory.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
-import { ensureDirectory, isLockFile, writeManifest, readManifest } from "../../log/disk/data-directory.ts";
-import type { Disk } from "../../log/disk/disk.ts";
+import { ensureDirectory, writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { damaged, withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
@@ -24,14 +20,15 @@ import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
 import { demandDirectory, readDirectory } from "../../observe/log/read-directory.ts";
 import { usage } from "../command/parse.ts";
-import { type TargetDirectory, withTarget } from "../command/target-directory.ts";
+import { tryTarget, writeTarget, type Written } from "./restore-target.ts";
 
 export const command: CommandSpec = {
   name: "restore",
   summary: "create a data directory from a backup or an archive",
   description: [
     "BACKUP comes from `maceken backup`, or is the data directory of a node that is not running, or an archive: a directory or",
-    "s3://BUCKET/PREFIX. DIR must be empty or not exist. All of BACKUP is checked before anything is written.",
+    "s3://BUCKET/PREFIX. All of BACKUP is checked before anything is written.",
+    "DIR must be empty or not exist. With --keep-old or --log it may have the data of this node, if no process runs it.",
     "Everything that the node did later is lost. Its peers notice this at the next contact: calls between them and the node",
     "that have no answer yet fail with MK_PEER_LOST. Never start the old directory again: peers refuse it from then on.",
     "After a database was restored to an earlier time, --log alone, without BACKUP and DIR, does the same for all nodes in it.",
@@ -47,7 +44,15 @@ export const command: CommandSpec = {
       help: 'from an archive: the state after this turn, or at this time, such as "2026-12-01 14:00"; default the last turn',
     },
     name: { type: "string", value: "NAME", help: "the node, if the archive has several" },
-    "dry-run": { type: "boolean", help: "only say what would be lost, and what peers would notice" },
+    "keep-old": {
+      type: "string",
+      value: "PATH",
+      help: "replace the node's data in DIR, after saving them as this backup; with --log, default NAME-old-TIME",
+    },
+    "dry-run": {
+      type: "boolean",
+      help: "only say what would be lost, what peers would notice, and whether DIR would be refused",
+    },
     log: logOption,
     json: { type: "boolean", help: "print JSON" },
   },
@@ -59,30 +64,27 @@ async function run(input: CommandInput): Promise<number> {
   const { BACKUP: backup, DIR: directory } = input.arguments;
   const { log } = input.values;
   const isDry = input.flags["dry-run"] === true;
+  if (input.values["keep-old"] !== undefined && directory === undefined)
+    throw usage(command, "--keep-old needs BACKUP and DIR");
   if (backup === undefined && log !== undefined && !isDry) return renewed(log, input.flags["json"] === true);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
   const { isArchive, withArchived } = await import("./archived-moment.ts");
   if (!(await isArchive(backup, input))) {
     if (input.values["name"] !== undefined) throw usage(command, "--name is for archives: a backup has one node");
-    return restoreTo(input, { directory: backup });
+    return restore(input, { directory: backup });
   }
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   const beside = isDry || log !== undefined ? undefined : resolve(directory!);
   return withArchived(command, input, backup, beside, (archived) =>
-    restoreTo(input, { directory: archived.directory, archived }),
+    restore(input, { directory: archived.directory, archived }),
   );
 }
 
 interface Source {
   readonly directory: string;
   readonly archived?: ArchivedMoment;
-}
-
-function restoreTo(input: CommandInput, source: Source): Promise<number> {
-  if (input.flags["dry-run"] === true) return restore(input, source, undefined);
-  return withTarget(input, (target) => restore(input, source, target));
 }
 
 async function renewed(log: string, json: boolean): Promise<number> {
@@ -123,14 +125,10 @@ async function renewAll(log: string): Promise<string[]> {
   return names;
 }
 
-/** Without a target, only tells what would happen. */
-async function restore(
-  input: CommandInput,
-  { directory: path, archived }: Source,
-  target: TargetDirectory | undefined,
-): Promise<number> {
-  const { directory, manifest } = demandDirectory(target?.disk ?? new NodeDisk(), path);
-  if (target !== undefined && input.values["log"] !== undefined && input.arguments["DIR"] !== manifest.name)
+async function restore(input: CommandInput, { directory: path, archived }: Source): Promise<number> {
+  const { directory, manifest } = demandDirectory(new NodeDisk(), path);
+  const target = input.arguments["DIR"] ?? (input.values["log"] === undefined ? undefined : manifest.name);
+  if (input.values["log"] !== undefined && target !== manifest.name)
     throw usage(command, `this is a backup of ${manifest.name}: with --log, DIR must be that name`);
   // Nobody may write to the source while it is read.
   const source = manifest.backup === undefined ? await lockDirectory(directory) : undefined;
@@ -142,7 +140,8 @@ async function restore(
     const { backup } = manifest;
     if (backup !== undefined && kernel.executed !== backup.turn)
       throw damaged("log", 0, `it ends with turn ${kernel.executed}, but the backup was made at turn ${backup.turn}`);
-    if (target !== undefined) await archived?.complete(kernel);
+    await archived?.complete(kernel);
+    const isDry = input.flags["dry-run"] === true;
     const restored: Restored = {
       name: manifest.name,
       turn: kernel.executed,
@@ -152,7 +151,9 @@ async function restore(
         until: new Date(archived.last.ms).toISOString(),
       }),
       peers: whatIsLost(kernel, archived),
-      ...(target && (await copyTo(target, directory, manifest, also))),
+      ...(target === undefined
+        ? {}
+        : await (isDry ? tryTarget(input, manifest) : writeTarget(input, directory, manifest, also))),
     };
     if (input.flags["json"] === true) await printJson(restored);
     else await print(report(restored));
@@ -160,39 +161,6 @@ async function restore(
     await source?.release();
   }
   return exitCode.ok;
-}
-
-interface Copied {
-  readonly directory: string;
-  readonly bytes: number;
-  readonly incarnation: string;
-}
-
-async function copyTo(
-  { directory: target, shown, disk }: TargetDirectory,
-  from: string,
-  manifest: Manifest,
-  also: readonly string[],
-): Promise<Copied> {
-  const { backup: _, ...rest } = manifest;
-  ensureDirectory(disk, target);
-  const lock = await lockDirectory(target);
-  const restoredAs = newIncarnation();
-  try {
-    demandEmpty(disk, target, also, shown);
-    const { bytes } = withLogErrors(() =>
-      copyDirectory(disk, {
-        from,
-        to: target,
-        salt: manifest.salt,
-        also,
-        manifest: () => ({ ...rest, born: true, restoredAs }),
-      }),
-    );
-    return { directory: shown, bytes, incarnation: restoredAs };
-  } finally {
-    await lock.release();
-  }
 }
 
 /**
@@ -203,16 +171,6 @@ async function demandIdentity(directory: string, { meta }: Manifest): Promise<re
   if (meta.length === 0) return [];
   await openIdentity(directory, String.fromCharCode(...meta));
   return [identityName];
-}
-
-function demandEmpty(disk: Disk, target: string, also: readonly string[], shown: string): void {
-  if (isUnfinished(disk, target)) return withLogErrors(() => clearUnfinished(disk, target, also));
-  const found = readdirSync(target).filter((name) => name !== "lost+found" && !isLockFile(name));
-  if (found.length > 0)
-    throw new MaceKenError(
-      "MK_DIRECTORY_NOT_EMPTY",
-      `${shown} is not empty: it contains ${found.slice(0, 3).join(", ")}${found.length > 3 ? ", …" : ""}`,
-    );
 }
 
 interface LostWithPeer {
@@ -247,7 +205,7 @@ function whatIsLost(kernel: Kernel, archived: ArchivedMoment | undefined): LostW
   ];
 }
 
-interface Restored extends Partial<Copied> {
+interface Restored extends Written {
   readonly name: string;
   readonly turn: number;
   readonly at: string | null;
@@ -257,7 +215,7 @@ interface Restored extends Partial<Copied> {
   readonly peers: readonly LostWithPeer[];
 }
 
-function report({ name, turn, at, directory, bytes, lostTurns = 0, until, peers }: Restored): string {
+function report({ name, turn, at, directory, bytes, lostTurns = 0, until, peers, replaced }: Restored): string {
   const place = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
   const turns = lostTurns === 1 ? "1 more turn" : `${lostTurns} more turns`;
   const lines = [
@@ -275,9 +233,14 @@ function report({ name, turn, at, directory, bytes, lostTurns = 0, until, peers 
       `  ${peer}: calls without an answer: ${calls}; messages that may not have arrived and become dead letters: ${messages}${later}`,
     );
   }
+  if (replaced !== undefined)
+    lines.push(
+      `The data that ${directory === undefined ? "are there would be" : "were there are"} kept as a backup, with the node's private key, in ${replaced}`,
+    );
   if (directory !== undefined)
     lines.push(
       "Never start the old directory again, nor a second copy restored from this backup: two nodes would have the same key.",
+      "Before you let clients in, compare with what has happened since, and see that no number is given twice: docs/guide/restore-a-system.md",
     );
   return `${lines.join("\n")}\n`;
 }

@@ -35,6 +35,7 @@ export const command: CommandSpec = {
       value: "FILE",
       help: "the app's module, so that methods and getters of its classes can be used",
     },
+    at: { type: "number", value: "TURN", help: "ask the state after this turn, as long as `maceken log` shows it" },
     skip: { type: "number", value: "N", least: 0, help: "leave out the first N items" },
     limit: { type: "number", value: "N", help: "show at most N items; default 100 for a table, otherwise all" },
     csv: { type: "boolean", help: "print CSV; texts that a spreadsheet would run begin with an apostrophe" },
@@ -55,7 +56,7 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput): 
   installRuntime();
   stopTracking();
   const directory = given["DIR"]!;
-  const { kernel } = await whileRunning(directory, () => readDirectory(directory));
+  const { kernel } = await whileRunning(directory, () => readDirectory(directory, numbers["at"]));
   const result = evaluate(given["EXPRESSION"]!, new Map(allServices(kernel.state)));
   const found = itemsOf(result);
   if (found === undefined) {

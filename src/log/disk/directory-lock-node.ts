@@ -172,6 +172,12 @@ export function ownerByFiles(directory: string): LockOwner {
   }
 }
 
+/** Errors: MK_DIRECTORY_LOCKED. */
+export async function demandUnlocked(directory: string): Promise<void> {
+  const owner = await lockOwner(directory);
+  if (owner !== undefined) throw locked(directory, owner);
+}
+
 function locked(directory: string, owner: LockOwner): MaceKenError {
   return new MaceKenError("MK_DIRECTORY_LOCKED", `${directory} is in use by ${nameOfOwner(owner, "another process")}`, {
     details: owner.pid === null ? {} : { pid: owner.pid },

@@ -8,7 +8,7 @@
  * decide.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { writeManifest } from "../disk/data-directory.ts";
+import { readManifest, writeManifest } from "../disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, withFile, writeWholeFile } from "../disk/disk.ts";
 import { blockName, isLogFile, listLogFiles } from "../disk/file-names.ts";
 import { frameHeaderBytes } from "../format/group-format.ts";
@@ -42,10 +42,7 @@ const pieceBytes = 1024 * 1024;
  * fails.
  */
 export function copyDirectory(disk: Disk, { from, to, salt, also, manifest }: CopyOptions): Copied {
-  disk.makeDirectory(to);
-  const mark = pathIn(to, unfinishedName);
-  if (disk.kind(mark) === null) closeFile(disk, disk.create(mark));
-  disk.syncDirectoryNow(to);
+  markUnfinished(disk, to);
   let bytes = 0;
   const { segments, snapshots, answers } = listLogFiles(disk, from);
   // The newest segment first: the older ones are complete by then, and segments that are begun later are left out.
@@ -62,9 +59,47 @@ export function copyDirectory(disk: Disk, { from, to, salt, also, manifest }: Co
   if (lastTurn === 0) throw damaged("log", 0, "there is no turn in it");
   disk.syncDirectoryNow(to);
   writeManifest(disk, to, manifest(lastTurn));
-  disk.unlink(mark);
-  disk.syncDirectoryNow(to);
+  markFinished(disk, to);
   return { turn: lastTurn, bytes };
+}
+
+/**
+ * Copies the files of a node that does not run, with its history and whatever damage they have. The copy is a backup made at `wallMs`,
+ * unless its manifest is damaged, and is durable on return. Errors: DiskErrors.
+ */
+export function copyAsItIs(
+  disk: Disk,
+  { from, to, also, wallMs }: Pick<CopyOptions, "from" | "to" | "also"> & { readonly wallMs: number },
+): void {
+  markUnfinished(disk, to);
+  clearUnfinished(disk, to, also);
+  const copy = (name: string): number => copyFile(disk, pathIn(from, name), pathIn(to, name));
+  for (const name of disk.list(from))
+    if ((isLogFile(name) && !name.startsWith("free-")) || also.includes(name)) copy(name);
+  disk.syncDirectoryNow(to);
+  let manifest: Manifest | null = null;
+  try {
+    manifest = readManifest(disk, from);
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    copy(manifestName);
+  }
+  if (manifest !== null)
+    writeManifest(disk, to, { ...manifest, backup: { turn: verifyLog(disk, to, manifest.salt).lastTurn, wallMs } });
+  markFinished(disk, to);
+}
+
+/** Creates the directory if it is missing. As soon as it has no manifest, it counts as an interrupted copy. */
+export function markUnfinished(disk: Disk, directory: string): void {
+  disk.makeDirectory(directory);
+  const mark = pathIn(directory, unfinishedName);
+  if (disk.kind(mark) === null) closeFile(disk, disk.create(mark));
+  disk.syncDirectoryNow(directory);
+}
+
+function markFinished(disk: Disk, directory: string): void {
+  disk.unlink(pathIn(directory, unfinishedName));
+  disk.syncDirectoryNow(directory);
 }
 
 /** Whether the directory holds an interrupted copy, which is useless and safe to clear. */
@@ -74,7 +109,11 @@ export function isUnfinished(disk: Disk, directory: string): boolean {
 
 /** Removes the files of an interrupted copy, the manifest first; the marker file stays. */
 export function clearUnfinished(disk: Disk, directory: string, also: readonly string[]): void {
-  if (disk.kind(pathIn(directory, manifestName)) !== null) disk.unlink(pathIn(directory, manifestName));
+  if (disk.kind(pathIn(directory, manifestName)) !== null) {
+    disk.unlink(pathIn(directory, manifestName));
+    // A power failure must not leave the manifest with a part of its log.
+    disk.syncDirectoryNow(directory);
+  }
   for (const name of disk.list(directory))
     if (isLogFile(name) || also.includes(name) || name === `${manifestName}.tmp`) disk.unlink(pathIn(directory, name));
 }

@@ -1,0 +1,33 @@
+/** Finds out whether a log could be claimed now, for a dry run. Changes nothing in the database. */
+import { inUse, leaseMs, lookMs, oneCopy, OwnerWatch, withSession } from "./claim.ts";
+import { parseLogUrl } from "./log-url.ts";
+import { errorStateOf } from "./session.ts";
+import { isCareful } from "./tables.ts";
+
+const answerMs = 10_000;
+
+/** Returns the names of the log's files. Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, MK_USAGE, MK_DATABASE_UNAVAILABLE. */
+export async function tryClaim(text: string, node: string): Promise<string[]> {
+  const url = parseLogUrl(text);
+  return withSession(url, 0, async (session) => {
+    const ask = async (statement: string, ...values: string[]) =>
+      (await session.query(statement, values, answerMs)).rows;
+    const [server] = await ask(`SELECT ${isCareful(url.needsReplica)} AS is_careful`);
+    if (server!["is_careful"] !== true) throw oneCopy(url);
+    const known = await ask("SELECT 1 FROM maceken_nodes WHERE node = $1", node).catch((error: unknown) => {
+      // There are no tables yet.
+      if (errorStateOf(error) === "42P01") return [];
+      throw error;
+    });
+    if (known.length === 0) return [];
+    const watch = new OwnerWatch(url, node, true);
+    // What a killed owner had sent may still arrive.
+    const livesMs = url.ports.nowMs() + leaseMs / 2;
+    for (let seen = await watch.look(session); seen.free === undefined; seen = await watch.look(session)) {
+      if (!seen.isCareful) throw oneCopy(url);
+      if (seen.hasStirred && url.ports.nowMs() > livesMs) throw inUse(node, url, seen.owner);
+      await url.ports.delay(lookMs);
+    }
+    return (await ask("SELECT name FROM maceken_files WHERE node = $1", node)).map(({ name }) => name as string);
+  });
+}
