@@ -94,6 +94,8 @@ test("those that look at data find them", async () => {
   const looks = documents()
     // learn-commands.long.test.ts types those of the tutorial.
     .filter((page) => !page.startsWith("docs/learn/"))
+    // So does restore-a-system.long.test.ts for its page.
+    .filter((page) => page !== "docs/guide/restore-a-system.md")
     .flatMap((page) => commandsIn(readDocument(page)))
     .filter(([name, what]) => ["inspect", "log", "query"].includes(name!) || what === "ls")
     .map((words) => words.map((word) => (/^(?:DIR|(?:\.|data)\/[\w/-]+)$/.test(word) ? "data" : word)))

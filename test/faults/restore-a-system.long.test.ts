@@ -6,8 +6,11 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import { attentionOf } from "#maceken/node/operators/attention.js";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { call, Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
@@ -154,6 +157,14 @@ test("three nodes are restored from three moments, and each order is charged onc
   const [{ id, canRetry }] = JSON.parse(await maceken("dead ls data/orders --json"));
   assert.equal(canRetry, false);
   assert.match((await folder.run("dead", "retry", "data/orders", `${id}`)).stderr, /may have handled it already/);
+  const { kernel } = readDirectory(join(folder.path, "data/orders"));
+  const watch = { lately: [], failing: { lately: () => [] } };
+  const watched = { kernel, watch, refuses() {}, figures: () => ({}), effects: { progressOf() {} } };
+  const letters = (await attentionOf(watched as never, 0)).filter(({ see }) => see === "dead");
+  assert.deepEqual(
+    letters.map(({ what }) => what),
+    ["1 dead letter that cannot run again"],
+  );
   await asInGuide("dead drop data/orders --peer stock");
   assert.match(await maceken("dead ls data/orders"), /^no dead letters/);
   await Promise.all(names.map(stop));

@@ -25,7 +25,7 @@ import { identityName } from "../../transport/identity-node.ts";
 import type { CommandInput } from "../command/command.ts";
 import { withTarget } from "../command/target-directory.ts";
 
-export interface Written {
+export interface TargetReport {
   readonly directory?: string;
   readonly bytes?: number;
   readonly incarnation?: string;
@@ -39,7 +39,7 @@ export async function writeTarget(
   from: string,
   { backup: _, ...manifest }: Manifest,
   also: readonly string[],
-): Promise<Written> {
+): Promise<TargetReport> {
   const restoredAs = newIncarnation();
   return withTarget(
     input,
@@ -65,7 +65,7 @@ export async function writeTarget(
 }
 
 /** Changes nothing. Errors: those of `writeTarget`. */
-export async function tryTarget(input: CommandInput, { name }: Manifest): Promise<Written> {
+export async function tryTarget(input: CommandInput, { name }: Manifest): Promise<TargetReport> {
   const disk = new NodeDisk();
   const { log } = input.values;
   let replaced: string | undefined;

@@ -20,7 +20,7 @@ import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
 import { demandDirectory, readDirectory } from "../../observe/log/read-directory.ts";
 import { usage } from "../command/parse.ts";
-import { tryTarget, writeTarget, type Written } from "./restore-target.ts";
+import { tryTarget, writeTarget, type TargetReport } from "./restore-target.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -205,7 +205,7 @@ function whatIsLost(kernel: Kernel, archived: ArchivedMoment | undefined): LostW
   ];
 }
 
-interface Restored extends Written {
+interface Restored extends TargetReport {
   readonly name: string;
   readonly turn: number;
   readonly at: string | null;

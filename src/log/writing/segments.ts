@@ -109,10 +109,10 @@ export class Segments {
    * them is durable. An archive may still have to read them.
    */
   releaseBefore(group: number): void {
-    const replaced = this.#closed.filter(({ lastGroup }) => lastGroup < group);
-    this.#closed = this.#closed.filter(({ lastGroup }) => lastGroup >= group);
-    for (const segment of replaced) {
-      if (this.#archive === undefined) this.#release(segment);
+    // They leave the list first, so that the history's room is counted without them.
+    for (const segment of this.#closed.splice(0)) {
+      if (segment.lastGroup >= group) this.#closed.push(segment);
+      else if (this.#archive === undefined) this.#release(segment);
       else {
         const { lastGroup, sizeBytes: bytes } = segment;
         const release = (): void => {

@@ -147,14 +147,10 @@ function isUndelivered({ input }: DeadLetter): boolean {
 
 function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
   if (isUndelivered(letter))
-    return new MaceKenError(
-      "MK_USAGE",
-      `dead letter ${id} cannot be sent again: its peer may have handled it already`,
-      {
-        remedy:
-          "Look whether the peer has what `maceken dead ls DIR ID` shows, and repeat the work if not. Then `dead drop` deletes the letter.",
-      },
-    );
+    return new MaceKenError("MK_USAGE", `dead letter ${id} cannot run again: its peer may have handled it already`, {
+      remedy:
+        "Look whether the peer has what `maceken dead ls DIR ID` shows, and repeat the work if not. Then `dead drop` deletes the letter.",
+    });
   return new MaceKenError(
     "MK_USAGE",
     `dead letter ${id} cannot run again: this node has no handler for it, or no code in which it could go on, or the call was cancelled`,
