@@ -65,7 +65,7 @@ function RetryOrDrop({
   canRetry = true,
   again,
 }: {
-  readonly canRetry?: boolean;
+  readonly canRetry?: boolean | undefined;
   readonly list: keyof typeof retried;
   readonly id: number;
   readonly what: string;
@@ -310,7 +310,7 @@ export function DeadView() {
                   {timeText(at)}
                   {peer !== undefined && `, ${shown(peer)}`}
                   {caller === "waits" && ", its caller waits for the answer"}
-                  {!canRetry && ", cannot run again"}
+                  {canRetry === false && ", cannot run again"}
                 </div>
                 <details>
                   <summary>Content</summary>

@@ -32,8 +32,8 @@ export interface DeadLetterReport {
    * letter is retried, or an error when it is dropped. Absent if there is no caller.
    */
   readonly caller?: "told" | "waits";
-  /** False if it can only be dropped, such as a message to a peer that was lost or restored. */
-  readonly canRetry: boolean;
+  /** False if it can only be dropped, such as a message to a peer that was lost or restored. Older nodes do not say. */
+  readonly canRetry?: boolean;
   readonly input: View;
 }
 
@@ -177,11 +177,7 @@ interface SomeInput {
   readonly effect?: { readonly args: readonly unknown[] };
 }
 
-function reportOf(
-  id: number,
-  { at, input, error, attempts }: DeadLetter,
-  whole: boolean,
-): Omit<DeadLetterReport, "canRetry"> {
+function reportOf(id: number, { at, input, error, attempts }: DeadLetter, whole: boolean): DeadLetterReport {
   const peer = peerOf(input);
   const { kind, service, method, node, payload, what: call } = input as SomeInput;
   const caller = callerOf(input);
