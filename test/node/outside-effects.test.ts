@@ -7,11 +7,12 @@ import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { OutsideEffects } from "#maceken/node/effects/outside-effects.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
-import { type EffectOptions, policyOf } from "#maceken/service/effect.js";
+import { type EffectOptions, hookEffect, policyOf } from "#maceken/service/effect.js";
 import type { Outside } from "#maceken/service/turn-context.js";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { until } from "../lib/until.ts";
 
 function running(effects: Outside) {
   const outcomes = new Map<string, Outcome<unknown>>();
@@ -202,4 +203,21 @@ test("an effect ends when its call is cancelled or has waited long enough; a pla
     await node.stop();
     rmSync(folder, { recursive: true });
   }
+});
+
+test("an effect that has got past an outage does not count as failing, however long it runs", async () => {
+  let nowMs = 0;
+  let tries = 0;
+  const read = hookEffect(
+    effect(() => (++tries === 1 ? Promise.reject(new Error("away")) : new Promise(() => {}))),
+    { judge: () => "outage" },
+  );
+  const timers = { after: (_: number, action: () => void) => setImmediate(action), cancel() {}, now: () => nowMs };
+  const effects = new OutsideEffects({ read }, assert.fail, () => {}, { timers });
+  effects.run("key", "read", []);
+  await until("a second try", () => tries === 2);
+  assert.equal(effects.progressOf("key")?.error, "away");
+  nowMs += 60_000;
+  assert.deepEqual(effects.progressOf("key"), { isRunning: true, tries: 1 });
+  effects.stop();
 });

@@ -3,6 +3,7 @@
  * counts; defaults of the session do not weaken its own statements. Method: a real server, behind a relay that can swallow everything.
  */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { after, before, describe, test, type TestContext } from "node:test";
@@ -81,7 +82,22 @@ describe("a database in trouble", { skip: !isHere && "PostgreSQL is not installe
     assert.equal(await book([], context()), 1);
   });
 
-  test("so are those of the program, when they fill the pool", { timeout: 120_000 }, async (t) => {
+  test("a machine that accepts no connection is lost, and the note names it", { timeout: 120_000 }, async (t) => {
+    // Once the queue of a suspended listener is full, the kernel answers nobody at its address.
+    const program = `const s = net.createServer((c) => c.pipe(net.connect(${server.port}, "127.0.0.1")).pipe(c));
+      s.listen({ host: "127.0.0.1", port: 0, backlog: 1 }, () => console.log(String(s.address().port)));`;
+    const machine = spawn(process.execPath, ["-e", program], { stdio: ["ignore", "pipe", "inherit"] });
+    t.after(() => machine.kill("SIGKILL"));
+    const port = Number(await once(machine.stdout, "data"));
+    const book = transaction(poolWith(t, { port }), one);
+    await book([], context());
+    machine.kill("SIGSTOP");
+    const queued = [1, 2, 3, 4, 5].map(() => connect(port, "127.0.0.1").on("error", () => {}));
+    t.after(() => queued.forEach((socket) => socket.destroy()));
+    await assert.rejects(book([], context()), { ...unavailable, message: new RegExp(`machine .* port ${port},`) });
+  });
+
+  test("the program's own silent connections are given up when they fill the pool", { timeout: 120_000 }, async (t) => {
     const { port, silence } = await relay(t);
     const pool = poolWith(t, { port, max: 1 });
     const book = transaction(pool, one);
