@@ -143,8 +143,8 @@ function buildTracePage() {
 }
 
 /**
- * The dashboard, in one file: the node sends it as it is. Its policy lets it run this script and this style, and ask the node that it came
- * from, whatever else gets into it.
+ * The dashboard, in one file: the node sends it as it is. Its policy lets it run this script and this style, and nothing else that gets
+ * into it. The script may ask any address, because operators name those of other nodes.
  */
 async function buildDashboard() {
   const source = join(root, "src/dashboard");
@@ -166,7 +166,7 @@ async function buildDashboard() {
     .map((file) => readFileSync(file, "utf8"))
     .join("\n");
   const hashOf = (text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
-  const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(style)}; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'`;
+  const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(style)}; connect-src 'self' http: https:; img-src data:; base-uri 'none'; form-action 'none'`;
   const page = readFileSync(join(source, "page.html"), "utf8")
     .replace("(policy)", () => policy)
     .replace("/*style*/", () => style)

@@ -8,6 +8,7 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   key: () => import("./run/key.ts"),
   inspect: () => import("./operate/inspect.ts"),
   query: () => import("./operate/query.ts"),
+  find: () => import("./operate/find.ts"),
   log: () => import("./operate/log.ts"),
   verify: () => import("./data/verify.ts"),
   status: () => import("./operate/status.ts"),

@@ -41,7 +41,13 @@ export class AnsweredError extends Error {
 
 const tokenKey = "maceken token";
 /** The page may be mounted below any path, with or without a slash at its end. */
-const address = `${location.pathname.replace(/\/$/, "")}/ask`;
+const address = location.origin + location.pathname.replace(/\/$/, "");
+
+/** The node whose page this is. */
+export function ownDashboard(): { readonly address: string; readonly token?: string } {
+  const token = sessionStorage.getItem(tokenKey);
+  return { address, ...(token === null ? {} : { token }) };
+}
 
 export function rememberToken(token: string): void {
   sessionStorage.setItem(tokenKey, token);
@@ -50,7 +56,7 @@ export function rememberToken(token: string): void {
 /** Errors: AnsweredError, or TypeError if the node cannot be reached. */
 export async function askNode<T>(question: Question): Promise<T> {
   const token = sessionStorage.getItem(tokenKey);
-  const response = await fetch(address, {
+  const response = await fetch(`${address}/ask`, {
     method: "POST",
     headers: { "content-type": "application/json", ...(token === null ? {} : { authorization: `Bearer ${token}` }) },
     body: JSON.stringify(question),

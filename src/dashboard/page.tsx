@@ -7,6 +7,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import { AnsweredError, rememberToken } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
+import { FindView } from "./find-view.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
 import { Button, Trouble } from "./parts.tsx";
 import { PeersView } from "./peers-view.tsx";
@@ -33,6 +34,7 @@ function addressNow(): Address {
 
 const titles: readonly (readonly [view: string, title: string, count?: (overview: Overview) => number])[] = [
   ["overview", "Overview"],
+  ["find", "Find"],
   ["turns", "Turns"],
   ["state", "State"],
   ["peers", "Peers"],
@@ -81,6 +83,7 @@ function Page() {
   const turn = query.get("turn");
   const views: Readonly<Record<string, () => ComponentChildren>> = {
     overview: () => <OverviewView samples={samples.current} isOld={silence !== undefined} />,
+    find: () => <FindView word={query.get("word") ?? ""} overview={answer} />,
     turns: () => <TurnsView />,
     state: () => <StateView path={query.get("path") ?? ""} turn={turn === null ? undefined : Number(turn)} />,
     peers: () => <PeersView />,

@@ -13,6 +13,15 @@ function keyOf(peer: string): string {
   return `maceken dashboard of ${peer}`;
 }
 
+/** Empty if none was typed. */
+export function addressOfPeer(peer: string): string {
+  return localStorage.getItem(keyOf(peer)) ?? "";
+}
+
+export function keepAddressOfPeer(peer: string, address: string): void {
+  localStorage.setItem(keyOf(peer), address);
+}
+
 /** The address of a page; undefined if `text` is none. Only of a page: a link may not run a script. */
 function pageAddress(text: string): string | undefined {
   const address = /^https?:\/\//i.test(text) ? text : `http://${text}`;
@@ -20,7 +29,7 @@ function pageAddress(text: string): string | undefined {
 }
 
 export function PeerDashboard({ peer }: { readonly peer: string }) {
-  const [address, setAddress] = useState(() => localStorage.getItem(keyOf(peer)) ?? "");
+  const [address, setAddress] = useState(() => addressOfPeer(peer));
   const [isWrong, setWrong] = useState(false);
   const popup = useRef<HTMLDialogElement>(null);
   const keep = (event: SubmitEvent): void => {
@@ -30,7 +39,7 @@ export function PeerDashboard({ peer }: { readonly peer: string }) {
     setWrong(typed === undefined);
     if (typed === undefined) return announce(wrong);
     popup.current!.hidePopover();
-    localStorage.setItem(keyOf(peer), typed);
+    keepAddressOfPeer(peer, typed);
     setAddress(typed);
     announce(typed === "" ? `The dashboard of ${peer} has no address` : `The dashboard of ${peer} has a link now`);
   };

@@ -133,3 +133,22 @@ function isAlive(pid: number): boolean {
     return false;
   }
 }
+
+test("maceken find needs no options, and only the nodes' own pages may search each other", async () => {
+  const folder = new Folder();
+  const [port] = await freePorts(1);
+  const dev = folder.start(["dev", "north=bank.ts", "south=bank.ts", "--http", String(port)]);
+  await dev.until(/In another terminal/);
+  await call(`http://localhost:${port}`, "/bank/open", "anna");
+  const { code, stdout } = await folder.run("find", "anna");
+  assert.match(stdout, /^north\n +state +bank\.accounts\["anna"\][^]*^south: nothing found/m);
+  assert.equal(code, exitCode.ok);
+  assert.equal((await fetch(`http://localhost:${port}/metrics`)).status, 200);
+  const [north, south] = readFileSync(join(folder.path, "data/dashboards.txt"), "utf8").match(/http:\S+/g)!;
+  const statusFor = async (origin: string): Promise<number> => {
+    const headers = { "content-type": "application/json", origin };
+    return (await fetch(`${south}/find`, { method: "POST", headers, body: '{"word":"anna"}' })).status;
+  };
+  assert.deepEqual([await statusFor(north), await statusFor(`http://localhost:${port}`)], [200, 401]);
+  await dev.kill("SIGINT");
+});

@@ -43,7 +43,10 @@ test("the page is one file that names no other, with the licences of what is in 
     '<link rel="icon" href="data:,">',
     '<script type="module">',
   ]);
-  assert.match(page, /default-src 'none'; script-src 'sha256-[^']+'; style-src 'sha256-[^']+'; connect-src 'self'/);
+  assert.match(
+    page,
+    /default-src 'none'; script-src 'sha256-[^']+'; style-src 'sha256-[^']+'; connect-src 'self' http: https:;/,
+  );
   assert.match(page, /preact:\n.*MIT.*uplot:\n.*MIT/s);
   assert.ok(page.length < 130_000, `${page.length} bytes`);
 });

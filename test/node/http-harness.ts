@@ -26,6 +26,7 @@ export async function startEdge(
 ): Promise<Edge> {
   const submitted: SubmittedRequest[] = [];
   const options = {
+    name: "shop",
     notReady: () => undefined,
     ask: async () => "{}",
     metrics: () => ({ contentType: "text/plain; version=0.0.4", body: "maceken_up 1\n" }),

@@ -21,7 +21,7 @@ export const exitCode = {
   turnTooLong: 9,
   /** `check` found a property violated. */
   violated: 10,
-  /** `check` found nothing wrong, but did not look at every reachable state. */
+  /** `check` found nothing wrong, but did not look at every reachable state; `find` did not search everything. */
   incomplete: 11,
   /** A bug in maceken: an assertion failed, and the node ended because it was not safe to continue. */
   bug: 70,

@@ -88,12 +88,15 @@ const stopOrdered = new Promise<undefined>((resolve) => {
 });
 
 try {
-  const input = parseCommand(command, process.argv.slice(2));
+  const [dashboards, ...args] = process.argv.slice(2);
+  const input = parseCommand(command, args);
   const file = demandFile(input.arguments["APP"]!);
-  process.exitCode = await runNode(input, Promise.race([stopRequested(), stopOrdered]), (node) => {
+  const ready = (node: object): void => {
     isReady = true;
     if (process.connected) process.send!(describe(node as MaceNode<object>, file));
-  });
+  };
+  const dev = { dashboards: JSON.parse(dashboards!) as object };
+  process.exitCode = await runNode(input, Promise.race([stopRequested(), stopOrdered]), ready, { dev });
 } catch (error) {
   printError(error, false);
   process.exitCode = exitCodeOf(error);

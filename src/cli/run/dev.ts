@@ -2,11 +2,13 @@
  * `maceken dev`: runs the nodes of a program while it is being written. Each is a process of its own (dev-process.ts);
  * here they get names, ports, keys and each other's addresses, and share one terminal.
  */
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { basename, extname, join } from "node:path";
+import { basename, dirname, extname, join } from "node:path";
 import { styleText } from "node:util";
 import { isName } from "../../base/address.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { devDashboardsName } from "../command/dashboards-file.ts";
 import { DevProcess } from "./dev-process.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { nodeKey } from "./key.ts";
@@ -26,6 +28,7 @@ export const command: CommandSpec = {
   description: [
     'Each APP becomes a node with the name of its file: shop/orders.ts is orders, and other nodes reach it with ref("orders/SERVICE").',
     "The nodes are connected, accept HTTP requests on loopback, and start again when you save one of their files or kill them. Their state stays.",
+    "Each has a dashboard, and `maceken find` searches all of them.",
     "Ctrl-C stops all of them.",
   ].join("\n"),
   arguments: [{ name: "APP", help: "an app's module; NAME=APP gives the node another name", multiple: true }],
@@ -83,9 +86,16 @@ async function startAll(
   onPortTaken: () => void,
 ): Promise<DevProcess[]> {
   const http = await freePorts(firstHttpPort, nodes.length);
-  const listen = await freePorts(firstPeerPort, nodes.length);
+  const listen = await freePorts(firstPeerPort, 2 * nodes.length);
+  const admin = listen.splice(nodes.length).map((port) => `127.0.0.1:${port}`);
   // Nodes that know each other's keys do not have to warn about their first contact.
   const keys = await Promise.all(nodes.map(({ data }) => nodeKey(data)));
+  const dashboards = Object.fromEntries(nodes.map(({ name }, i) => [name, `http://${admin[i]}`]));
+  const list = nodes.map(({ name }) => `${name} ${dashboards[name]}\n`).join("");
+  writeFileSync(
+    join(dirname(nodes[0]!.data), devDashboardsName),
+    `# Written by maceken dev, for maceken find.\n${list}`,
+  );
   const width = Math.max(...nodes.map(({ name }) => name.length));
   const shownCalls = new Set<string>();
   /** Then the addresses of the other nodes are soon wrong, too. */
@@ -94,10 +104,21 @@ async function startAll(
     const peers = nodes.flatMap((peer, j) =>
       j === i ? [] : ["--peer", `${peer.name}=127.0.0.1:${listen[j]}#${keys[j]!.key}`],
     );
-    const args = [file, "--name", name, "--data", data, "--http", `127.0.0.1:${http[i]}`, ...peers];
+    const args = [
+      file,
+      "--name",
+      name,
+      "--data",
+      data,
+      "--http",
+      `127.0.0.1:${http[i]}`,
+      "--admin",
+      admin[i]!,
+      ...peers,
+    ];
     if (nodes.length > 1) args.push("--listen", `127.0.0.1:${listen[i]}`);
     const mark = coloured(`${name.padEnd(width)} | `, i);
-    return new DevProcess(file, args, {
+    return new DevProcess(file, [JSON.stringify(dashboards), ...args], {
       line: (text) => void print(`${mark}${text}\n`),
       settled(lastCode) {
         if (lastCode !== undefined && dataDoNotFit.has(lastCode)) void print(startAfresh(nodes));

@@ -169,11 +169,12 @@ function run(input: CommandInput): Promise<number> {
   return runNode(input, stopRequested());
 }
 
-/** Runs until `stopping` resolves, with a reason if there is one to print, or until the node fails. */
+/** Runs until `stopping` resolves, with a reason if there is one to print, or until the node fails. `hidden`: more options of the node. */
 export async function runNode(
   input: CommandInput,
   stopping: Promise<string | undefined>,
   onReady: (node: object) => void = () => {},
+  hidden: object = {},
 ): Promise<number> {
   const json = input.flags["json"] === true;
   const file = input.arguments["APP"]!;
@@ -212,6 +213,7 @@ export async function runNode(
   const failed = new Promise<number>((resolve) => (fatal = resolve));
   const ending = new AbortController();
   const starting = startNode({
+    ...hidden,
     app: app as never,
     signal: ending.signal,
     name,

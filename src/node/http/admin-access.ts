@@ -1,6 +1,7 @@
 /**
  * Who may see and do everything through the dashboard: whoever has the token, or, without one, whoever uses this machine. Other
- * pages in a browser on this machine may not, whatever address they give to their own name.
+ * pages in a browser on this machine may not, whatever address they give to their own name. Only a search is also
+ * answered to the pages of other nodes.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
@@ -8,7 +9,25 @@ import type { HostPort } from "../../transport/transport.ts";
 import { isLoopback } from "../../transport/addresses.ts";
 
 /** "mounted": the program has a login of its own. "local": the port is on loopback. "closed": it is not, and there is no token. */
-export type AdminAccess = "mounted" | "local" | "closed" | { readonly token: string };
+export type AdminAccess = "mounted" | "local" | "closed" | { readonly token: string } | DevAccess;
+
+/** As "local", for a node of `maceken dev`, which knows the addresses of the dashboards of all its nodes, by name. */
+export interface DevAccess {
+  readonly dashboards: Readonly<Record<string, string>>;
+}
+
+export function isDev(access: AdminAccess | undefined): access is DevAccess {
+  return typeof access === "object" && "dashboards" in access;
+}
+
+/**
+ * Whether the page that asks may search this node, although it is not the node's own. With a token any page may try: a
+ * browser never sends the token by itself, so the page must have been given it.
+ */
+export function maySearch({ origin }: IncomingHttpHeaders, access: AdminAccess): boolean {
+  if (origin === undefined || typeof access !== "object") return false;
+  return !isDev(access) || Object.values(access.dashboards).includes(origin.replace("//localhost:", "//127.0.0.1:"));
+}
 
 const leastToken = 16;
 
@@ -24,8 +43,12 @@ export function accessOn({ host }: HostPort, token: string | undefined): AdminAc
 }
 
 /** The reason why a question is not answered; undefined if it is. */
-export function refusalOf(headers: IncomingHttpHeaders, access: AdminAccess): MaceKenError | undefined {
-  if (isFromElsewhere(headers))
+export function refusalOf(
+  headers: IncomingHttpHeaders,
+  access: AdminAccess,
+  isSearch = false,
+): MaceKenError | undefined {
+  if (isFromElsewhere(headers) && !(isSearch && maySearch(headers, access)))
     return refused("a page of another site may not use the dashboard", "Open the dashboard itself.");
   if (access === "mounted") return undefined;
   if (access === "closed")
@@ -33,7 +56,7 @@ export function refusalOf(headers: IncomingHttpHeaders, access: AdminAccess): Ma
       "this port can be reached from other machines, so the dashboard needs a token, and the node has none",
       "Start the node with MACEKEN_ADMIN_TOKEN in its environment, or with --admin on loopback, and use `ssh -L`.",
     );
-  if (access === "local") {
+  if (access === "local" || isDev(access)) {
     // A page of another site can give its own name the address of this machine. Its browser then still sends that name.
     if (isLoopback(hostIn(headers.host))) return undefined;
     return refused(

@@ -2,16 +2,19 @@
  * The pages for operators and their tools. GET /livez, /readyz and /metrics are on the port of the services, unless the node
  * has a port of its own for them (`--admin`). That port, and `node.admin`, also have the dashboard: its page, which holds no
  * data, and POST /ask, which answers the page's questions to those who may see and do everything (admin-access.ts).
+ * POST /find answers only one of them, the search, and also to the pages of other nodes.
  */
 import { readFileSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
-import { refusalOf, type AdminAccess } from "./admin-access.ts";
+import { maySearch, refusalOf, type AdminAccess } from "./admin-access.ts";
 import { errorAnswer, textAnswer } from "./http-answer.ts";
 import { BodyMemory } from "./http-body.ts";
 import { ParsedBody, type HttpAnswer, type HttpExchange, type HttpHandler } from "./http-exchange.ts";
 import { bodyFormat, pathOf } from "./http-request.ts";
 
 export interface AdminOptions {
+  /** Of the node. */
+  readonly name: string;
   /** The reason why the node is not ready for requests; undefined when it is. */
   notReady(): string | undefined;
   /** Whether this process is a standby that could take over at once. */
@@ -28,6 +31,7 @@ const pageHeaders = [
   ...["referrer-policy", "no-referrer"],
 ];
 const answerHeaders = ["content-type", "application/json", "cache-control", "no-store"];
+const preflightHeaders = ["access-control-allow-headers", "authorization, content-type"];
 const errorFormat = { format: "json", maxDepth: 0 } as const;
 const maxQuestionBytes = 64 * 1024;
 
@@ -48,7 +52,9 @@ export class AdminPages implements HttpHandler {
   handle(exchange: HttpExchange, access: AdminAccess = "mounted"): void {
     const path = pathOf(exchange.url);
     const page = path.slice(path.lastIndexOf("/"));
-    if (page === "/ask" && exchange.method === "POST") this.#ask(exchange, access);
+    if (page === "/find") this.#find(exchange, access);
+    else if (page === "/ask" && exchange.method === "POST")
+      this.#ask(exchange, access, (answer) => exchange.answer(answer));
     else if (page === "/ask") exchange.answer(wrongMethod(exchange, "POST"));
     else exchange.answer(page === "/" || this.has(page) ? this.answer(page, exchange) : nothingAt(path));
   }
@@ -68,14 +74,29 @@ export class AdminPages implements HttpHandler {
     return textAnswer(contentType, body);
   }
 
-  #ask(exchange: HttpExchange, access: AdminAccess): void {
+  /** `?node=NAME` says which node is meant, so that a client learns of a wrong address before it sends a token. */
+  #find(exchange: HttpExchange, access: AdminAccess): void {
+    const headers = exchange.allHeaders();
+    const shared = maySearch(headers, access) ? ["access-control-allow-origin", headers.origin!, "vary", "origin"] : [];
+    const send = (answer: HttpAnswer): void => exchange.answer({ ...answer, headers: [...answer.headers, ...shared] });
+    const meant = new URLSearchParams(exchange.url.split("?")[1]).get("node");
+    if (exchange.method === "OPTIONS") send({ status: 200, headers: preflightHeaders, body: "" });
+    else if (exchange.method !== "POST") send(wrongMethod(exchange, "POST, OPTIONS"));
+    else if (meant !== null && meant !== this.#options.name) {
+      const remedy = "Check the address: it is that of --admin.";
+      const error = new MaceKenError("MK_HTTP_NOT_FOUND", "another node has this address", { remedy });
+      send(errorAnswer(error, { ...errorFormat, status: 421 }));
+    } else this.#ask(exchange, access, send, true);
+  }
+
+  #ask(exchange: HttpExchange, access: AdminAccess, send: (answer: HttpAnswer) => void, isSearch = false): void {
     const refuse = (error: unknown): void => {
       // Any other error is a bug in MaceKen, and must end the node and not only this request.
       if (!(error instanceof MaceKenError)) throw error;
-      exchange.answer(errorAnswer(error, errorFormat));
+      send(errorAnswer(error, errorFormat));
     };
     try {
-      const refusal = refusalOf(exchange.allHeaders(), access);
+      const refusal = refusalOf(exchange.allHeaders(), access, isSearch);
       if (refusal !== undefined) throw refusal;
       bodyFormat(exchange.headers);
     } catch (error) {
@@ -85,8 +106,9 @@ export class AdminPages implements HttpHandler {
       { maxBytes: maxQuestionBytes, memory: this.#memory },
       (body) => {
         const answered = async (): Promise<void> => {
-          const question = body instanceof ParsedBody ? body.value : parse(body);
-          exchange.answer({ status: 200, headers: answerHeaders, body: await this.#options.ask(question) });
+          const given = body instanceof ParsedBody ? body.value : parse(body);
+          const question = isSearch ? { command: "find", word: (given as { word?: unknown } | null)?.word } : given;
+          send({ status: 200, headers: answerHeaders, body: await this.#options.ask(question) });
         };
         void answered().catch(refuse);
       },

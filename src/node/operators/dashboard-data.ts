@@ -46,6 +46,8 @@ export interface Overview {
   readonly syncTimes: TimesOf;
   readonly waiting: Readonly<Record<"calls" | "timers" | "effects" | "deferred" | "dead" | "messages", number>>;
   readonly heapBytes: number;
+  /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
+  readonly dashboards?: Readonly<Record<string, string>> | undefined;
 }
 
 /** A part of a list of peers, those in trouble first. */
@@ -69,4 +71,5 @@ export type DashboardRequest =
   | { readonly command: "peers find"; readonly text?: string; readonly skip?: number }
   /** The turns up to `upTo`, or the last ones. */
   | { readonly command: "turns"; readonly upTo?: number }
+  | { readonly command: "find"; readonly word: unknown }
   | { readonly command: "search"; readonly text: string; readonly turn?: number };

@@ -10,6 +10,7 @@ import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { peerReport } from "../../observe/state/peers.ts";
 import { attentionOf, peerNames, type Watched } from "./attention.ts";
 import type { DashboardRequest, Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
+import { Finder } from "./find.ts";
 import { partOfList, type ListCommand } from "./live-lists.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "./slices.ts";
@@ -18,6 +19,8 @@ export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
   control(request: unknown): Promise<unknown>;
   figures(): DriverFigures;
+  /** See `Overview`. */
+  readonly dashboards?: Overview["dashboards"];
 }
 
 const peersAtOnce = 50;
@@ -32,12 +35,14 @@ function isList(command: string): command is ListCommand {
 export class Dashboard {
   readonly #options: DashboardOptions;
   readonly #past: Past | undefined;
+  readonly #finder: Finder;
   #overview: Promise<Overview> | undefined;
   #overviewAtMs = 0;
 
   constructor(options: DashboardOptions) {
     this.#options = options;
     this.#past = options.directory === undefined ? undefined : new Past(options.directory);
+    this.#finder = new Finder(options, (question) => this.#askPast(question));
   }
 
   /** The answer as JSON. Errors: MK_USAGE, and those of the commands. */
@@ -49,6 +54,8 @@ export class Dashboard {
         return JSON.stringify(await this.#lastOverview());
       case "peers find":
         return JSON.stringify(await findPeers(kernel, request.text ?? "", request.skip ?? 0));
+      case "find":
+        return JSON.stringify(await this.#finder.find(request.word));
       case "turns":
         return this.#askPast({ command: "turns", upTo: Math.min(request.upTo ?? Infinity, kernel.durable) });
       case "search":
@@ -133,6 +140,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
       messages,
     },
     heapBytes: process.memoryUsage().heapUsed,
+    dashboards: options.dashboards,
   };
 }
 

@@ -88,6 +88,9 @@ async function lowest<T>(items: Iterable<T>, idOfItem: (item: T) => number, { af
 }
 
 /** The state as those who describe it need it, with short tables in place of long ones. */
-function withOnly({ services, keyed, dead, effects, timers, paused }: NodeState, some: Partial<NodeState>): NodeState {
+export function withOnly(
+  { services, keyed, dead, effects, timers, paused }: NodeState,
+  some: Partial<NodeState>,
+): NodeState {
   return { services, ...(keyed === undefined ? {} : { keyed }), dead, effects, timers, paused, ...some } as NodeState;
 }

@@ -12,8 +12,10 @@ import { demandDirectory, readDirectory, whileRunning, type DirectoryState } fro
 import { turnsInWords } from "../../observe/log/read-turns.ts";
 import { searchState } from "../../observe/state/search-state.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
+import { matchingText } from "../../observe/words/word-match.ts";
 import { answerFromState } from "./control-commands.ts";
 import type { TurnsFound } from "./dashboard-data.ts";
+import { findStored } from "./find-stored.ts";
 import type { PastQuestion } from "./past.ts";
 
 const { directory } = workerData as { readonly directory: string };
@@ -23,9 +25,12 @@ const mostFound = 100;
 const mostChanges = 200;
 /** The last state is read again when it is older than this, and than ten times what reading it takes. */
 const freshMs = 3_000;
+/** If reading takes less than these, `maceken find` always gets the newest state, and also searches the last turns. */
+const quickMs = { state: 5_000, turns: 1_500 };
 
 /** The state that was read last: whoever looks at one place of it looks at others. */
 let known: (DirectoryState & { readonly turn: number | undefined; readonly staleAtMs: number }) | undefined;
+let lastReadMs = 0;
 
 installRuntime();
 parentPort!.on("message", ({ number, question }: { readonly number: number; readonly question: PastQuestion }) => {
@@ -46,10 +51,15 @@ parentPort!.on("message", ({ number, question }: { readonly number: number; read
 
 function answerTo(question: PastQuestion): unknown {
   if (question.command === "turns") return turnsUpTo(question.upTo);
+  if (question.command === "find") {
+    if (lastReadMs < quickMs.state && (known?.kernel.executed ?? 0) < question.durable) known = undefined;
+    const state = stateAt(undefined);
+    return findStored(directory, state, question, lastReadMs < quickMs.turns);
+  }
   const { kernel } = stateAt(question.turn);
   const answer =
     question.command === "search"
-      ? searchState(kernel.state, question.text, mostFound)
+      ? searchState(kernel.state, matchingText(question.text), mostFound)
       : answerFromState(kernel, question);
   return { ...(answer as object), turn: kernel.executed };
 }
@@ -61,7 +71,8 @@ function stateAt(turn: number | undefined): DirectoryState {
   const beginMs = performance.now();
   const read = readDirectory(directory, turn);
   const endMs = performance.now();
-  const staleAtMs = turn === undefined ? endMs + Math.max(freshMs, 10 * (endMs - beginMs)) : Infinity;
+  lastReadMs = endMs - beginMs;
+  const staleAtMs = turn === undefined ? endMs + Math.max(freshMs, 10 * lastReadMs) : Infinity;
   known = { ...read, turn, staleAtMs };
   return known;
 }

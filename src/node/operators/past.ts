@@ -8,9 +8,11 @@ import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import type { ControlRequest } from "./control-commands.ts";
 import type { SentError } from "./control-socket.ts";
+import type { StoredQuestion } from "./find-stored.ts";
 
 /** `turn`: the state after this turn, or the last durable one. */
 export type PastQuestion =
+  | StoredQuestion
   | { readonly command: "turns"; readonly upTo: number }
   | { readonly command: "search"; readonly text: string; readonly turn?: number }
   | (Extract<ControlRequest, { command: "inspect" }> & { readonly turn?: number });

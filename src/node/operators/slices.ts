@@ -3,11 +3,16 @@ import { performance } from "node:perf_hooks";
 import { setImmediate } from "../../base/timers-node.ts";
 
 const sliceMs = 2;
-/** Reading the clock takes longer than looking at some things. */
-const betweenClocks = 32;
 
-/** Ends early when `look` returns false. The items may change meanwhile, as a Map or Set does. */
-export async function inSlices<T>(items: Iterable<T>, look: (item: T) => boolean | void): Promise<void> {
+/**
+ * Ends early when `look` returns false. The items may change meanwhile, as a Map or Set does. `betweenClocks`: reading the
+ * clock takes longer than looking at some things.
+ */
+export async function inSlices<T>(
+  items: Iterable<T>,
+  look: (item: T) => boolean | void,
+  betweenClocks = 32,
+): Promise<void> {
   let until = performance.now() + sliceMs;
   let count = 0;
   for (const item of items) {

@@ -9,7 +9,7 @@ import { notesToStderr, warningsToStderr } from "../../observe/words/notes.ts";
 import { leastMaxMessageBytes } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import { accessOn, type AdminAccess } from "../http/admin-access.ts";
+import { accessOn, type AdminAccess, type DevAccess } from "../http/admin-access.ts";
 import { isLoopback, parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
@@ -46,7 +46,7 @@ export interface CheckedOptions {
 
 /** Errors: MK_USAGE. */
 export function checkedOptions(
-  options: NodeOptions<unknown> & Pick<StartAgain["options"], "hasSeenOwner">,
+  options: NodeOptions<unknown> & Pick<StartAgain["options"], "hasSeenOwner"> & { readonly dev?: DevAccess },
   app: AppDefinition,
 ): CheckedOptions {
   const { name, takeOver = false, standbyReads = false, signal } = options;
@@ -66,7 +66,7 @@ export function checkedOptions(
   const listen = addressOf(options.listen, "--listen");
   const maxTurnMs = durationOf(options.maxTurnMs, "maxTurnMs") ?? 30_000;
   const http = { services: addressOf(options.http, "--http"), operators: addressOf(options.admin, "--admin") };
-  const access = http.operators && accessOn(http.operators, options.adminToken);
+  const access = http.operators && (options.dev ?? accessOn(http.operators, options.adminToken));
   const keepAliveMs = durationOf(options.httpKeepAliveMs, "httpKeepAliveMs");
   if (isPlain && listen !== undefined && !isLoopback(listen.host))
     throw new MaceKenError("MK_USAGE", `without encryption a node listens on loopback only, not on ${listen.host}`);

@@ -12,12 +12,13 @@ import { classOfService } from "../../service/service-class.ts";
 import { demandEntry, entryOf } from "../../turn/running/dispatch.ts";
 import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
 import type { MessageKind } from "../http/http-edge.ts";
+import { isDev } from "../http/admin-access.ts";
 import type { Target } from "../http/http-request.ts";
 import { loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
 export interface LazyHttpOptions
-  extends Omit<NodeHttpOptions, "metrics" | "ask" | "kindOf" | "missing" | "http" | "isKeyed"> {
+  extends Omit<NodeHttpOptions, "name" | "metrics" | "ask" | "kindOf" | "missing" | "http" | "isKeyed"> {
   readonly app: AppDefinition;
   readonly kernel: Kernel;
   figures(): DriverFigures;
@@ -62,6 +63,7 @@ export class LazyHttp {
     return new NodeHttp({
       ...options,
       answers,
+      name: kernel.options.name,
       http: app.httpOptions,
       isKeyed: app.perKey !== undefined,
       kindOf: (target) => kindOf(kernel, target),
@@ -76,8 +78,9 @@ export class LazyHttp {
 
   /** Errors: those of the option `dashboard`, MK_HELD_BACK if its files are gone. */
   async #openDashboard(load: () => Promise<typeof import("../operators/dashboard.ts")>): Promise<Dashboard> {
-    const { kernel, figures, notReady, dashboard } = this.#options;
-    const options = { ...dashboard!(), kernel, figures, refuses: notReady };
+    const { kernel, figures, notReady, dashboard, access } = this.#options;
+    const dashboards = isDev(access) ? access.dashboards : undefined;
+    const options = { ...dashboard!(), kernel, figures, refuses: notReady, dashboards };
     const { Dashboard } = await load();
     return (this.#dashboard ??= new Dashboard(options));
   }

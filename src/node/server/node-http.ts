@@ -7,7 +7,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { MaceKenError } from "../../base/error.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { FetchExchange } from "./fetch-exchange.ts";
-import type { AdminAccess } from "../http/admin-access.ts";
+import { isDev, type AdminAccess } from "../http/admin-access.ts";
 import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
 import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
@@ -38,7 +38,9 @@ export class NodeHttp {
   constructor(options: NodeHttpOptions) {
     this.#options = options;
     this.#admin = new AdminPages(options);
-    this.#edge = new HttpEdge({ ...options, admin: options.access === undefined ? this.#admin : undefined });
+    // Under `maceken dev` the user has not asked for a second port, so probes and metrics stay on the first.
+    const hasProbes = options.access === undefined || isDev(options.access);
+    this.#edge = new HttpEdge({ ...options, admin: hasProbes ? this.#admin : undefined });
   }
 
   /** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */

@@ -2,18 +2,20 @@
  * Finds a text in a node's state: in names, keys and values. Looks at every object once, those near the services first. It
  * takes a second or two for a million objects, so it is for a copy of the state and not for a running node.
  */
-import { refAddress } from "../../codec/ref-value.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
-import { say } from "../words/print-view.ts";
-import { keyText, containerParts, type Parts } from "../words/view.ts";
+import { brief, printView } from "../words/print-view.ts";
+import { keyText, containerParts, viewOf, type Parts } from "../words/view.ts";
+import type { Matches } from "../words/word-match.ts";
 
 export interface FoundPlace {
   /** As `inspect` takes it, such as `bank.accounts["anna"]`. */
   readonly path: string;
   /** The value there, in brief. */
   readonly text: string;
+  /** If only the value of a field matches: the object that has it, in brief. */
+  readonly within?: string;
 }
 
 /** A place in the state, by the place that holds it: paths are only written for what is found. */
@@ -23,13 +25,12 @@ interface Place {
   readonly step: string;
 }
 
-/** The first `most` places in whose key or value the text is, whatever its case; and whether there are more. */
+/** The first `most` places whose key or value matches; and whether there are more. */
 export function searchState(
   state: NodeState,
-  text: string,
+  matches: Matches,
   most: number,
 ): { readonly found: readonly FoundPlace[]; readonly more: boolean } {
-  const needle = text.toLowerCase();
   const found: FoundPlace[] = [];
   const seen = new Set<object>();
   const queue: Place[] = [];
@@ -39,7 +40,7 @@ export function searchState(
     queue.push({ value, container, step });
   };
   for (const [name, service] of allServices(state)) {
-    if (name.toLowerCase().includes(needle)) found.push({ path: name, text: shortly(service) });
+    if (matches(name)) found.push({ path: name, text: shortly(service) });
     enter(service, undefined, name);
   }
   for (let at = 0; at < queue.length && found.length <= most; at++) {
@@ -48,25 +49,15 @@ export function searchState(
       if (found.length > most) break;
       const name = typeof key === "object" ? key.key : key;
       // A position in a list is no name.
-      if ((typeof key !== "number" && contains(name, needle)) || contains(value, needle))
-        found.push({ path: pathOf(place) + stepOf(key), text: shortly(value) });
+      const isNamed = typeof key !== "number" && matches(name);
+      if (isNamed || matches(value)) {
+        const within = !isNamed && typeof key === "string" ? { within: shortly(place.value) } : {};
+        found.push({ path: pathOf(place) + stepOf(key), text: shortly(value), ...within });
+      }
       if (typeof value === "object" && value !== null) enter(value, place, stepOf(key));
     }
   }
   return { found: found.slice(0, most), more: found.length > most };
-}
-
-function contains(value: unknown, needle: string): boolean {
-  switch (typeof value) {
-    case "string":
-      return value.toLowerCase().includes(needle);
-    case "number":
-    case "bigint":
-    case "boolean":
-      return String(value) === needle;
-    default:
-      return typeof value === "object" && value !== null && refAddress(value)?.toLowerCase().includes(needle) === true;
-  }
 }
 
 type Key = Parts extends { each(): Iterable<readonly [infer K, unknown]> } ? K : never;
@@ -85,6 +76,6 @@ function pathOf(place: Place): string {
 }
 
 function shortly(value: unknown): string {
-  const text = say(value);
+  const text = printView(viewOf(value, { ...brief, items: 10 }), "", Infinity);
   return text.length > 200 ? `${text.slice(0, 200)}…` : text;
 }

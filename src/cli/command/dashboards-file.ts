@@ -1,0 +1,44 @@
+/**
+ * The file that says where the dashboards of nodes are: a line `NAME ADDRESS` or `NAME ADDRESS TOKEN` for each. An operator
+ * writes it, or `maceken dev` does. Errors never quote it, because any word may be a token.
+ */
+import { createReadStream } from "node:fs";
+import { isName } from "../../base/address.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { dashboardAddress, isToken, mostNodes, type NodeDashboard } from "../../node/operators/find-client.ts";
+
+/** Its name beside the data directories of `maceken dev`. */
+export const devDashboardsName = "dashboards.txt";
+
+const mostBytes = 1024 * 1024;
+const remedy =
+  "Write a file with a line `NAME ADDRESS TOKEN` for each node, such as `orders 10.0.0.5:9090 TOKEN`, and name it with --nodes. ADDRESS is that of --admin; leave TOKEN out if the node has none.";
+
+/** `path` may be a pipe. Errors: MK_FILE_NOT_FOUND, MK_USAGE. */
+export async function readDashboards(path: string): Promise<NodeDashboard[]> {
+  const pieces: Buffer[] = [];
+  try {
+    for await (const piece of createReadStream(path, { end: mostBytes })) pieces.push(piece as Buffer);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new MaceKenError("MK_FILE_NOT_FOUND", `the list of nodes cannot be read from ${path} (${code})`, { remedy });
+  }
+  const wrong = (what: string): MaceKenError => new MaceKenError("MK_USAGE", `${path}${what}`, { remedy });
+  const bytes = Buffer.concat(pieces);
+  if (bytes.length > mostBytes) throw wrong(" is larger than 1 MiB");
+  const found = new Map<string, NodeDashboard>();
+  for (const [i, line] of bytes.toString().split("\n").entries()) {
+    const [node = "", given = "", token, more] = line.trim().split(/\s+/);
+    if (node === "" || node.startsWith("#")) continue;
+    const address = dashboardAddress(given);
+    const at = `, line ${i + 1}: `;
+    if (!isName(node)) throw wrong(`${at}the first word is not the name of a node`);
+    if (address === undefined) throw wrong(`${at}the second word is not HOST:PORT, or a URL without a password`);
+    if (token !== undefined && !isToken(token)) throw wrong(`${at}a token has at least 16 characters, without accents`);
+    if (more !== undefined) throw wrong(`${at}there are more than three words`);
+    if (found.has(node)) throw wrong(`${at}an earlier line names the same node`);
+    found.set(node, { node, address, ...(token === undefined ? {} : { token }) });
+  }
+  if (found.size === 0 || found.size > mostNodes) throw wrong(` must name 1 to ${mostNodes} nodes`);
+  return [...found.values()];
+}

@@ -1,0 +1,95 @@
+/** `maceken find`: asks all nodes at once, over the network, where a word is and what waits for it. */
+import { join } from "node:path";
+import { visibleLine } from "../../base/visible-text.ts";
+import {
+  DashboardLine,
+  defaultFindMs,
+  findAt,
+  hitTitles,
+  NotSearched,
+  notSearched,
+  unlistedPeers,
+  type NodeResult,
+} from "../../node/operators/find-client.ts";
+import { demandWord } from "../../observe/words/word-match.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
+import { findInOlder } from "./find-older.ts";
+
+export const command: CommandSpec = {
+  name: "find",
+  summary: "find a key or value on all nodes, and what waits for it",
+  description: [
+    "Asks each node's dashboard (--admin) for WORD: in the state, suspended calls, deferred messages, timers, effects, outboxes, dead letters and recent turns. Changes nothing.",
+    "FILE has a line `NAME ADDRESS TOKEN` for each node; leave TOKEN out if the node has none. Peers of these nodes that it does not name are listed as such.",
+    `The exit code is 0 whether or not something was found, and ${exitCode.incomplete} if a node was not searched, or only in part.`,
+  ].join("\n"),
+  arguments: [{ name: "WORD", help: "a number, or a part of a text in any case" }],
+  options: {
+    nodes: {
+      type: "string",
+      value: "FILE",
+      help: `where the dashboards are; default $MACEKEN_NODES, or data/${devDashboardsName}, which \`maceken dev\` writes`,
+    },
+    timeout: {
+      type: "number",
+      value: "SECONDS",
+      most: 600,
+      help: `how long each node may take; default ${defaultFindMs / 1000}`,
+    },
+    json: { type: "boolean", help: "print JSON" },
+  },
+  example: "maceken find 4005 --nodes nodes.txt",
+  run,
+};
+
+async function run(input: CommandInput): Promise<number> {
+  const word = demandWord(input.arguments["WORD"], "MK_USAGE");
+  const file = input.values["nodes"] ?? (process.env["MACEKEN_NODES"] || join("data", devDashboardsName));
+  const timeoutMs = (input.numbers["timeout"] ?? defaultFindMs / 1000) * 1000;
+  const dashboards = await readDashboards(file);
+  const asked = await Promise.all(
+    dashboards.map((dashboard) => findAt(new DashboardLine(dashboard, timeoutMs), word, findInOlder)),
+  );
+  const noAddress = new NotSearched(
+    "no address",
+    "the address of the dashboard is not known",
+    `Start the node with --admin, and add a line \`NAME ADDRESS TOKEN\` to ${file}.`,
+  );
+  const unlisted = unlistedPeers(asked).map((node) => notSearched(node, null, noAddress));
+  const nodes = [...asked, ...unlisted];
+  const isComplete = nodes.every(({ status }) => status === "searched");
+  if (input.flags["json"] === true) await printJson({ word, complete: isComplete, nodes });
+  else {
+    const lines = [...asked, ...together(unlisted)].flatMap(linesOf);
+    await print(`${lines.map(visibleLine).join("\n")}\n`);
+  }
+  return isComplete ? exitCode.ok : exitCode.incomplete;
+}
+
+const mostNames = 20;
+
+/** A node may have thousands of peers. */
+function together(results: readonly NodeResult[]): NodeResult[] {
+  const names = results.slice(0, mostNames).map(({ node }) => node);
+  const rest = results.length > mostNames ? ` and ${results.length - mostNames} more` : "";
+  return results.slice(0, 1).map((first) => ({ ...first, node: names.join(", ") + rest }));
+}
+
+function linesOf({ node, address, problem, remedy, hits, more, gaps }: NodeResult): string[] {
+  if (problem !== undefined)
+    return [`${node}: not searched${address === null ? "" : ` at ${address}`}: ${problem}`, `  remedy: ${remedy}`];
+  const titles = hits.map(({ kind, id }) => (id === undefined ? hitTitles[kind] : `${hitTitles[kind]} ${id}`));
+  const width = Math.max(0, ...titles.map(({ length }) => length));
+  return [
+    hits.length === 0 ? `${node}: nothing found` : node,
+    ...hits.flatMap(({ what, about }, i) => [
+      `  ${titles[i]!.padEnd(width)}  ${what}`,
+      ...about.map((line) => `  ${"".padEnd(width)}    ${line}`),
+    ]),
+    ...(more.length === 0 ? [] : [`  There are more hits: ${more.map((kind) => hitTitles[kind]).join(", ")}.`]),
+    ...gaps.map((gap) => `  ${gap}`),
+  ];
+}

@@ -1,0 +1,234 @@
+/**
+ * Finds a word on all nodes. The browser asks each node itself, with that node's token, so no node sees the token of another.
+ * Results appear as they arrive; the peers that they name are asked next.
+ */
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Overview } from "../node/operators/dashboard-data.ts";
+import {
+  DashboardLine,
+  dashboardAddress,
+  defaultFindMs,
+  findAt,
+  hitTitles,
+  isToken,
+  NotSearched,
+  notSearched,
+  type NodeDashboard,
+  type NodeResult,
+} from "../node/operators/find-client.ts";
+import type { Hit, HitKind } from "../observe/state/hits.ts";
+import { announce } from "./announce.ts";
+import { ownDashboard } from "./ask.ts";
+import { Button } from "./parts.tsx";
+import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
+import { linkTo } from "./state-view.tsx";
+import { counted, shown } from "./words.ts";
+
+/** A token is kept for one address, and only while the tab is open. */
+function tokenKey(node: string, address: string): string {
+  return `maceken token of ${node} at ${address}`;
+}
+
+function dashboardOf(node: string, { name, dashboards = {} }: Overview): NodeDashboard | undefined {
+  if (node === name) return { node, ...ownDashboard() };
+  const address = dashboardAddress(Object.hasOwn(dashboards, node) ? dashboards[node]! : addressOfPeer(node));
+  if (address === undefined) return undefined;
+  const token = sessionStorage.getItem(tokenKey(node, address));
+  return { node, address, ...(token === null ? {} : { token }) };
+}
+
+const noAddress = new NotSearched(
+  "no address",
+  "the address of its dashboard is not known",
+  "Start the node with --admin, and enter that address as this browser reaches it.",
+);
+const older = new NotSearched("older version", "it runs 0.2.0", "Upgrade it, or use `maceken find`.");
+const closed = new NotSearched(
+  "refused",
+  "something answers there, but not to this page",
+  "A node answers other nodes' pages if it has a token and is newer than 0.2.0. `maceken find` can ask the others too.",
+);
+
+async function search(node: string, word: string, overview: Overview): Promise<NodeResult> {
+  const dashboard = dashboardOf(node, overview);
+  if (dashboard === undefined) return notSearched(node, null, noAddress);
+  const line = new DashboardLine(dashboard, defaultFindMs);
+  const result = await findAt(line, word, () => Promise.reject(older));
+  if (result.status !== "unreachable" || result.problem !== "no connection") return result;
+  // A browser does not say whether a request failed or its answer may not be read.
+  return fetch(`${dashboard.address}/livez`, { mode: "no-cors", signal: line.signal }).then(
+    () => notSearched(node, dashboard.address, closed),
+    () => result,
+  );
+}
+
+/** Of the nodes without an address. */
+const mostShown = 20;
+
+export function FindView({ word, overview }: { readonly word: string; readonly overview: Overview }) {
+  /** Undefined while a node is being asked. */
+  const [results, setResults] = useState<ReadonlyMap<string, NodeResult | undefined>>(new Map());
+  const [round, setRound] = useState(0);
+  const askAgain = useRef<(node: string) => void>(() => {});
+  useEffect(() => {
+    const known = new Map<string, NodeResult | undefined>();
+    let isOver = false;
+    const ask = (node: string): void => {
+      if (!known.has(node)) known.set(node, undefined);
+      void search(node, word, overview).then((result) => {
+        if (isOver) return;
+        known.set(node, result);
+        for (const peer of result.peers) if (!known.has(peer)) ask(peer);
+        setResults(new Map(known));
+        if (![...known.values()].includes(undefined)) announce(summaryOf([...known.values()]));
+      });
+    };
+    askAgain.current = ask;
+    if (word !== "") ask(overview.name);
+    setResults(new Map(known));
+    return () => void (isOver = true);
+  }, [word, round]);
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const typed = String(new FormData(event.currentTarget as HTMLFormElement).get("word")).trim();
+    if (typed === word) setRound(round + 1);
+    else location.hash = `#find?${new URLSearchParams({ word: typed })}`;
+  };
+  const hidden = new Set([...results.values()].filter((result) => result?.status === "no address").slice(mostShown));
+  return (
+    <>
+      <h2>Find on all nodes</h2>
+      <search>
+        <form class="find" onSubmit={submit}>
+          <label>
+            A key or value, such as 4005{" "}
+            <input key={word} type="search" name="word" defaultValue={word} maxLength={200} />
+          </label>
+          <button type="submit">Find</button>
+        </form>
+      </search>
+      {results.size > 0 && <p>{summaryOf([...results.values()])}</p>}
+      {[...results].map(
+        ([node, result]) =>
+          !hidden.has(result) && (
+            <section key={node} class="node">
+              <h3>{node}</h3>
+              {result === undefined ? (
+                <p class="soft">Asking …</p>
+              ) : (
+                <Result result={result} isOwn={node === overview.name} again={() => askAgain.current(node)} />
+              )}
+            </section>
+          ),
+      )}
+      {hidden.size > 0 && <p class="soft">{counted(hidden.size, "more node")} without an address: see Peers.</p>}
+    </>
+  );
+}
+
+function summaryOf(results: readonly (NodeResult | undefined)[]): string {
+  const searched = results.filter((result) => result !== undefined && result.problem === undefined);
+  const hits = searched.reduce((sum, result) => sum + result!.hits.length, 0);
+  return `${counted(hits, "hit")}. Searched: ${searched.length} of ${counted(results.length, "node")}.`;
+}
+
+/** The views that show more, and have the buttons. */
+const views: Readonly<Partial<Record<HitKind, string>>> = {
+  call: "#calls",
+  deferred: "#calls",
+  timer: "#timers",
+  effect: "#effects",
+  message: "#peers",
+  dead: "#dead",
+  turn: "#turns",
+};
+
+function Result({ result, isOwn, again }: { readonly result: NodeResult; readonly isOwn: boolean; again(): void }) {
+  const { node, address, problem, remedy, hits, more, gaps } = result;
+  if (problem !== undefined)
+    return (
+      <>
+        <p class="trouble">
+          Not searched: {shown(problem)}. <span class="soft">{shown(remedy!)}</span>
+        </p>
+        {isOwn ? <Button onClick={again}>Ask again</Button> : <Access node={node} address={address} again={again} />}
+      </>
+    );
+  const linkOf = ({ kind, what }: Hit): string =>
+    (isOwn ? "" : `${address}/`) +
+    (kind === "state" ? linkTo({ path: what, turn: undefined }) : (views[kind] ?? "#overview"));
+  return (
+    <>
+      {hits.length === 0 ? (
+        <p class="soft">Nothing found.</p>
+      ) : (
+        <ul class="hits">
+          {hits.map((hit, i) => (
+            <li key={i}>
+              <a href={linkOf(hit)}>
+                {hitTitles[hit.kind]} {hit.id}
+              </a>
+              <div>
+                <code>{shown(hit.what)}</code>
+                {hit.about.map((line, j) => (
+                  <div key={j} class="frame">
+                    {shown(line)}
+                  </div>
+                ))}
+              </div>
+            </li>
+          ))}
+        </ul>
+      )}
+      {more.length > 0 && <p class="soft">There are more hits: {more.map((kind) => hitTitles[kind]).join(", ")}.</p>}
+      {gaps.map((gap) => (
+        <p key={gap} class="trouble">
+          {shown(gap)}
+        </p>
+      ))}
+    </>
+  );
+}
+
+function Access({ node, address, again }: { readonly node: string; readonly address: string | null; again(): void }) {
+  const [mistake, setMistake] = useState("");
+  const keep = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const form = event.currentTarget as HTMLFormElement;
+    const [typed, token] = ["address", "token"].map((name) => String(new FormData(form).get(name)).trim());
+    const given = dashboardAddress(typed!);
+    const wrong =
+      given === undefined
+        ? "The address is HOST:PORT or a URL."
+        : token !== "" && !isToken(token!)
+          ? "A token has at least 16 characters."
+          : "";
+    setMistake(wrong);
+    if (wrong !== "") return announce(wrong);
+    keepAddressOfPeer(node, given!);
+    if (token !== "") sessionStorage.setItem(tokenKey(node, given!), token!);
+    form.querySelector<HTMLInputElement>("[name=token]")!.value = "";
+    again();
+  };
+  return (
+    <form class="find" onSubmit={keep}>
+      <label>
+        Dashboard of {node}{" "}
+        <input
+          name="address"
+          defaultValue={address ?? ""}
+          inputMode="url"
+          autocomplete="off"
+          spellcheck={false}
+          required
+        />
+      </label>
+      <label>
+        {/* A browser must not fill in the token that it has saved for this page. */}
+        Token of {node} <input type="password" name="token" autocomplete="new-password" />
+      </label>
+      <button type="submit">Ask {node}</button>
+      {mistake !== "" && <span class="error">{mistake}</span>}
+    </form>
+  );
+}

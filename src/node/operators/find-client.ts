@@ -1,0 +1,236 @@
+/**
+ * Asks nodes for a word, each at its own dashboard: for `maceken find`, and for the dashboard's page, so it runs in a browser
+ * too. Addresses and tokens come from the operator. A node's answer only adds names of peers, and is not trusted.
+ */
+import { isName } from "../../base/address.ts";
+import type { Findings, Hit, HitKind } from "../../observe/state/hits.ts";
+
+/** What a node answers at POST /find. */
+export interface NodeFindings extends Findings {
+  readonly node: string;
+  readonly peers: readonly string[];
+}
+
+export interface NodeDashboard {
+  readonly node: string;
+  /** A URL without a slash at its end. */
+  readonly address: string;
+  readonly token?: string;
+}
+
+export type SearchFailure = "no address" | "unreachable" | "refused" | "other node" | "older version" | "failed";
+
+export interface NodeResult extends NodeFindings {
+  readonly address: string | null;
+  /** "partly": see `gaps`. */
+  readonly status: "searched" | "partly" | SearchFailure;
+  /** Both are absent if the node was searched. */
+  readonly problem?: string;
+  readonly remedy?: string;
+}
+
+/** In the order in which they are shown. */
+export const hitTitles: Readonly<Record<HitKind, string>> = {
+  state: "state",
+  call: "call",
+  reply: "continuation",
+  deferred: "deferred",
+  timer: "timer",
+  effect: "effect",
+  message: "message",
+  dead: "dead letter",
+  turn: "turn",
+};
+
+export const mostNodes = 1_000;
+export const defaultFindMs = 15_000;
+/** Of all answers of one node. */
+const mostBytes = 4 * 1024 * 1024;
+
+/** `host:9090` or a URL as `NodeDashboard` has it; undefined if it is neither. A bare word may be a token in the wrong place. */
+export function dashboardAddress(text: string): string | undefined {
+  const address = /^https?:\/\//i.test(text) ? text : /^[^/]+:\d+(\/|$)/.test(text) ? `http://${text}` : "";
+  if (!URL.canParse(address)) return undefined;
+  const { origin, pathname, username, password } = new URL(address);
+  return username === "" && password === "" ? origin + pathname.replace(/\/+$/, "") : undefined;
+}
+
+export function isToken(text: string): boolean {
+  return /^[\x21-\x7e]{16,}$/.test(text);
+}
+
+/** Why a node was not searched. */
+export class NotSearched extends Error {
+  readonly status: SearchFailure;
+  readonly remedy: string;
+
+  constructor(status: SearchFailure, problem: string, remedy: string) {
+    super(problem);
+    this.status = status;
+    this.remedy = remedy;
+  }
+}
+
+export interface DashboardReply {
+  readonly status: number;
+  readonly text: string;
+  /** Empty if the text is no JSON object. */
+  readonly json: Readonly<Record<string, unknown>>;
+}
+
+/** The requests to one node, which share its limits of time and bytes. */
+export class DashboardLine {
+  readonly dashboard: NodeDashboard;
+  readonly signal: AbortSignal;
+  readonly #timeoutMs: number;
+  #bytesLeft = mostBytes;
+
+  constructor(dashboard: NodeDashboard, timeoutMs: number) {
+    this.dashboard = dashboard;
+    this.#timeoutMs = timeoutMs;
+    this.signal = AbortSignal.timeout(timeoutMs);
+  }
+
+  /** A GET without `question`. Errors: NotSearched. */
+  async send(path: string, question?: object, withToken = false): Promise<DashboardReply> {
+    const { address, token } = this.dashboard;
+    const authorization = withToken && token !== undefined ? { authorization: `Bearer ${token}` } : {};
+    try {
+      const response = await fetch(address + path, {
+        ...(question === undefined ? {} : { method: "POST", body: JSON.stringify(question) }),
+        headers: { "content-type": "application/json", ...authorization },
+        // The token stays at the address that the operator gave.
+        redirect: "manual",
+        signal: this.signal,
+      });
+      const text = await this.#read(response);
+      return { status: response.status, text, json: objectIn(text, token) };
+    } catch (error) {
+      if (error instanceof NotSearched) throw error;
+      const { code, message } = ((error as Error).cause ?? {}) as { code?: string; message?: string };
+      const why = code ?? message;
+      throw this.signal.aborted
+        ? new NotSearched(
+            "unreachable",
+            `no answer within ${this.#timeoutMs / 1000} s`,
+            "Check its machine and the network, and whether a handler keeps it busy.",
+          )
+        : new NotSearched(
+            "unreachable",
+            `no connection${why === undefined ? "" : ` (${why})`}`,
+            "Start the node if it does not run, or check the address: it is that of --admin.",
+          );
+    }
+  }
+
+  async #read({ body }: Response): Promise<string> {
+    const reader = body?.getReader();
+    const decoder = new TextDecoder();
+    let text = "";
+    for (let piece = await reader?.read(); piece?.done === false; piece = await reader!.read()) {
+      const bytes = piece.value as Uint8Array;
+      if ((this.#bytesLeft -= bytes.length) < 0) {
+        await reader!.cancel();
+        throw new NotSearched("failed", `it answers with more than ${mostBytes / 1024 / 1024} MiB`, checkAddress);
+      }
+      text += decoder.decode(bytes, { stream: true });
+    }
+    return text;
+  }
+
+  /** What an answer other than 200 means. */
+  refusal({ status, json: { code, message, remedy } }: DashboardReply): NotSearched {
+    const isOfNode = typeof code === "string" && typeof message === "string" && typeof remedy === "string";
+    const isLocked = isOfNode ? message === "the dashboard needs its token" : status === 401 || status === 403;
+    if (isLocked)
+      return new NotSearched(
+        "refused",
+        this.dashboard.token === undefined ? "it needs its token" : "it refuses the token",
+        "Give the token that this node has as MACEKEN_ADMIN_TOKEN.",
+      );
+    if (status === 421) return otherNode();
+    if (isOfNode && status !== 404)
+      return new NotSearched(status === 401 ? "refused" : "failed", message.slice(0, 500), remedy.slice(0, 500));
+    if (status >= 502 && status <= 504)
+      return new NotSearched(
+        "unreachable",
+        `a proxy answers with status ${status}`,
+        "Start the node if it does not run.",
+      );
+    // Browsers hide the status of a redirection.
+    const how = status < 400 ? "a redirection, which is not followed" : `status ${status}`;
+    return new NotSearched("failed", `no dashboard is there: the answer is ${how}`, checkAddress);
+  }
+}
+
+const checkAddress = "Check the address: it is that of --admin.";
+
+export function otherNode(): NotSearched {
+  return new NotSearched("other node", "another node has this address, and was not given the token", checkAddress);
+}
+
+/** Whatever answers may repeat the token, which must not be shown. */
+function objectIn(text: string, token: string | undefined): DashboardReply["json"] {
+  try {
+    const hidden = (_: string, value: unknown): unknown =>
+      typeof value === "string" && token !== undefined ? value.replaceAll(token, "(token)") : value;
+    return Object(JSON.parse(text, hidden)) as DashboardReply["json"];
+  } catch {
+    return {};
+  }
+}
+
+/** Asks one node, and always has a result. `older`: searches a node that does not have POST /find. */
+export async function findAt(
+  line: DashboardLine,
+  word: string,
+  older: (line: DashboardLine, word: string) => Promise<NodeFindings>,
+): Promise<NodeResult> {
+  const { node, address, token } = line.dashboard;
+  try {
+    const path = `/find?node=${node}`;
+    // Forwarded ports are easily mixed up. A node that is not meant says so, before it has seen the token.
+    let reply = await line.send(path, { word });
+    if ((reply.status === 401 || reply.status === 403) && token !== undefined)
+      reply = await line.send(path, { word }, true);
+    if (reply.status !== 200 && reply.status !== 404) throw line.refusal(reply);
+    const findings = reply.status === 200 ? reply.json : await older(line, word);
+    if (!isFindings(findings)) throw new NotSearched("failed", "the answer is not that of a node", checkAddress);
+    const { peers, more, gaps } = findings;
+    const hits = Object.keys(hitTitles).flatMap((kind) => findings.hits.filter((hit) => hit.kind === kind));
+    return { node, address, status: gaps.length === 0 ? "searched" : "partly", hits, more, gaps, peers };
+  } catch (error) {
+    if (!(error instanceof NotSearched)) throw error;
+    return notSearched(node, address, error);
+  }
+}
+
+export function notSearched(
+  node: string,
+  address: string | null,
+  { status, message, remedy }: NotSearched,
+): NodeResult {
+  return { node, address, status, problem: message, remedy, hits: [], more: [], gaps: [], peers: [] };
+}
+
+/** The peers of these nodes that are not among them. */
+export function unlistedPeers(results: readonly NodeResult[]): string[] {
+  const listed = new Set(results.map(({ node }) => node));
+  return [...new Set(results.flatMap(({ peers }) => peers))].filter((name) => !listed.has(name)).sort();
+}
+
+function isFindings(given: object): given is NodeFindings {
+  const isText = (value: unknown): boolean => typeof value === "string";
+  const isKind = (value: unknown): boolean => typeof value === "string" && Object.hasOwn(hitTitles, value);
+  const isList = (list: unknown, fits: (item: never) => boolean, most = 500): boolean =>
+    Array.isArray(list) && list.length <= most && (list as never[]).every(fits);
+  const isHit = (hit: Partial<Hit> | null): boolean =>
+    isKind(hit?.kind) && isText(hit!.what) && isList(hit!.about, isText) && Number.isInteger(hit!.id ?? 0);
+  const { hits, more, gaps, peers } = given as Partial<NodeFindings>;
+  return (
+    isList(hits, isHit) &&
+    isList(more, isKind) &&
+    isList(gaps, isText) &&
+    isList(peers, (name: string) => isText(name) && isName(name), mostNodes)
+  );
+}

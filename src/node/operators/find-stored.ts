@@ -1,0 +1,114 @@
+/**
+ * Finds a word in what a node has on its disk: the state, older messages of outboxes, and the last turns. Takes long, and so
+ * runs in the thread beside the node (past-thread.ts).
+ */
+import { performance } from "node:perf_hooks";
+import { MaceKenError } from "../../base/error.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { readBlock } from "../../log/writing/outbox-blocks.ts";
+import { demandDirectory, type DirectoryState } from "../../observe/log/read-directory.ts";
+import { turnsInWords } from "../../observe/log/read-turns.ts";
+import type { TurnInWords } from "../../observe/log/turn-words.ts";
+import { Hits, mostOfKind, placeHit, type Hit } from "../../observe/state/hits.ts";
+import { searchState } from "../../observe/state/search-state.ts";
+import { matchingWord, type Matches } from "../../observe/words/word-match.ts";
+import { LoadedBlock, type StoredBlock } from "../../protocol/outbox-block.ts";
+import { contains, messageHit, valuesOfPayload } from "./find-waiting.ts";
+
+export interface StoredQuestion {
+  readonly command: "find";
+  readonly word: string;
+  /** The node's last durable turn. */
+  readonly durable: number;
+  /** The running node knows best which messages still wait. */
+  readonly outboxes: readonly StoredOutbox[];
+}
+
+interface StoredOutbox {
+  readonly peer: string;
+  readonly reach: string;
+  readonly acknowledged: number;
+  readonly blocks: readonly StoredBlock[];
+}
+
+const recentTurns = 1_000;
+/** For messages, and again for turns. */
+const mostMs = 3_000;
+
+/** `withTurns`: describing turns reads the log once more, which is only done where it is quick. */
+export function findStored(
+  directory: string,
+  { kernel }: DirectoryState,
+  { word, durable, outboxes }: StoredQuestion,
+  withTurns: boolean,
+): Hits {
+  const matches = matchingWord(word);
+  const hits = new Hits();
+  for (const place of searchState(kernel.state, matches, mostOfKind + 1).found) hits.add(placeHit(place));
+  if (kernel.executed < durable)
+    hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.executed} of ${durable}.`);
+  const disk = new NodeDisk();
+  const { manifest } = demandDirectory(disk, directory);
+  const endMs = performance.now() + mostMs;
+  for (const outbox of outboxes) {
+    const isSearched = (stored: StoredBlock): boolean => {
+      if (hits.isFull("message")) return true;
+      if (performance.now() > endMs) return false;
+      try {
+        searchBlock(
+          new LoadedBlock(stored, readBlock(disk, directory, manifest.salt, stored.block)),
+          outbox,
+          matches,
+          hits,
+        );
+        return true;
+      } catch (error) {
+        // Its messages may just have been delivered.
+        if (error instanceof MaceKenError) return false;
+        throw error;
+      }
+    };
+    const missed = outbox.blocks.filter((stored) => !isSearched(stored));
+    const count = missed.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    if (count > 0) hits.gaps.push(`${count} messages for ${outbox.peer} wait on the disk, and were not searched.`);
+  }
+  if (!withTurns) return hits;
+  const found: Hit[] = [];
+  const turnsEndMs = performance.now() + mostMs;
+  for (const turn of turnsInWords(disk, directory, manifest, Math.max(1, durable - recentTurns + 1)).turns) {
+    if (turn.turn > durable) break;
+    if (performance.now() > turnsEndMs) {
+      hits.gaps.push(`Turns from ${turn.turn} on were not searched, because it takes too long.`);
+      break;
+    }
+    const hit = turnHit(turn, matches);
+    if (hit !== undefined) found.push(hit);
+  }
+  for (const hit of found.slice(-mostOfKind)) hits.add(hit);
+  if (found.length > mostOfKind) hits.haveMore("turn");
+  return hits;
+}
+
+function searchBlock(
+  block: LoadedBlock,
+  { peer, reach, acknowledged }: StoredOutbox,
+  matches: Matches,
+  hits: Hits,
+): void {
+  for (let number = Math.max(block.stored.first, acknowledged + 1); number <= block.stored.last; number++) {
+    const payload = block.payloadOf(number);
+    const search = contains(valuesOfPayload(payload), matches);
+    let step = search.next();
+    while (step.done !== true) step = search.next();
+    if (step.value) hits.add(messageHit(peer, payload, reach));
+  }
+}
+
+/** A turn is searched as `maceken log` prints it, without the numbers of calls. Undefined if it does not match. */
+function turnHit({ turn, atMs, input, changes, kept, sent }: TurnInWords, matches: Matches): Hit | undefined {
+  const isMeant = (line: string): boolean => matches(line.replace(/\bcall \d+/g, ""));
+  const lines = [...changes, ...kept].map(({ text }) => text).concat(sent.map(({ to, text }) => `-> ${to}: ${text}`));
+  const about = lines.filter(isMeant);
+  if (about.length === 0 && !isMeant(input)) return undefined;
+  return { kind: "turn", id: turn, what: `${new Date(atMs).toISOString()} ${input}`, about };
+}

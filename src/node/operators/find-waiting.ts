@@ -1,0 +1,258 @@
+/**
+ * Finds a word in the work that waits in a running node: in variables and arguments, however deep. It looks at one value at a
+ * time, so that turns run in between. The state of services and messages on the disk are searched by a thread (find-stored.ts).
+ */
+import { performance } from "node:perf_hooks";
+import { DurablePromise, pending } from "../../async/durable-promise.ts";
+import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { deferredReport } from "../../observe/state/deferred.ts";
+import { effectReports } from "../../observe/state/effects.ts";
+import { callHit, effectHit, Hits, letterHit, timerHit, type Hit, type HitKind } from "../../observe/state/hits.ts";
+import { outcomeText, payloadInWords, requestText } from "../../observe/state/payload-words.ts";
+import { suspendedCallReport } from "../../observe/state/suspended.ts";
+import { timerReports } from "../../observe/state/timers.ts";
+import { sayAll } from "../../observe/words/print-view.ts";
+import { containerParts, type Parts } from "../../observe/words/view.ts";
+import type { Matches } from "../../observe/words/word-match.ts";
+import { Service } from "../../service/service.ts";
+import { effectOf } from "../../turn/failures/held-calls.ts";
+import { serviceName } from "../../turn/running/turn-input.ts";
+import { DeferredState, ReplyState, TimerState, type EffectState } from "../../turn/state/node-state.ts";
+import { readPayload } from "../../turn/state/payload.ts";
+import { waitingCallsByStep } from "../../turn/state/suspended-call.ts";
+import { TimedPromise } from "../../turn/state/timed-promises.ts";
+import type { OutsideEffects } from "../effects/outside-effects.ts";
+import { deadLetterReports } from "./dead-letters.ts";
+import { withOnly } from "./live-lists.ts";
+import { inSlices } from "./slices.ts";
+
+export interface Searched {
+  readonly kernel: Kernel;
+  readonly effects: Pick<OutsideEffects, "progressOf">;
+}
+
+/** Something that waits. It may have ended when its values have been looked at: then there is no hit. */
+interface Candidate {
+  readonly values: readonly unknown[];
+  hit(): Hit | undefined;
+}
+
+/** Undefined for a step that has found nothing. */
+type Candidates = Iterable<Candidate | undefined>;
+
+/** Of one candidate: a variable may lead to all of the state. */
+const mostValues = 10_000;
+
+/** Ends after `mostMs`. The lists are searched side by side, so that a long one does not take the time of the others. */
+export async function findWaiting(node: Searched, matches: Matches, mostMs: number): Promise<Hits> {
+  const hits = new Hits();
+  const lists: readonly (readonly [HitKind, name: string, Candidates])[] = [
+    ["call", "suspended calls", calls(node)],
+    ["reply", "calls that wait for a reply", replies(node)],
+    ["deferred", "deferred messages", deferred(node)],
+    ["timer", "timers", timers(node)],
+    ["effect", "effects", effects(node)],
+    ["message", "messages to the node itself", localMessages(node)],
+    ["message", "messages in outboxes", outboxes(node)],
+    ["dead", "dead letters", letters(node)],
+  ];
+  const open = new Map(lists.map(([kind, name, all]) => [name, searching(all, kind, matches, hits)]));
+  function* steps(): Iterable<void> {
+    while (open.size > 0) for (const [name, search] of open) yield void (search.next().done && open.delete(name));
+  }
+  const endMs = performance.now() + mostMs;
+  await inSlices(steps(), () => performance.now() < endMs, 1);
+  for (const name of open.keys()) hits.gaps.push(`There are too many ${name} to search all in ${mostMs / 1000} s.`);
+  return hits;
+}
+
+function* searching(candidates: Candidates, kind: HitKind, matches: Matches, hits: Hits): Generator<void, void> {
+  const large = new Map<object, Parts>();
+  for (const candidate of candidates) {
+    if (hits.isFull(kind)) return;
+    const hit =
+      candidate !== undefined && (yield* contains(candidate.values, matches, large)) ? candidate.hit() : undefined;
+    if (hit !== undefined) hits.add(hit);
+    yield;
+  }
+}
+
+/** Services are searched as the state. The numbers of calls and timers are not the program's. */
+function isOpaque(value: object): boolean {
+  return (
+    refAddress(value) !== undefined ||
+    [Service, DurablePromise, ReplyState, DeferredState, TimerState].some((type) => value instanceof type) ||
+    ArrayBuffer.isView(value)
+  );
+}
+
+/**
+ * Whether one of the values, or a key or value below them, matches. Pauses after each. `large`: listing the fields of an
+ * object cannot pause, so it is done only once for one that has very many.
+ */
+export function* contains(
+  values: readonly unknown[],
+  matches: Matches,
+  large?: Map<object, Parts>,
+): Generator<void, boolean> {
+  const seen = new Set<object>([values]);
+  let left = mostValues;
+  for (const object of seen) {
+    const parts = large?.get(object) ?? containerParts(object, true);
+    if (parts.size > mostValues) large?.set(object, parts);
+    for (const [key, value] of parts.each()) {
+      const name = typeof key === "object" ? key.key : key;
+      if ((typeof key !== "number" && matches(name)) || matches(value)) return true;
+      if (--left === 0) return false;
+      if (typeof value === "object" && value !== null && !isOpaque(value)) seen.add(value);
+      yield;
+    }
+  }
+  return false;
+}
+
+function* calls({ kernel: { state } }: Searched): Candidates {
+  for (const waiting of waitingCallsByStep(state)) {
+    if (waiting === undefined) {
+      yield;
+      continue;
+    }
+    const values: unknown[] = [waiting.call?.what];
+    for (const frame of framesBelow(waiting.promise)) {
+      const source = frame.$awaits?.source;
+      values.push(
+        ...Object.values(describeFrame(frame).locals),
+        source instanceof ReplyState ? source.what : undefined,
+      );
+      if (values.length > mostValues) break;
+    }
+    const hit = (): Hit | undefined =>
+      waiting.promise.state === pending ? callHit(suspendedCallReport(waiting, state)) : undefined;
+    yield { values, hit };
+  }
+}
+
+/** Continuations. Replies that are awaited belong to suspended calls. */
+function* replies({ kernel: { state } }: Searched): Candidates {
+  for (const { service, method, context, what } of state.calls.values()) {
+    if (service === null) yield;
+    else {
+      const name = `${serviceName(service, state)}.${method}`;
+      yield {
+        values: [name, what, ...context],
+        hit: () => ({ kind: "reply", what: `${name}(${sayAll(context)})`, about: [`waits for reply of ${what}`] }),
+      };
+    }
+  }
+}
+
+function* deferred({ kernel: { state } }: Searched): Candidates {
+  for (const [id, request] of state.deferred)
+    yield {
+      values: [`${request.service}.${request.method}`, ...request.args],
+      hit() {
+        if (!state.deferred.has(id)) return undefined;
+        const { what, from, waitsFor } = deferredReport(id, state);
+        return { kind: "deferred", id, what, about: [`from ${from}, waits for ${waitsFor}`] };
+      },
+    };
+}
+
+function* timers({ kernel: { state } }: Searched): Candidates {
+  for (const [id, timer] of state.timers) {
+    const { service, method, timetable, args } = timer;
+    if (service instanceof TimedPromise) yield;
+    else
+      yield {
+        values: [`${serviceName(service, state)}.${method}`, timetable?.name, ...args],
+        hit: () => timerReports(withOnly(state, { timers: new Map([[id, timer]]) }), 0, 1).timers.map(timerHit)[0],
+      };
+  }
+}
+
+function valuesOfEffect({ name, service, givenKey, args }: EffectState): unknown[] {
+  return [name, service, givenKey, ...args];
+}
+
+/** Those that have failed are dead letters. */
+function* effects({ kernel: { state, ledger }, effects: running }: Searched): Candidates {
+  for (const [key, effect] of state.effects)
+    yield {
+      values: valuesOfEffect(effect),
+      hit() {
+        const one = withOnly(state, { dead: new Map(), effects: new Map([[key, effect]]) });
+        return effectReports({ state: one, ledger }, 0, 1, () => running.progressOf(key)).effects.map(effectHit)[0];
+      },
+    };
+}
+
+function* localMessages({ kernel: { state } }: Searched): Candidates {
+  const hit = (what: string): Hit => ({ kind: "message", what, about: ["waits for its turn"] });
+  for (const message of state.local.values())
+    yield "request" in message
+      ? { values: valuesOfInput(message.request), hit: () => hit(requestText(message.request)) }
+      : {
+          values: valuesOfInput(message),
+          hit: () => hit(`answer of call ${message.call}: ${outcomeText(message.outcome)}`),
+        };
+}
+
+/** The part that is in memory. */
+function* outboxes({ kernel }: Searched): Candidates {
+  for (const outbox of kernel.channels.outboxes()) {
+    const { peer, sent: last } = outbox;
+    const first = (): number => outbox.sent - outbox.memoryLength + 1;
+    for (let number = first(); number <= Math.min(last, outbox.sent); number = Math.max(number + 1, first())) {
+      // A copy, because the outbox uses the memory again.
+      const payload = new Uint8Array(outbox.payloadOf(number)!);
+      yield {
+        values: valuesOfPayload(payload),
+        hit: () => messageHit(peer, payload, kernel.peers.reachOf(peer).state),
+      };
+    }
+    yield;
+  }
+}
+
+/** `reach`: whether the peer can be reached. */
+export function messageHit(peer: string, payload: Uint8Array, reach: string): Hit {
+  return { kind: "message", what: payloadInWords(payload).text, about: [`in the outbox for ${peer} (${reach})`] };
+}
+
+function* letters({ kernel }: Searched): Candidates {
+  const { dead } = kernel.state;
+  for (const [id, { input, error }] of dead) {
+    const { payload, promise } = input as { readonly payload?: Uint8Array; readonly promise?: DurablePromise };
+    const effect = effectOf(input);
+    const values = [
+      // The lines of a stack have numbers too.
+      error.split(/\n\s+at /, 1)[0],
+      ...valuesOfInput(input),
+      ...(payload === undefined ? [] : valuesOfPayload(payload)),
+      ...(effect === undefined ? [] : valuesOfEffect(effect)),
+      ...Array.from(framesBelow(promise ?? null), (frame) => Object.values(describeFrame(frame).locals)),
+    ];
+    const hit = (): Hit | undefined =>
+      dead.has(id)
+        ? deadLetterReports(kernel, { command: "dead ls", ids: [id] }, 1).letters.map(letterHit)[0]
+        : undefined;
+    yield { values, hit };
+  }
+}
+
+/** What the program has put into a message, or into the input of a turn. */
+function valuesOfInput(input: unknown): unknown[] {
+  const { service, method, what, args, context, outcome, error } = input as Readonly<Record<string, unknown>>;
+  const { value, error: reason } = (outcome ?? {}) as Readonly<Record<string, unknown>>;
+  return [typeof service === "string" ? `${service}.${String(method)}` : what, args, context, value, reason, error];
+}
+
+export function valuesOfPayload(payload: Uint8Array): unknown[] {
+  try {
+    return valuesOfInput(readPayload(payload));
+  } catch {
+    return [];
+  }
+}

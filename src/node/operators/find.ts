@@ -1,0 +1,69 @@
+/** A node's answer to `maceken find`: what waits (find-waiting.ts) and what is stored (find-stored.ts), within a time limit. */
+import { MaceKenError } from "../../base/error.ts";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { Hits, type Findings } from "../../observe/state/hits.ts";
+import { demandWord, matchingWord } from "../../observe/words/word-match.ts";
+import { peerNames } from "./attention.ts";
+import { mostNodes, type NodeFindings } from "./find-client.ts";
+import type { StoredQuestion } from "./find-stored.ts";
+import { findWaiting, type Searched } from "./find-waiting.ts";
+import { inSlices } from "./slices.ts";
+
+const waitingMs = 4_000;
+/** Below the time for which clients wait. */
+const storedMs = 12_000;
+const mostAtOnce = 4;
+
+export class Finder {
+  readonly #node: Searched;
+  readonly #askPast: (question: StoredQuestion) => Promise<string>;
+  #running = 0;
+
+  constructor(node: Searched, askPast: (question: StoredQuestion) => Promise<string>) {
+    this.#node = node;
+    this.#askPast = askPast;
+  }
+
+  /** Errors: MK_HTTP_BAD_REQUEST, MK_HELD_BACK. */
+  async find(given: unknown): Promise<NodeFindings> {
+    const word = demandWord(given, "MK_HTTP_BAD_REQUEST");
+    if (this.#running >= mostAtOnce)
+      throw new MaceKenError("MK_HELD_BACK", "too many searches run already", { remedy: "Try again in a moment." });
+    this.#running++;
+    try {
+      const { kernel } = this.#node;
+      const all = new Hits();
+      const parts = [this.#stored(word), findWaiting(this.#node, matchingWord(word), waitingMs)];
+      for (const part of await Promise.all(parts)) all.addAll(part);
+      const peers: string[] = [];
+      for (const name of peerNames(kernel)) if (peers.push(name) === mostNodes) break;
+      return { node: kernel.options.name, peers, ...all };
+    } finally {
+      this.#running--;
+    }
+  }
+
+  /** If the thread fails or is late, what waits is still worth an answer. */
+  async #stored(word: string): Promise<Findings> {
+    const { kernel } = this.#node;
+    const outboxes: StoredQuestion["outboxes"][number][] = [];
+    await inSlices(kernel.channels.outboxes(), ({ peer, acknowledged, blocks }) => {
+      if (blocks.length > 0) outboxes.push({ peer, acknowledged, blocks, reach: kernel.peers.reachOf(peer).state });
+    });
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<never>((_, reject) => {
+      const remedy = "Try again: the node keeps its copy of the state for a minute.";
+      const error = new MaceKenError("MK_HELD_BACK", `it takes longer than ${storedMs / 1000} s`, { remedy });
+      timer = setTimeout(() => reject(error), storedMs).unref();
+    });
+    try {
+      const asked = this.#askPast({ command: "find", word, durable: kernel.durable, outboxes });
+      return JSON.parse(await Promise.race([asked, late])) as Findings;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return { hits: [], more: [], gaps: [`The state was not searched: ${error.message}. ${error.remedy}`] };
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}

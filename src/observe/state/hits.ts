@@ -1,0 +1,91 @@
+/** Describes the things that `maceken find` has found, all in one form and of bounded size. */
+import type { EffectReport } from "./effects.ts";
+import type { FoundPlace } from "./search-state.ts";
+import type { SuspendedCallReport } from "./suspended.ts";
+import { rhythmOf, type TimerReport } from "./timers.ts";
+
+export type HitKind = "state" | "call" | "reply" | "deferred" | "timer" | "effect" | "message" | "dead" | "turn";
+
+export interface Hit {
+  readonly kind: HitKind;
+  /** As the command for this kind takes it. Absent for places in the state, replies and messages. */
+  readonly id?: number;
+  /** A path in the state, or a call with its arguments. */
+  readonly what: string;
+  /** Lines: its value, what it waits for, why it failed. */
+  readonly about: readonly string[];
+}
+
+export interface Findings {
+  readonly hits: readonly Hit[];
+  /** The kinds of which there are more hits than these. */
+  readonly more: readonly HitKind[];
+  /** What was not searched and why, in whole sentences. */
+  readonly gaps: readonly string[];
+}
+
+export const mostOfKind = 20;
+const mostLines = 8;
+const longestLine = 300;
+
+/** Collects the first hits of each kind. */
+export class Hits implements Findings {
+  readonly hits: Hit[] = [];
+  readonly more: HitKind[] = [];
+  readonly gaps: string[] = [];
+
+  add({ what, about, ...rest }: Hit): void {
+    if (this.hits.filter(({ kind }) => kind === rest.kind).length >= mostOfKind) this.haveMore(rest.kind);
+    else this.hits.push({ ...rest, what: cut(what), about: about.slice(0, mostLines).map(cut) });
+  }
+
+  addAll({ hits, more, gaps }: Findings): void {
+    for (const hit of hits) this.add(hit);
+    for (const kind of more) this.haveMore(kind);
+    this.gaps.push(...gaps);
+  }
+
+  haveMore(kind: HitKind): void {
+    if (!this.isFull(kind)) this.more.push(kind);
+  }
+
+  /** Whether it is of no use to look for more. */
+  isFull(kind: HitKind): boolean {
+    return this.more.includes(kind);
+  }
+}
+
+function cut(text: string): string {
+  return text.length > longestLine ? `${text.slice(0, longestLine)}…` : text;
+}
+
+export function placeHit({ path, text, within }: FoundPlace): Hit {
+  return { kind: "state", what: path, about: [within === undefined ? text : `${text} in ${within}`] };
+}
+
+export function callHit({ id, what, since, waitsFor, functions }: SuspendedCallReport): Hit {
+  const sources = waitsFor.join(", ") || "nothing";
+  const frames = functions.map(({ function: title, file, line, locals }) => {
+    const values = Object.entries(locals).map(([name, value]) => `${name}=${value}`);
+    return [`at ${title}`, ...values, ...(file === "" ? [] : [`(${file}:${line})`])].join(" ");
+  });
+  const waits = `waits ${sources.startsWith("until ") ? "" : "for "}${sources}${since === null ? "" : `, since ${since}`}`;
+  return { kind: "call", id, what: what || "a call that nobody awaits", about: [waits, ...frames] };
+}
+
+export function timerHit(timer: TimerReport): Hit {
+  const due = [timer.name, `due ${timer.dueAt}`, rhythmOf(timer)].filter(Boolean).join(", ");
+  return { kind: "timer", id: timer.id, what: timer.what, about: [due] };
+}
+
+export function effectHit({ id, what, state, paused, tries, nextTry, error }: EffectReport): Hit {
+  const facts = [paused ? "paused" : state, tries && `tries: ${tries}`, nextTry && `next try ${nextTry}`];
+  return { kind: "effect", id, what, about: [facts.filter(Boolean).join(", "), ...(error ? [error] : [])] };
+}
+
+export function letterHit(
+  letter: Readonly<{ id: number; at: string; what: string; args?: string; error: string }>,
+): Hit {
+  const { id, at, what, args, error } = letter;
+  return { kind: "dead", id, what: args === undefined ? what : `${what}(${args})`, about: [`${at} ${error}`] };
+}

@@ -1,0 +1,48 @@
+/** Decides whether a value is what an operator searches for. Looks at one value, and not at its parts. */
+import { MaceKenError } from "../../base/error.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+
+export type Matches = (value: unknown) => boolean;
+
+const longestWord = 200;
+
+/** Errors: `code`. */
+export function demandWord(word: unknown, code: "MK_USAGE" | "MK_HTTP_BAD_REQUEST"): string {
+  if (typeof word === "string" && word.trim() !== "" && word.length <= longestWord) return word;
+  throw new MaceKenError(code, `the word to find must have 1 to ${longestWord} characters`, {
+    remedy: "Give a key or a value, such as the number of an order.",
+  });
+}
+
+/** Texts and refs that contain the text, whatever its case, and numbers and booleans that are written as it is. */
+export function matchingText(text: string): Matches {
+  const needle = text.toLowerCase();
+  return matching(needle, (each) => each.toLowerCase().includes(needle));
+}
+
+/** The same, but a number is not found within a longer one: 4005 is in `order-4005`, and not in `order-14005`. */
+export function matchingWord(word: string): Matches {
+  const literal = word.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
+  const pattern = new RegExp(
+    `${/^\d/.test(word) ? "(?<!\\d)" : ""}${literal}${/\d$/.test(word) ? "(?!\\d)" : ""}`,
+    "iu",
+  );
+  return matching(word.toLowerCase(), (each) => pattern.test(each));
+}
+
+function matching(whole: string, isIn: (text: string) => boolean): Matches {
+  return (value) => {
+    switch (typeof value) {
+      case "string":
+        return isIn(value);
+      case "number":
+      case "bigint":
+      case "boolean":
+        return String(value) === whole;
+      default: {
+        const address = typeof value === "object" && value !== null ? refAddress(value) : undefined;
+        return address !== undefined && isIn(address);
+      }
+    }
+  };
+}
