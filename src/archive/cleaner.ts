@@ -49,7 +49,7 @@ export class Cleaner {
         this.#atMs = nowMs() + Math.min(keepMs / cleanedInKeep, trouble === null ? Infinity : afterTroubleMs);
         onCleaned?.({ trouble, isOnlyHidden: this.#isOnlyHidden });
       });
-    await Promise.race([this.#running, delay(stepMs, undefined, { ref: false })]);
+    await Promise.race([this.#running, delay(stepMs)]);
     return this.#running !== undefined;
   }
 
