@@ -8,13 +8,14 @@ import type { BothClocks } from "./both-clocks.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseThread } from "./ports.ts";
 import { DatabaseSession } from "./session.ts";
+import { setUp } from "./settings.ts";
 import { isCareful } from "./tables.ts";
 import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
 import type { FileIds } from "./commit-plan.ts";
 
 /** A text, so that it also works in a bundled program. */
 const program = `
-const { parentPort, workerData: { path, server, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
+const { parentPort, workerData: { path, server, setUpBeats, setUpNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
 const { Client } = require(path);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const read = () => ({ steadyMs: Number(process.hrtime.bigint()) / 1e6, wallMs: Date.now() });
@@ -37,8 +38,8 @@ async function beats(connectionString) {
   });
   try {
     await client.connect();
+    await client.query(setUpBeats);
     await client.query("LISTEN maceken");
-    await client.query("SELECT set_config('synchronous_commit', 'on', false)");
     parentPort.postMessage("connected");
     const epoch = await claimed;
     for (;;) {
@@ -59,15 +60,21 @@ let notes;
 async function connectNotes() {
   const client = new Client({ connectionString: primary, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name: "maceken running", keepAlive: true });
   client.on("error", () => (notes = undefined));
-  await client.connect();
-  await client.query("SELECT set_config('synchronous_commit', 'off', false)");
-  return client;
+  try {
+    await client.connect();
+    await client.query(setUpNotes);
+    return client;
+  } catch (error) {
+    client.end().catch(() => {});
+    throw error;
+  }
 }
 async function keep({ running, isKept }) {
   try {
     notes ??= connectNotes();
     await (await notes).query({ name: "maceken_running", text: keepRunning, values: [node, owner, running] });
   } catch {
+    notes?.then((client) => client.end()).catch(() => {});
     notes = undefined;
   }
   if (isKept === undefined) return;
@@ -143,7 +150,13 @@ export class BeatThread {
     this.#server = server;
     const beat = `UPDATE maceken_nodes SET beat = beat + 1, lease_ms = ${leaseMs} WHERE node = $1 AND owner = $2 RETURNING ${isCareful(url.needsReplica)} AS is_careful`;
     const data = { server, beat, noteSetBack, keepRunning, node, owner, everyMs: leaseMs / 5, mostMs: leaseMs * 2 };
-    this.#thread = url.ports.thread(program, data);
+    // Otherwise each statement that the thread gives up would keep a connection of the server for as long as the row is locked.
+    const brief = `SET lock_timeout = ${data.mostMs}`;
+    this.#thread = url.ports.thread(program, {
+      ...data,
+      setUpBeats: `${setUp("maceken beat")}; ${brief}`,
+      setUpNotes: `${setUp("maceken running")}; ${brief}; SET synchronous_commit = off`,
+    });
     this.#thread.on("message", (message) => this.#hear(message as Told));
     this.#thread.on("error", (error) => this.#died(error));
     this.#thread.on("exit", (code) => this.#died(new Error(`the thread ended with code ${code}`)));

@@ -9,7 +9,8 @@ import { hostname } from "node:os";
 import { MaceKenError } from "../base/error.ts";
 import { type BothClocks, longAgo, readBoth } from "./both-clocks.ts";
 import type { LogUrl } from "./log-url.ts";
-import { isOutage, type Row, DatabaseSession, errorStateOf, unavailable } from "./session.ts";
+import { errorStateOf, isOutage, unavailable } from "./failures.ts";
+import { type Row, DatabaseSession } from "./session.ts";
 import { isCareful, logTables, tablesFormat } from "./tables.ts";
 
 export interface Claimed {
@@ -61,7 +62,7 @@ export async function findLogId(session: DatabaseSession, url: LogUrl, node: str
 }
 
 function tableError(error: unknown, { shown }: LogUrl): unknown {
-  if (!errorStateOf(error).startsWith("42")) return error;
+  if (!/^42(?!P05)/.test(errorStateOf(error))) return error;
   return new MaceKenError("MK_DATABASE_TABLE", `${shown}: ${(error as Error).message}`, {
     cause: error,
     remedy:
@@ -238,11 +239,12 @@ export function oneCopy({ shown }: LogUrl): MaceKenError {
   );
 }
 
-/** Runs `action` with a connection, and with another one if the database goes away, until `untilMs`. */
+/** Runs `action` with a connection, and with another one if the database goes away, until `untilMs` and as long as `goesOn` says so. */
 export async function withSession<T>(
   url: LogUrl,
   untilMs: number,
   action: (session: DatabaseSession) => Promise<T>,
+  goesOn?: () => boolean,
 ): Promise<T> {
   for (;;) {
     let session: DatabaseSession | undefined;
@@ -250,7 +252,7 @@ export async function withSession<T>(
       session = await DatabaseSession.open(url, "maceken");
       return await action(session);
     } catch (error) {
-      if (!isOutage(error) || url.ports.nowMs() > untilMs) throw unavailable(error, url);
+      if (!isOutage(error) || (url.ports.nowMs() > untilMs && goesOn?.() !== true)) throw unavailable(error, url);
       await url.ports.delay(lookMs * 4);
     } finally {
       session?.close();

@@ -2,13 +2,14 @@
  * A node's log in PostgreSQL while another process owns it: keeps a copy of its files up to date, and takes the log over.
  * Decides neither when nor whether: node/moving/new-database-standby.ts does.
  */
-import { messageOf } from "../base/error.ts";
 import { askOwner } from "./beat-thread.ts";
 import type { BothClocks } from "./both-clocks.ts";
 import { lookMs, type OwnerSeen, OwnerWatch } from "./claim.ts";
 import { FileCopy } from "./working-copy.ts";
 import type { FoundDatabase, OwnedLog } from "./owned-log.ts";
-import { DatabaseSession, isOutage, unavailable } from "./session.ts";
+import { noReplicaNamed } from "./diagnosis.ts";
+import { isOutage, troubleOf, unavailable } from "./failures.ts";
+import { DatabaseSession } from "./session.ts";
 
 /** The database is not a continuation of what was read from it before: everything has to be read again. */
 export class HistoryChanged extends Error {}
@@ -21,14 +22,24 @@ export class FollowedLog {
   #timeline: string | undefined;
   /** The last commit that is in the copy. */
   #seq = -1;
-  /** Why the database cannot be asked at the moment, for people; empty if it can. */
-  trouble = "";
+  #lookTrouble = "";
+  #claimTrouble = "";
 
   constructor(found: FoundDatabase) {
     this.#found = found;
     this.#watch = new OwnerWatch(found.url, found.node);
     found.url.ports.clear(found.directory);
     this.#files = new FileCopy(found.node, found.directory);
+  }
+
+  /** Why the database cannot be asked at the moment, or the log cannot be taken over, for people; empty if both can. */
+  get trouble(): string {
+    return this.#lookTrouble || this.#claimTrouble;
+  }
+
+  /** The address of this machine from which it reaches the database. */
+  get localAddress(): string | undefined {
+    return this.#session?.localAddress;
   }
 
   /** Whatever was durable at this time is in the files. */
@@ -46,6 +57,7 @@ export class FollowedLog {
       if (seen.seq < this.#seq) throw new HistoryChanged();
       if (seen.seq > this.#seq) await this.#files.update(session);
       this.#seq = seen.seq;
+      if (seen.free === undefined) this.#claimTrouble = seen.isCareful ? "" : noReplicaNamed;
       return seen;
     });
   }
@@ -63,6 +75,7 @@ export class FollowedLog {
   /** Call it when `look` has said that the log is free. False if it is not certain that it belongs to this process now: look again. */
   async claim(seen: OwnerSeen, log: OwnedLog): Promise<boolean> {
     const claimed = await this.#ask((session) => this.#watch.claim(session, seen));
+    this.#claimTrouble = this.#lookTrouble;
     if (claimed === undefined) return false;
     await log.own(claimed, async () => {
       // What the former owner had sent last.
@@ -78,12 +91,12 @@ export class FollowedLog {
     try {
       this.#session ??= await this.#connect();
       const answer = await question(this.#session);
-      this.trouble = "";
+      this.#lookTrouble = "";
       return answer;
     } catch (error) {
       if (error instanceof HistoryChanged) throw error;
       if (!isOutage(error)) throw unavailable(error, this.#found.url);
-      this.trouble = messageOf(error) || "the connection was lost";
+      this.#lookTrouble = troubleOf(error);
       this.close();
       await this.#found.url.ports.delay(4 * lookMs);
       return undefined;

@@ -1,7 +1,9 @@
 /**
  * Reads the URL of a log in PostgreSQL, as given to --log. It may name several servers, of which one is the primary:
- * `postgres://db1,db2:5433/app`. Everything but `copies` is for the package `pg`.
+ * `postgres://db1,db2:5433/app`. As in libpq, so may `host` and `port` among its parameters, or PGHOST and PGPORT.
+ * `copies` is ours. Most other parameters are for the package `pg`.
  */
+import { isIPv6 } from "node:net";
 import { MaceKenError } from "../base/error.ts";
 import { nodePorts } from "./node-ports.ts";
 import type { DatabasePorts } from "./ports.ts";
@@ -19,6 +21,9 @@ export interface LogUrl {
 
 const form = /^(postgres(?:ql)?:\/\/)((?:[^@/?]*@)?)([^/?]*)(\/[^?]*)?(?:\?(.*))?$/;
 
+/** With these, `pg` would overrule what a session relies on. By its `application_name` an owner finds the connections that it has lost. */
+const ignored = ["application_name", "binary", "query_timeout", "statement_timeout", "replication"];
+
 /** Errors: MK_USAGE. */
 export function parseLogUrl(text: string, ports = nodePorts): LogUrl {
   const [, scheme, user, hosts, path = "", query = ""] = form.exec(text) ?? [];
@@ -26,14 +31,31 @@ export function parseLogUrl(text: string, ports = nodePorts): LogUrl {
   const parameters = new URLSearchParams(query);
   const copies = parameters.get("copies");
   if (copies !== null && copies !== "1") throw notUrl(`--log has copies=${copies}; only copies=1 has a meaning`);
-  parameters.delete("copies");
+  const listed = listedHosts(hosts, parameters);
+  for (const name of ["copies", ...ignored, ...(listed === undefined ? [] : ["host", "port"])]) parameters.delete(name);
   const rest = parameters.size === 0 ? path : `${path}?${parameters}`;
-  const servers = hosts.split(",").map((host) => `${scheme}${user}${host}${rest}`);
+  const servers = (listed ?? hosts.split(",")).map((host) => `${scheme}${user}${host}${rest}`);
   if (
     !servers.every((server) => URL.canParse(server.replace(/^postgres(?:ql)?:\/\/([^@/]*@)?(?=\/|$)/, "$&localhost")))
   )
     throw notUrl("--log names a server or a port that cannot be");
-  return { servers, needsReplica: copies === null, shown: `${scheme}${hosts}${path}`, ports };
+  return { servers, needsReplica: copies === null, shown: `${scheme}${listed ?? hosts}${path}`, ports };
+}
+
+/** Each as `host:port`, if several are named elsewhere than before the path: `pg` would take them for one. */
+function listedHosts(inFront: string, parameters: URLSearchParams): string[] | undefined {
+  const { PGHOST = "", PGPORT = "" } = process.env;
+  const front = inFront.split(",").map((each) => /^(.*?)(?::(\d*))?$/s.exec(each)!);
+  const hostList = parameters.get("host") || (front[0]![1] === "" ? PGHOST : "");
+  const portList = parameters.get("port") || (front.every(([, , port]) => !port) ? PGPORT : "");
+  if (!`${hostList}${portList}`.includes(",")) return undefined;
+  const inUrl = (host: string): string => (isIPv6(host) ? `[${host}]` : encodeURIComponent(host));
+  const hosts = hostList === "" ? front.map(([, host]) => host!) : hostList.split(",").map(inUrl);
+  const ports = portList === "" ? front.map(([, , port]) => port ?? "") : portList.split(",");
+  if (ports.length !== 1 && ports.length !== hosts.length)
+    throw notUrl(`--log names ${ports.length} ports, but not as many hosts`);
+  if (!ports.every((port) => /^\d*$/.test(port))) throw notUrl("--log names a port that is not a number");
+  return hosts.map((host, at) => `${host || "localhost"}:${ports[at] ?? ports[0]}`.replace(/:$/, ""));
 }
 
 /** Never shows the URL itself, which may have a password. */

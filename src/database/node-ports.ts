@@ -6,8 +6,13 @@ import type * as Pg from "pg";
 import { clearTimeout, delay, setTimeout, sharedClockNs, wallMs } from "../base/timers-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { pathOfPg } from "./path-of-pg.ts";
-import type { DatabasePorts } from "./ports.ts";
+import type { DatabaseClient, DatabasePorts } from "./ports.ts";
 import { clearWorkingDirectory } from "./working-directory.ts";
+
+interface Defaults {
+  binary: boolean;
+  readonly connectionParameters: { query_timeout: unknown };
+}
 
 export const nodePorts: DatabasePorts = {
   nowMs: () => performance.now(),
@@ -20,7 +25,11 @@ export const nodePorts: DatabasePorts = {
   delay: (delayMs) => delay(delayMs),
   client(config) {
     const { Client } = createRequire(import.meta.url)(pathOfPg()) as typeof Pg;
-    return new Client(config);
+    const client = new Client(config) as unknown as DatabaseClient & Defaults;
+    // The program may have set these in `pg.defaults`, and no option switches them off.
+    client.binary = false;
+    client.connectionParameters.query_timeout = false;
+    return client;
   },
   thread(program, data) {
     const thread = new Worker(program, { eval: true, execArgv: [], workerData: { ...data, path: pathOfPg() } });

@@ -25,6 +25,7 @@ import {
 import { FileCopy, type LaidOut, layOut } from "./working-copy.ts";
 import { Lease } from "./lease.ts";
 import { type LogUrl, parseLogUrl } from "./log-url.ts";
+import { cautions, whyWaiting } from "./diagnosis.ts";
 import type { DatabaseSession } from "./session.ts";
 import { PostgresStore } from "./postgres-store.ts";
 import { workingDirectory } from "./working-directory.ts";
@@ -32,6 +33,8 @@ import { workingDirectory } from "./working-directory.ts";
 /** After this time without an answer from the database, requests are refused. */
 const awayMs = 2_000;
 const lookMs = 250;
+/** How often the server is asked for what an operator should know. */
+const cautionsMs = 60_000;
 /** How long a node that stops waits for the database. */
 const lastMs = 2_000;
 
@@ -47,12 +50,17 @@ export interface FoundDatabase {
 
 /**
  * Connects for the first time, and makes the working directory. Errors: MK_USAGE, MK_PACKAGE_MISSING,
- * MK_DATABASE_UNAVAILABLE, MK_DATABASE_TABLE, MK_DIRECTORY_FORMAT, MK_DIRECTORY_UNUSABLE.
+ * MK_DATABASE_UNAVAILABLE, MK_DATABASE_TABLE, MK_DIRECTORY_FORMAT, MK_DIRECTORY_UNUSABLE. `goesOn`: whether to wait for the database beyond `waitMs`.
  */
-export async function findDatabase(text: string, node: string, waitMs: number): Promise<FoundDatabase> {
+export async function findDatabase(
+  text: string,
+  node: string,
+  waitMs: number,
+  goesOn?: () => boolean,
+): Promise<FoundDatabase> {
   const url = parseLogUrl(text);
   const untilMs = url.ports.nowMs() + waitMs;
-  const id = await withSession(url, untilMs, (session) => findLogId(session, url, node));
+  const id = await withSession(url, untilMs, (session) => findLogId(session, url, node), goesOn);
   return { url, node, id, untilMs, directory: workingDirectory(id) };
 }
 
@@ -85,6 +93,13 @@ export class OwnedLog implements Ownership {
   #whenAsked: ((by: string, at: unknown) => void) | undefined;
   #stopLooking = (): void => {};
   #wasAway = false;
+  /** Why the statements wait, as far as the server shows it, and the last reason that an operator was told. */
+  #why = "";
+  #notedWhy = "";
+  /** When to ask the server again for each; never while it is being asked. */
+  #whyDueMs = 0;
+  #cautionsDueMs = 0;
+  #cautioned: readonly string[] = [];
   #lack: string | undefined;
 
   /** Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, and those of findDatabase. */
@@ -154,6 +169,8 @@ export class OwnedLog implements Ownership {
       throw error;
     }
     if (this.#whenLost !== undefined) this.whenLost(this.#whenLost);
+    // Not while clients wait for the first turn.
+    this.#cautionsDueMs = url.ports.nowMs() + lookMs;
     this.#look();
   }
 
@@ -209,21 +226,47 @@ export class OwnedLog implements Ownership {
 
   #findLack(): string | undefined {
     const { store, lease } = this.#owned;
-    const trouble = store.trouble || lease.trouble;
     if (Math.max(store.busyMs, lease.silentMs) < awayMs) return undefined;
-    return `the database of the log does not answer${trouble === "" ? "" : ` (${trouble})`}`;
+    return `the database of the log does not answer (PostgreSQL: ${this.#why || store.trouble || lease.trouble || "no reason is known yet"})`;
   }
 
   #look(): void {
-    this.#stopLooking = this.#found.url.ports.after(lookMs, () => this.#look());
+    const { ports } = this.#found.url;
+    this.#stopLooking = ports.after(lookMs, () => this.#look());
     const lack = (this.#lack = this.#findLack());
-    if ((lack !== undefined) === this.#wasAway || this.#owned.lease.isLost) return;
+    const { store, lease } = this.#owned;
+    if (lease.isLost) return;
+    // Early enough for the first request that is refused.
+    if (Math.max(store.busyMs, lease.silentMs) < awayMs / 2) {
+      this.#why = "";
+      if (ports.nowMs() >= this.#cautionsDueMs) void this.#noteCautions();
+    } else if (ports.nowMs() >= this.#whyDueMs) void this.#askWhy();
+    const isNewReason = lack !== undefined && this.#why !== "" && this.#why !== this.#notedWhy;
+    if ((lack !== undefined) === this.#wasAway && !isNewReason) return;
     this.#wasAway = lack !== undefined;
+    this.#notedWhy = this.#why;
     this.#onNote(
       lack === undefined
         ? { level: "info", message: "the database of the log answers again; requests are accepted" }
         : { level: "warn", code: "MK_HELD_BACK", message: `${lack}; requests are refused (503) until it does` },
     );
+  }
+
+  async #askWhy(): Promise<void> {
+    const { url } = this.#found;
+    this.#whyDueMs = Infinity;
+    this.#why = await withSession(url, 0, (session) => whyWaiting(session, url.needsReplica)).catch(() => "");
+    this.#whyDueMs = url.ports.nowMs() + awayMs / 4;
+  }
+
+  /** Each is noted once for as long as it lasts. */
+  async #noteCautions(): Promise<void> {
+    const { url } = this.#found;
+    this.#cautionsDueMs = url.ports.nowMs() + cautionsMs;
+    const notes = await withSession(url, 0, cautions).catch(() => undefined);
+    if (notes === undefined) return;
+    for (const note of notes) if (!this.#cautioned.includes(note.message)) this.#onNote(note);
+    this.#cautioned = notes.map(({ message }) => message);
   }
 
   /** Resolves when everything is durable; throws the reason if it never will be. */

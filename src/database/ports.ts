@@ -26,10 +26,20 @@ export interface DatabasePorts {
   clear(directory: string): void;
 }
 
+export type DatabaseResult = Pg.QueryResult<Record<string, unknown>>;
+
 /** A client of the package `pg`, as far as it is used. */
 export interface DatabaseClient {
+  /** Truthy if it uses TLS. */
+  readonly ssl?: unknown;
+  /** The server's process, or what a pooler has made up. */
+  readonly processID?: number;
+  readonly connection?: {
+    readonly stream: { readonly bytesRead?: number; readonly localAddress?: string | undefined };
+  };
   connect(): Promise<unknown>;
-  query(query: Pg.QueryConfig): Promise<Pg.QueryResult<Record<string, unknown>>>;
+  /** A text with several statements has several results. */
+  query(query: Pg.QueryConfig): Promise<DatabaseResult | DatabaseResult[]>;
   on(event: "error", listener: (error: Error) => void): unknown;
   on(event: "notice", listener: (notice: { readonly code?: string | undefined }) => void): unknown;
   end(): Promise<void>;

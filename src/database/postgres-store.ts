@@ -9,18 +9,21 @@
  * durable so is everything before it.
  */
 import { assert } from "../base/assert.ts";
-import { messageOf } from "../base/error.ts";
 import type { FileChange, FileStore } from "../log/disk/mirrored-disk.ts";
 import { type Claimed, noteSetBack, rolledBack } from "./claim.ts";
-import { planCommit, type CommitPlan, type FileIds } from "./commit-plan.ts";
+import { planCommit, type CommitPlan, type FileIds, type FilePiece } from "./commit-plan.ts";
 import type { LogUrl } from "./log-url.ts";
-import { isOutage, DatabaseSession, unavailable } from "./session.ts";
+import { isOutage, troubleOf, unavailable } from "./failures.ts";
+import { isKey, padded, unpadded } from "./hidden-key.ts";
+import { DatabaseSession } from "./session.ts";
 import { Sweeper } from "./sweeper.ts";
 import { isCareful } from "./tables.ts";
 
 /** How long the first try may take before another connection is tried, and the longest for later ones. */
 const firstMs = 2_000;
 const longestMs = 30_000;
+/** A large commit gets more time, as for a slow network. A lost server is noticed all the same. */
+const bytesPerMs = 1_000;
 const shortestPauseMs = 25;
 const longestPauseMs = 1_000;
 
@@ -105,7 +108,7 @@ export class PostgresStore implements FileStore {
         if (await this.#try(this.#session, seq, plan, mostMs)) break;
       } catch (error) {
         if (!isOutage(error)) throw unavailable(error, this.#url);
-        this.trouble = messageOf(error);
+        this.trouble = troubleOf(error);
         this.#session?.close();
         this.#session = undefined;
         this.#hasReconnected = true;
@@ -133,8 +136,11 @@ export class PostgresStore implements FileStore {
   async #try(session: DatabaseSession, seq: number, plan: CommitPlan, mostMs: number): Promise<boolean> {
     const { node, owner } = this.#own;
     const values: unknown[] = [node, owner, seq];
-    const { text, name } = statementOf(this.#append, plan, values);
-    const { count, isCertain } = await session.write(text, values, mostMs, name);
+    const key = plan.named.length === 0 ? undefined : plan.pieces.find(isKey);
+    const hidden = key === undefined ? undefined : { key, sent: await padded(session, key.bytes, mostMs) };
+    const { text, name } = statementOf(this.#append, plan, values, hidden);
+    const sendingMs = Math.floor(plan.pieces.reduce((sum, { bytes }) => sum + bytes.length, 0) / bytesPerMs);
+    const { count, isCertain } = await session.write(text, values, mostMs + sendingMs, name);
     return count === 1 && isCertain;
   }
 
@@ -166,11 +172,14 @@ function statementOf(
   append: string,
   { removed, named, pieces }: CommitPlan,
   values: unknown[],
+  hidden: { readonly key: FilePiece; readonly sent: Buffer } | undefined,
 ): { readonly text: string; readonly name?: string } {
   const parameter = (value: unknown): string => `$${values.push(value)}`;
+  const content = (piece: FilePiece): string =>
+    piece === hidden?.key ? unpadded(parameter(hidden.sent)) : `${parameter(piece.bytes)}::bytea`;
   const rows = pieces.map(
-    ({ file, position, bytes }, part) =>
-      `(${part}, ${parameter(file)}::text, ${parameter(position)}::bigint, ${parameter(bytes)}::bytea)`,
+    (piece, part) =>
+      `(${part}, ${parameter(piece.file)}::text, ${parameter(piece.position)}::bigint, ${content(piece)})`,
   );
   const write = `INSERT INTO maceken_pieces (node, seq, part, file, position, bytes) SELECT $1, $3, piece.* FROM own, (VALUES ${rows.join(", ")}) piece`;
   if (removed.length === 0 && named.length === 0 && rows.length === 1)

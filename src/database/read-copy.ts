@@ -7,7 +7,7 @@ import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { hostName, processOf, withSession } from "./claim.ts";
 import { layOut } from "./working-copy.ts";
 import { parseLogUrl } from "./log-url.ts";
-import { errorStateOf } from "./session.ts";
+import { errorStateOf } from "./failures.ts";
 import { mostWorkingDirectories, workingPath } from "./working-directory.ts";
 
 export interface ReadCopy {

@@ -1,29 +1,48 @@
 /**
  * A connection to the primary among the servers of a log. Knows when a success is none: the server acknowledges a commit
- * whose wait for the replica was cancelled, with a warning.
+ * whose wait for the replica was cancelled, with a warning. Tells a server that is slow from one that is lost.
  */
 import type * as Pg from "pg";
-import { MaceKenError, messageOf } from "../base/error.ts";
+import { MaceKenError } from "../base/error.ts";
+import { whyWaiting } from "./diagnosis.ts";
+import { errorStateOf, poolerRemedy } from "./failures.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
+import { plainly, setUp } from "./settings.ts";
 
 const connectMs = 2_000;
 /** How long to wait for other servers once there is a primary. */
 const othersMs = 100;
 /** Firewalls forget idle connections, and the next commit would find out after seconds. */
-const keepAliveMs = 10_000;
+const keepAliveMs = 5_000;
 /** A wait for the replica that takes longer may have ended because the server was told to wait no longer. */
 const quickMs = 100;
+/** After this time without a byte of an answer, another connection asks what has become of the statement. */
+const slowMs = 1_000;
+/** An answer that keeps arriving may take so many times as long as a silent one. */
+const arrivingFactor = 10;
+
+/** Added to the URL of a server that refuses connections without TLS, if the URL says nothing about TLS. */
+const unverified = "sslmode=no-verify";
+/** Such servers, by their URL. */
+const needTls = new Set<string>();
+/** Logs whose connections have turned out to keep their sessions. */
+const notShared = new WeakSet<LogUrl>();
 
 export class DatabaseSession {
   /** The URL of the one server to which this connection leads. */
   readonly server: string;
   readonly ports: DatabasePorts;
+  /** The connection is encrypted only because the server insists, and nobody has checked who the server is. */
+  isUnverified = false;
   readonly #client: DatabaseClient;
-  readonly #needsReplica: boolean;
+  readonly #url: LogUrl;
   #isWarned = false;
+  /** The process and the name by which the server knows this session; undefined as long as slow statements are not looked into. */
+  #backend: readonly unknown[] | undefined;
 
-  private constructor(server: string, { ports, needsReplica }: LogUrl, application: string) {
+  private constructor(server: string, url: LogUrl, application: string) {
+    const { ports } = url;
     const client = ports.client({
       connectionString: server,
       connectionTimeoutMillis: connectMs,
@@ -35,7 +54,7 @@ export class DatabaseSession {
     this.server = server;
     this.ports = ports;
     this.#client = client;
-    this.#needsReplica = needsReplica;
+    this.#url = url;
     // A lost connection is an event, which would end the process; the next statement reports it.
     client.on("error", () => {});
     // By its code, because its severity is a word in the server's language.
@@ -53,19 +72,19 @@ export class DatabaseSession {
     let found = (): void => {};
     const first = new Promise<void>((resolve) => (found = resolve));
     const asked = url.servers.map(async (server) => {
-      const session = new DatabaseSession(server, url, application);
+      let session: DatabaseSession | undefined;
       try {
-        await session.#client.connect();
-        const { rows } = await session.query(setUp, [], connectMs);
-        if (rows[0]!["is_replica"] === false && !isChosen) {
+        session = await DatabaseSession.#connect(server, url, application);
+        if (!notShared.has(url)) await session.#refuseSharing();
+        if ((await session.#setUp(application)) && !isChosen) {
           primaries.push(session);
           return found();
         }
         failure ??= new Error("all servers that can be reached are replicas");
       } catch (error) {
-        failure = error;
+        if (weightOf(error) >= weightOf(failure)) failure = error;
       }
-      session.close();
+      session?.close();
     });
     const all = Promise.all(asked);
     // A machine that is lost does not even refuse: the others are not waited for as long as that takes.
@@ -75,7 +94,70 @@ export class DatabaseSession {
     const latest = primaries.length > 1 ? await lastPromoted(primaries) : primaries[0];
     for (const session of primaries) if (session !== latest) session.close();
     if (latest === undefined) throw failure;
+    notShared.add(url);
     return latest;
+  }
+
+  /** Like libpq, uses TLS where the server insists on it. */
+  static async #connect(server: string, url: LogUrl, application: string): Promise<DatabaseSession> {
+    const withTls = `${server}${server.includes("?") ? "&" : "?"}${unverified}`;
+    const isUnverified = needTls.has(server);
+    const session = new DatabaseSession(isUnverified ? withTls : server, url, application);
+    session.isUnverified = isUnverified;
+    try {
+      await session.#client.connect();
+      return session;
+    } catch (error) {
+      session.close();
+      if (isUnverified) needTls.delete(server);
+      // The second is PgBouncer's.
+      const isRefused = ["28000", "08P01"].includes(errorStateOf(error));
+      const isChoice = Boolean(session.#client.ssl || process.env["PGSSLMODE"]) || /[?&]ssl\w*=/.test(server);
+      if (!isRefused || isChoice) throw error;
+      needTls.add(server);
+      return DatabaseSession.#connect(server, url, application).catch((second: unknown) => {
+        throw errorStateOf(second) === "" ? error : second;
+      });
+    }
+  }
+
+  /** False for a replica. Errors: MK_DATABASE_TABLE. */
+  async #setUp(application: string, isWatched = true): Promise<boolean> {
+    const row = (await this.query(setUp(application), [], connectMs)).rows[0]!;
+    if (typeof row["schemas"] === "string")
+      throw new MaceKenError(
+        "MK_DATABASE_TABLE",
+        `${this.#url.shown} has logs in the schemas ${row["schemas"]}, and search_path names none of them`,
+        { remedy: "Add options=-csearch_path=SCHEMA to --log." },
+      );
+    if (isWatched) this.#backend = [row["pid"], row["application"]];
+    return row["is_replica"] === false;
+  }
+
+  /**
+   * Finds a pooler that shares the server's sessions between its clients, before this one changes their settings. Some keep a session for a
+   * client once it has set anything. Errors: MK_DATABASE_UNAVAILABLE.
+   */
+  async #refuseSharing(): Promise<void> {
+    const text = `${plainly}; SET maceken.session = on; SELECT pg_backend_pid() AS pid`;
+    const pidOf = async (session: DatabaseSession): Promise<unknown> =>
+      (await session.query(text, [], connectMs)).rows[0]!["pid"];
+    const { processID } = this.#client;
+    const own = processID === undefined ? undefined : await pidOf(this);
+    if (own === processID) return;
+    const other = await DatabaseSession.#connect(this.server, this.#url, "maceken");
+    const others = await pidOf(other).finally(() => other.close());
+    if (others !== own && (await pidOf(this)) === own) return;
+    throw new MaceKenError(
+      "MK_DATABASE_UNAVAILABLE",
+      `${this.#url.shown} is a pooler that shares connections between transactions`,
+      { remedy: poolerRemedy },
+    );
+  }
+
+  /** The address of this machine from which it reaches the database. */
+  get localAddress(): string | undefined {
+    return this.#client.connection?.stream.localAddress;
   }
 
   /**
@@ -87,25 +169,73 @@ export class DatabaseSession {
     const { rows, count } = await this.query(text, values, mostMs, name);
     if (this.#isWarned) return { rows, count, isCertain: false };
     const tookMs = this.ports.nowMs() - sentMs;
-    if (!this.#needsReplica || tookMs < quickMs) return { rows, count, isCertain: true };
+    if (!this.#url.needsReplica || tookMs < quickMs) return { rows, count, isCertain: true };
     const same = await this.query(isUnchanged, [tookMs + quickMs], mostMs);
     return { rows, count, isCertain: same.rows[0]!["is_unchanged"] === true };
   }
 
-  /** Rejects after `mostMs`, and then nobody knows what became of the statement. */
+  /**
+   * Rejects after `mostMs` of silence, and sooner if the server is lost. Then nobody knows what became of the statement. Of several statements in
+   * one text, returns the answer to the last.
+   */
   async query(text: string, values: unknown[], mostMs: number, name?: string): Promise<QueryAnswer> {
     this.#isWarned = false;
     let cancel = (): void => {};
     const late = new Promise<never>((_, reject) => {
-      const giveUp = (): void => reject(new Error(`the database has not answered for ${mostMs} ms`));
-      cancel = this.ports.after(mostMs, giveUp);
+      const firstMs = Math.min(slowMs, mostMs);
+      cancel = this.ports.after(firstMs, () => (cancel = this.#watch(firstMs, mostMs, reject)));
     });
     try {
       const asked = this.#client.query({ text, values, ...(name === undefined ? {} : { name }) });
-      const { rows, rowCount } = await Promise.race([asked, late]);
+      const answer = await Promise.race([asked, late]);
+      const { rows, rowCount } = Array.isArray(answer) ? answer.at(-1)! : answer;
       return { rows, count: rowCount ?? 0 };
     } finally {
       cancel();
+    }
+  }
+
+  /** Watches a statement that has taken `waitedMs`. Returns a function that ends this. */
+  #watch(waitedMs: number, mostMs: number, giveUp: (error: Error) => void): () => void {
+    const bytesRead = (): number | undefined => this.#client.connection?.stream.bytesRead;
+    let [read, silentMs, misses, why, isAsking] = [bytesRead(), waitedMs, 0, "", false];
+    let cancel = (): void => {};
+    const look = (): void => {
+      if (bytesRead() !== read) [read, silentMs, misses] = [bytesRead(), 0, 0];
+      if (silentMs >= mostMs || waitedMs >= arrivingFactor * mostMs)
+        return giveUp(new Error(`the database has not answered for ${waitedMs} ms${why === "" ? "" : `: ${why}`}`));
+      if (silentMs > 0 && !isAsking && this.#backend !== undefined) {
+        isAsking = true;
+        void this.#askAbout(this.#backend).then((found) => {
+          isAsking = false;
+          // A busy machine may miss one connection.
+          misses = found === "unreachable" ? misses + 1 : 0;
+          if (misses > 1) giveUp(new Error("the database's machine does not answer"));
+          else if (found === "gone") giveUp(new Error("the database does not know this connection any more"));
+          else if (found !== "unreachable") why = found.why;
+        });
+      }
+      const nextMs = Math.min(slowMs, mostMs - silentMs);
+      silentMs += nextMs;
+      waitedMs += nextMs;
+      cancel = this.ports.after(nextMs, look);
+    };
+    look();
+    return () => cancel();
+  }
+
+  /** What another connection to the same address finds of this session. The address may lead to another machine by now. */
+  async #askAbout(backend: readonly unknown[]): Promise<"unreachable" | "gone" | { readonly why: string }> {
+    let other: DatabaseSession | undefined;
+    try {
+      other = await DatabaseSession.#connect(this.server, this.#url, "maceken");
+      await other.#setUp("maceken", false);
+      if ((await other.query(findBackend, [...backend], connectMs)).count === 0) return "gone";
+      return { why: await whyWaiting(other, false) };
+    } catch (error) {
+      return other === undefined && errorStateOf(error) === "" ? "unreachable" : { why: "" };
+    } finally {
+      other?.close();
     }
   }
 
@@ -124,6 +254,13 @@ export class DatabaseSession {
   close(): void {
     this.#client.end().catch(() => {});
   }
+}
+
+/** Of the errors of several servers, that of one which has answered says most. */
+function weightOf(error: unknown): number {
+  if (error instanceof MaceKenError) return 3;
+  if (errorStateOf(error) !== "") return 2;
+  return /CERT|UNABLE_TO_VERIFY/.test(String((error as { readonly code?: unknown } | undefined)?.code)) ? 1 : 0;
 }
 
 /** The server with the highest timeline, which each promotion raises. */
@@ -161,28 +298,4 @@ export interface Written extends QueryAnswer {
 const isUnchanged = `SELECT pg_conf_load_time() < clock_timestamp() - $1::float8 * interval '1 ms'
   AND current_setting('synchronous_standby_names') <> '' AS is_unchanged`;
 
-const setUp = `SELECT pg_is_in_recovery() AS is_replica,
-  set_config('synchronous_commit', 'on', false), set_config('statement_timeout', '0', false), set_config('lock_timeout', '0', false)`;
-
-/** The SQLSTATE of an error that the server has sent; empty for others. */
-export function errorStateOf(error: unknown): string {
-  const { code } = (error ?? {}) as { readonly code?: unknown };
-  return typeof code === "string" && /^[0-9A-Z]{5}$/.test(code) ? code : "";
-}
-
-/**
- * Whether the same statement may succeed later, on this server or another: anything but a mistake in the statement, the
- * tables or the permissions.
- */
-export function isOutage(error: unknown): boolean {
-  return !(error instanceof MaceKenError) && !/^(?:0A|2[236]|42|54)/.test(errorStateOf(error));
-}
-
-/** Errors that an operator can do something about. */
-export function unavailable(error: unknown, { shown }: LogUrl): unknown {
-  if (error instanceof MaceKenError) return error;
-  return new MaceKenError("MK_DATABASE_UNAVAILABLE", `${shown}: ${messageOf(error) || "the connection was lost"}`, {
-    cause: error,
-    remedy: "Start the database, or correct --log. With --wait the node waits for it.",
-  });
-}
+const findBackend = "SELECT FROM pg_stat_activity WHERE pid = $1 AND application_name = $2";

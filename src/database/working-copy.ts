@@ -12,19 +12,24 @@ export interface LaidOut {
   readonly sizes: ReadonlyMap<string, number>;
 }
 
-/** How many pieces to ask for at first, which are 256 KiB at most. Then twice as many as long as they have fewer bytes. */
+/** How many pieces the server looks at: twice as many as the last answer had, within these bounds. */
 const firstPieces = 32;
 const mostPieces = 4096;
+/** An answer ends with the piece that reaches this size. Pieces have 256 KiB at most. */
 const portionBytes = 4 * 1024 * 1024;
-const answerMs = 60_000;
+const answerMs = 10_000;
 /** No commit has so many. */
 const mostParts = 2 ** 31 - 1;
 
 /** The names of all files, and the next pieces of their content in the order in which they were written. One statement sees one commit. */
 const text = `SELECT name, file, NULL::bigint AS seq, NULL::int AS part, NULL::bigint AS position, NULL::bytea AS bytes FROM maceken_files WHERE node = $1
-  UNION ALL (SELECT NULL, next.* FROM maceken_files named, LATERAL (
-    SELECT file, seq, part, position, bytes FROM maceken_pieces WHERE node = $1 AND file = named.file AND (seq, part) > ($2, $3) ORDER BY seq, part LIMIT $4
-  ) next WHERE named.node = $1 ORDER BY seq, part LIMIT $4)`;
+  UNION ALL (SELECT NULL, file, seq, part, position, bytes FROM (
+    SELECT *, sum(length(bytes)) OVER (ORDER BY seq, part ROWS UNBOUNDED PRECEDING) - length(bytes) AS before FROM (
+      SELECT next.* FROM maceken_files named, LATERAL (
+        SELECT file, seq, part, position, bytes FROM maceken_pieces WHERE node = $1 AND file = named.file AND (seq, part) > ($2, $3) ORDER BY seq, part LIMIT $4
+      ) next WHERE named.node = $1 ORDER BY seq, part LIMIT $4
+    ) found
+  ) counted WHERE before < $5 ORDER BY seq, part)`;
 
 /** Nobody may change the log meanwhile: own it, or read within one transaction. */
 export async function layOut(session: DatabaseSession, node: string, directory: string): Promise<LaidOut> {
@@ -60,7 +65,8 @@ export class FileCopy implements LaidOut {
   async update(session: DatabaseSession): Promise<void> {
     for (;;) {
       const asked = this.#most;
-      const { rows } = await session.query(text, [this.#node, ...this.#last, asked], answerMs, "maceken_pieces");
+      const values = [this.#node, ...this.#last, asked, portionBytes];
+      const { rows } = await session.query(text, values, answerMs, "maceken_pieces");
       const pieces = rows.filter(({ name }) => name === null);
       const ids = rows.flatMap(({ name, file }) => (name === null ? [] : [[name as string, file as string] as const]));
       let bytes: number;
@@ -70,8 +76,8 @@ export class FileCopy implements LaidOut {
       } catch (error) {
         throw unusable(this.#directory, messageOf(error), error);
       }
-      this.#most = bytes < portionBytes ? Math.min(mostPieces, Math.max(firstPieces, 2 * pieces.length)) : firstPieces;
-      if (pieces.length < asked) return;
+      this.#most = Math.min(mostPieces, Math.max(firstPieces, 2 * pieces.length));
+      if (pieces.length < asked && bytes < portionBytes) return;
     }
   }
 

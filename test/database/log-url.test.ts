@@ -1,6 +1,6 @@
 /** What --log refuses before it connects to anything, and how changes of files become a commit. Needs no server. */
 import assert from "node:assert/strict";
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { planCommit } from "#maceken/database/commit-plan.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
 import { logTables } from "#maceken/database/tables.js";
+import { ownAddresses } from "#maceken/node/moving/direct-connection.js";
 import { startNode } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
@@ -38,6 +39,25 @@ test("a URL names one server or several, and messages show neither user nor pass
     assert.throws(() => parseLogUrl(wrong), { code: "MK_USAGE" }, wrong);
 });
 
+test("several servers may be named as in libpq, and what would overrule a session is left out", () => {
+  for (const [text, ...servers] of [
+    ["postgres:///app?host=a,b", "postgres://a/app", "postgres://b/app"],
+    ["postgres://me@/app?host=a,::1&port=1,2", "postgres://me@a:1/app", "postgres://me@[::1]:2/app"],
+    ["postgres://x:7/app?host=/run/a,b", "postgres://%2Frun%2Fa:7/app", "postgres://b:7/app"],
+    ["postgres://a,b/app?port=1,2&ssl=true", "postgres://a:1/app?ssl=true", "postgres://b:2/app?ssl=true"],
+    ["postgres:///app?host=/run/a", "postgres:///app?host=%2Frun%2Fa"],
+    ["postgres://a/app?application_name=mine&query_timeout=1", "postgres://a/app"],
+  ])
+    assert.deepEqual(parseLogUrl(text!).servers, servers);
+  for (const wrong of ["postgres:///app?host=a,b&port=1,2,3", "postgres:///app?host=a,b&port=x"])
+    assert.throws(() => parseLogUrl(wrong), { code: "MK_USAGE" }, wrong);
+});
+
+test("a process that may not list its interfaces offers the address from which it reaches the database", () => {
+  const forbidden = (): never => assert.fail("EAFNOSUPPORT");
+  assert.deepEqual([ownAddresses("192.0.2.7", forbidden), ownAddresses("127.0.0.1", forbidden)], [["192.0.2.7"], []]);
+});
+
 test("a node has either a directory or a log in a database", async () => {
   const none = appOf({ none: Idle });
   const log = "postgres://127.0.0.1/app";
@@ -57,6 +77,12 @@ test("without the package pg, the error has the line to type", async () => {
     pathToFileURL(join(folder, "database/path-of-pg.js")).href
   )) as typeof import("#maceken/database/path-of-pg.js");
   assert.throws(pathOfPg, { code: "MK_PACKAGE_MISSING", remedy: "npm install pg" });
+  mkdirSync(join(folder, "old/node_modules/pg/lib"), { recursive: true });
+  for (const room of ["database", "base"]) cpSync(join(folder, room), join(folder, "old", room), { recursive: true });
+  writeFileSync(join(folder, "old/node_modules/pg/lib/index.js"), "");
+  writeFileSync(join(folder, "old/node_modules/pg/package.json"), '{"name":"pg","version":"8.0.2","main":"lib"}');
+  const old = await import(pathToFileURL(join(folder, "old/database/path-of-pg.js")).href);
+  assert.throws(old.pathOfPg, { code: "MK_PACKAGE_MISSING", message: /8\.0\.3 or later/ });
   rmSync(folder, { recursive: true });
 });
 

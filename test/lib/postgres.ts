@@ -110,6 +110,11 @@ export class PostgresServer {
     });
   }
 
+  /** Calls back with what it writes to its log from now on. */
+  onOutput(listener: (text: string) => void): void {
+    this.#process!.stderr!.on("data", listener);
+  }
+
   /** "fast" undoes what is under way; "immediate" is a crash. */
   async stop(how: "fast" | "immediate" = "immediate"): Promise<void> {
     const child = this.#process;

@@ -143,5 +143,8 @@ test("a start during which the database fails over begins again", async () => {
     },
   };
   const standby = new Standby({ found, followed, log: {}, waitMs: Infinity } as never);
-  await assert.rejects(standby.begin(), StartAgain);
+  await assert.rejects(
+    standby.begin(() => {}),
+    StartAgain,
+  );
 });

@@ -8,6 +8,7 @@ import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { hostName, processOf } from "../../database/claim.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { isLoopback } from "../../transport/addresses.ts";
 import { openIdentity } from "../../transport/identity-node.ts";
 import type { Wire } from "../../transport/wire.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -36,8 +37,12 @@ export interface DirectServer {
   close(): void;
 }
 
-/** Errors: those of the system if no port can be opened. */
-export async function listenDirectly(directory: string, opened: (socket: Socket) => void): Promise<DirectServer> {
+/** Errors: those of the system if no port can be opened. `knownAddress`: one that this machine has. */
+export async function listenDirectly(
+  directory: string,
+  opened: (socket: Socket) => void,
+  knownAddress?: string,
+): Promise<DirectServer> {
   const { wire, key } = await wireOf(directory);
   const server = wire.server(
     (socket, proved) => {
@@ -50,14 +55,20 @@ export async function listenDirectly(directory: string, opened: (socket: Socket)
   server.maxConnections = mostConnections;
   await new Promise<void>((resolve, reject) => server.once("error", reject).listen(0, resolve));
   server.on("error", () => {}).unref();
-  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  // An address that is only valid on one link needs the name of the interface.
-  const hosts = addresses.filter(({ internal, address }) => !internal && !address.startsWith("fe80:"));
   const { port } = server.address() as { readonly port: number };
-  return {
-    at: { port, hosts: hosts.map(({ address }) => address).slice(0, mostHosts) },
-    close: () => server.close(),
-  };
+  return { at: { port, hosts: ownAddresses(knownAddress) }, close: () => server.close() };
+}
+
+/** At which other machines may reach this one. */
+export function ownAddresses(known: string | undefined, list = networkInterfaces): string[] {
+  const addresses = new Set(known === undefined ? [] : [known]);
+  try {
+    for (const each of Object.values(list())) for (const { address } of each ?? []) addresses.add(address);
+  } catch {
+    // The list needs netlink, which systemd's RestrictAddressFamilies and some sandboxes forbid.
+  }
+  // An address that is only valid on one link needs the name of the interface.
+  return [...addresses].filter((each) => !isLoopback(each) && !each.startsWith("fe80:")).slice(0, mostHosts);
 }
 
 /** Undefined if `by` cannot be reached `at` the meeting point that it has told, or has told none. */

@@ -3,7 +3,7 @@
  * Without it, the owner stops for the standby, and clients are refused until that has begun.
  */
 import type { Socket } from "node:net";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
@@ -35,11 +35,16 @@ export class OwnerLine {
     this.#onNote = onNote;
   }
 
-  /** Where this owner can connect; undefined if no port can be opened. */
-  async open(owner: string): Promise<MeetingPoint | undefined> {
+  /** Where this owner can connect; undefined if no port can be opened. `knownAddress`: one that this machine has. */
+  async open(owner: string, knownAddress?: string): Promise<MeetingPoint | undefined> {
     this.#owner = owner;
     this.#phase = "nothing";
-    this.#server ??= listenDirectly(this.#directory, (socket) => this.#opened(socket)).catch(() => undefined);
+    this.#server ??= listenDirectly(this.#directory, (socket) => this.#opened(socket), knownAddress).catch(
+      (error: unknown) => {
+        const message = `the take-over will have a gap, because this process cannot open a port for the old one: ${messageOf(error)}`;
+        return void this.#onNote({ level: "warn", message });
+      },
+    );
     return (await this.#server)?.at;
   }
 

@@ -88,17 +88,20 @@ export class Standby implements Predecessor {
    * False if the log belonged to nobody: then it is this process's. Errors: MK_LOG_ONE_COPY, MK_LOG_ROLLED_BACK, and those of the database.
    * The database may also fail over at this moment: then the start begins again.
    */
-  async begin(): Promise<boolean> {
-    return this.#begin().catch((error: unknown) => {
+  async begin(onNote: (note: Note) => void): Promise<boolean> {
+    return this.#begin(onNote).catch((error: unknown) => {
       throw error instanceof HistoryChanged ? this.#again() : error;
     });
   }
 
-  async #begin(): Promise<boolean> {
-    const { found, followed, log, hasSeenOwner } = this.#options;
+  async #begin(onNote: (note: Note) => void): Promise<boolean> {
+    const { found, followed, log, hasSeenOwner, waitMs } = this.#options;
+    // A standby begins again after a failover, when the new primary may not know its replicas yet.
+    const untilMs = hasSeenOwner === true && waitMs === Infinity ? Infinity : found.untilMs;
     for (;;) {
       const seen = await this.#look();
-      if (seen?.isCareful === false && this.#ports.nowMs() > found.untilMs) throw oneCopy(found.url);
+      if (seen?.isCareful === false && this.#ports.nowMs() > untilMs) throw oneCopy(found.url);
+      this.#noteTrouble(onNote);
       if (seen?.free !== undefined && !(hasSeenOwner === true && seen.free === "silent" && this.#hasNode())) {
         if (await followed.claim(seen, log)) return false;
         continue;
@@ -205,7 +208,7 @@ export class Standby implements Predecessor {
         // A standby of the old version may have taken over.
         const isNew = seen.owner !== asked.owner || this.#ports.nowMs() - asked.atMs > betweenAsksMs;
         if (isNew && line?.isOpen !== true) {
-          await followed.askFor(seen, await line?.open(seen.owner));
+          await followed.askFor(seen, await line?.open(seen.owner, followed.localAddress));
           asked = { owner: seen.owner, atMs: this.#ports.nowMs() };
         }
       }
@@ -239,7 +242,7 @@ export class Standby implements Predecessor {
     this.#wasAway = isAway;
     onNote(
       isAway
-        ? { level: "warn", message: `the database of the log does not answer this standby: ${trouble}` }
+        ? { level: "warn", message: `the database of the log does not answer this standby (PostgreSQL: ${trouble})` }
         : { level: "info", message: "the database of the log answers this standby again" },
     );
   }

@@ -87,7 +87,9 @@ async function openDatabase(
     import("../../database/followed-log.ts"),
     import("../moving/new-database-standby.ts"),
   ]);
-  const { lock, found } = await lockWorkingDirectory(await findDatabase(url, name, waitMs ?? 0));
+  // A standby that begins again does not end because the database is away just then.
+  const goesOn = (): boolean => hasSeenOwner === true && waitMs === undefined && signal?.aborted !== true;
+  const { lock, found } = await lockWorkingDirectory(await findDatabase(url, name, waitMs ?? 0, goesOn));
   const { directory } = found;
   const log = new OwnedLog(found, onNote);
   const line = asks ? new (await import("../moving/new-database-line.ts")).OwnerLine(directory, onNote) : undefined;
@@ -103,7 +105,7 @@ async function openDatabase(
     const followed = new FollowedLog(found);
     const how = { asks, reads, signal, hasSeenOwner, waitMs: waitMs ?? Infinity };
     const standby = new Standby({ found, followed, log, startControl, collectGarbage, line, ...how });
-    const old = (await standby.begin()) ? standby : undefined;
+    const old = (await standby.begin(onNote)) ? standby : undefined;
     return {
       directory,
       get disk() {

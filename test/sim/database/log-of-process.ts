@@ -51,7 +51,7 @@ export class LogOfProcess implements ReplicatedLog {
     for (let again: StartAgain["options"] = {}; ; ) {
       try {
         const standby = await this.#find(again);
-        const loaded = (await standby.begin()) ? await this.#take(standby, load()) : undefined;
+        const loaded = (await standby.begin(() => {})) ? await this.#take(standby, load()) : undefined;
         this.#events.owned();
         return loaded;
       } catch (error) {

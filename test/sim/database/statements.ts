@@ -115,12 +115,14 @@ function other(text: string, values: readonly unknown[], tables: Tables): Done {
     return { rows: [], rowCount: 1, change: (to) => void to.nodes.set(node, row) };
   }
   if (text.startsWith("SELECT name, file, NULL::bigint AS seq")) {
-    const [, seq, part, most] = values as number[];
+    const [, seq, part, most, mostBytes] = values as number[];
     const isNew = (piece: Piece): boolean => piece.seq > seq! || (piece.seq === seq && piece.part > part!);
+    let bytes = 0;
     const next = [...files.values()]
       .flatMap((file) => (pieces.get(file) ?? []).filter(isNew).map((piece) => ({ ...piece, file, name: null })))
       .sort((a, b) => a.seq - b.seq || a.part - b.part)
-      .slice(0, most);
+      .slice(0, most)
+      .filter((piece) => (bytes += piece.bytes.length) - piece.bytes.length < mostBytes!);
     const rows = [...[...files].map(([name, file]) => ({ name, file })), ...next];
     return { rows, rowCount: rows.length };
   }
