@@ -1,7 +1,7 @@
 /** Finds out whether a log could be claimed now, for a dry run. Changes nothing in the database. */
 import { inUse, leaseMs, lookMs, oneCopy, OwnerWatch, withSession } from "./claim.ts";
 import { parseLogUrl } from "./log-url.ts";
-import { errorStateOf } from "./session.ts";
+import { errorStateOf } from "./failures.ts";
 import { isCareful } from "./tables.ts";
 
 const answerMs = 10_000;

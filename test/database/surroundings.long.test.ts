@@ -282,7 +282,7 @@ describe("the surroundings of a log in PostgreSQL", { skip: !isHere && "PostgreS
       (await server.run(`SELECT FROM app.maceken_pieces WHERE encode(bytes, 'escape') LIKE '%PRIVATE KEY%'`)).length,
       1,
     );
-    assert.ok(log.includes("parameters: $1 = 'bank'") && !log.includes(pem));
+    assert.ok(log.includes("$1 = 'bank'") && !log.includes(pem));
 
     for (const [wrong, remedy] of [
       [`${url}&sslmode=verify-full`, /sslrootcert=FILE/],

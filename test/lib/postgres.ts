@@ -105,7 +105,7 @@ export class PostgresServer {
       child.once("exit", () => reject(new Error(`postgres ended: ${output}`)));
       child.stderr.setEncoding("utf8").on("data", (text: string) => {
         output = (output + text).slice(-4_000);
-        if (/ready to accept (?:read-only )?connections/.test(output)) resolve();
+        if (/ready to accept (?:read.only )?connections/.test(output)) resolve();
       });
     });
   }
