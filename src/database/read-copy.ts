@@ -1,14 +1,16 @@
 /** A copy of a node's log in PostgreSQL, for commands that only read. Nobody is kept from writing meanwhile. */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
+import type { LockOwner } from "../log/disk/data-directory.ts";
 import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { hostName, processOf, withSession } from "./claim.ts";
 import { layOut } from "./working-copy.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./failures.ts";
-import { mostWorkingDirectories, workingPath } from "./working-directory.ts";
+import { workingNames } from "./working-directory.ts";
+import { allWorkingDirectories, workingDirectoriesOf } from "./working-directory-of.ts";
 
 export interface ReadCopy {
   readonly directory: string;
@@ -51,13 +53,21 @@ export async function readCopy(text: string, node: string, orStandby = false): P
 /** The directory in which a process on this machine works that has the node. */
 async function directoryInUse(id: string, owner: string, orStandby: boolean): Promise<string | undefined> {
   const { pid, host } = processOf(owner);
+  const isHere = host === hostName;
+  const likeOurs = workingNames(id).map((name) => resolve(tmpdir(), name));
   let standby: string | undefined;
-  for (let number = 0; number < mostWorkingDirectories; number++) {
-    const path = workingPath(id, number);
-    const user = existsSync(path) ? await lockOwner(path) : undefined;
+  for (const path of [...(isHere ? workingDirectoriesOf(pid, id) : []), ...likeOurs]) {
+    const user = await userOf(path);
     if (user === undefined) continue;
-    if (host === hostName && (user.pid === null || user.pid === pid)) return path;
+    if (isHere && (user.pid === null || user.pid === pid)) return path;
     standby ??= path;
   }
-  return orStandby ? standby : undefined;
+  if (!orStandby) return undefined;
+  if (standby !== undefined) return standby;
+  for (const path of allWorkingDirectories(id)) if ((await userOf(path)) !== undefined) return path;
+  return undefined;
+}
+
+async function userOf(path: string): Promise<LockOwner | undefined> {
+  return existsSync(path) ? lockOwner(path) : undefined;
 }

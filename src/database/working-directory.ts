@@ -4,22 +4,26 @@
  */
 import { lstatSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { isLockFile } from "../log/disk/data-directory.ts";
 
 /** More processes than this on one machine cannot have or follow a node. */
 export const mostWorkingDirectories = 16;
 
-/** Standbys on the machine of the node have others, with higher numbers. */
-export function workingPath(logId: string, number: number): string {
-  return join(tmpdir(), `maceken-${process.getuid?.() ?? "log"}-${logId}${number === 0 ? "" : `-${number}`}`);
+/** All names that a user's working directories for this log may have. */
+export function workingNames(logId: string, user = process.getuid?.()): string[] {
+  const first = `maceken-${user ?? "log"}-${logId}`;
+  return Array.from({ length: mostWorkingDirectories }, (_, number) => (number === 0 ? first : `${first}-${number}`));
 }
 
-/** Creates it if it is missing. It holds the node's state and key, so it must be this user's alone. Errors: MK_DIRECTORY_UNUSABLE. */
+/**
+ * Creates it if it is missing. Standbys on the machine of the node have others, with higher numbers.
+ * It holds the node's state and key, so it must be this user's alone. Errors: MK_DIRECTORY_UNUSABLE.
+ */
 export function workingDirectory(logId: string, number = 0): string {
   const user = process.getuid?.();
-  const path = workingPath(logId, number);
+  const path = resolve(tmpdir(), workingNames(logId)[number]!);
   try {
     mkdirSync(path, { mode: 0o700, recursive: true });
     const found = lstatSync(path);

@@ -3,8 +3,9 @@
  * real commands, after a kill and a clean stop, and while the node runs elsewhere.
  */
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
@@ -21,17 +22,62 @@ export function testStopped(servers: () => PostgresPair): void {
   const folder = new Folder();
   folder.write("services.ts", servicesModule);
   folder.write("desk.ts", desk);
+  // Another machine has another name, and a temporary directory that /proc does not show.
+  folder.write(
+    "host.mjs",
+    `import os from "node:os";
+import { syncBuiltinESMExports } from "node:module";
+os.hostname = () => process.env.MACHINE;
+process.env.TMPDIR = process.env.MACHINE_TMPDIR;
+syncBuiltinESMExports();`,
+  );
   before(() => {
     pair = servers();
   });
   const on = (machine: string, ...args: string[]): Started => {
     const TMPDIR = join(folder.path, machine);
     mkdirSync(TMPDIR, { recursive: true });
-    return folder.start([...args, "--log", pair.url], { TMPDIR });
+    const NODE_OPTIONS = `--import ${join(folder.path, "host.mjs")}`;
+    return folder.start([...args, "--log", pair.url], { NODE_OPTIONS, MACHINE: machine, MACHINE_TMPDIR: TMPDIR });
   };
   const node = (machine: string): Started => on(machine, "run", "desk.ts", "--name", "desk", "--http", "0");
   const drop = (machine: string, ...more: string[]): Promise<Ended> =>
     on(machine, "effects", "drop", "desk", ...more).ended;
+
+  const alone = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs maceken-test "$TMPDIR" && exec "$0" "$@"'];
+  const canBeAlone = spawnSync("unshare", ["--mount", "true"]).status === 0;
+  const places = [
+    ["another one", join(folder.path, "other"), []],
+    ["a relative one", "relative", []],
+    ["a long one", join(folder.path, "long".repeat(40)), []],
+    ["a private one", join(folder.path, "private"), alone],
+    ["a long private one", join(folder.path, "p".repeat(Math.max(1, 66 - folder.path.length))), alone],
+  ] as const;
+  for (const [index, [what, TMPDIR, prefix]] of places.entries())
+    test(`commands find a node and its standby whose TMPDIR is ${what}`, {
+      skip: process.platform !== "linux" || (prefix.length > 0 && !canBeAlone),
+    }, async () => {
+      mkdirSync(resolve(folder.path, TMPDIR));
+      const log = [`found${index}`, "--log", pair.url];
+      const run = ["run", "desk.ts", "--http", "0", "--name", ...log];
+      const ask = (...args: string[]): Promise<Ended> =>
+        folder.start([...args, ...log], {}, ["sh", "-c", 'cd / && exec "$0" "$@"']).ended;
+      const found = folder.start(run, { TMPDIR }, prefix);
+      await found.url();
+      await until("it is found", async () => /^running +yes/.test((await ask("status")).stdout));
+      const dropped = await ask("dead", "drop", "--all");
+      assert.equal(dropped.stdout, "no dead letter is dropped\n", dropped.stderr);
+      const read = await ask("log");
+      assert.equal(read.code, exitCode.ok, read.stderr);
+      await found.kill("SIGTERM");
+
+      const elsewhere = on("a", "run", "desk.ts", "--http", "0", "--name", log[0]!);
+      await elsewhere.url();
+      const standby = folder.start(run, { TMPDIR }, prefix);
+      await until("the standby is found", async () => /standby/.test((await ask("status")).stdout));
+      await standby.kill("SIGKILL");
+      await elsewhere.kill("SIGKILL");
+    });
 
   test("an effect is dropped on another machine, after a kill and after a clean stop, but not while the node runs", async () => {
     const seen: string[] = [];

@@ -99,6 +99,13 @@ async function openStopped(directory: string): Promise<StoppedNode | undefined> 
   } catch (error) {
     if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED") throw error;
     if (copied === undefined) return undefined;
+    const { hostName } = await import("../../database/claim.ts");
+    if ((error.details as { readonly host?: string } | undefined)?.host === hostName)
+      throw new MaceKenError("MK_NODE_SILENT", `${copied.node} cannot be asked: ${error.message}; nothing was done`, {
+        details: error.details,
+        remedy:
+          "Run the command as the user who runs the node, or as root; outside of Linux also with the node's TMPDIR.",
+      });
     throw new MaceKenError("MK_NODE_NOT_RUNNING", `${copied.node} does not run on this machine: ${error.message}`);
   }
 }

@@ -9,7 +9,7 @@ import { performance } from "node:perf_hooks";
 import { chmodSync, lstatSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { isAbsolute, join, resolve as absolute } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { setImmediate, delay } from "../../base/timers-node.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
@@ -47,6 +47,8 @@ const newline = 0x0a;
  * without an error.
  */
 const mostPathBytes = process.platform === "linux" ? 107 : 103;
+const userFolder = `maceken-${process.getuid?.() ?? "user"}`;
+const nameLength = 24;
 
 /**
  * Opens the socket. Only for the node that has the directory's lock. `handle` returns a value that JSON can
@@ -122,12 +124,18 @@ export async function untilReached<T>(
 /** Where the node on the directory may listen. */
 export function controlPaths(directory: string): string[] {
   const noted = notedPath(directory);
-  return noted === undefined ? [] : [noted, ...throughOwner(directory, noted)];
+  if (noted === undefined) return [];
+  return [...(otherRoot.test(directory) ? [] : [noted]), ...throughOwner(directory, noted)];
 }
+
+/** How a path begins that leads to the files as another process sees them. The rest is its real path there. */
+const otherRoot = /^\/proc\/\d+\/root(?=\/)/;
+const otherRootBytes = "/proc/4194304/root".length;
 
 /** The request as the socket expects it. */
 export function controlLine(directory: string, request: unknown): string {
-  return `${JSON.stringify({ directory: realpathSync(directory), request })}\n`;
+  const real = otherRoot.test(directory) ? directory.replace(otherRoot, "") : realpathSync(directory);
+  return `${JSON.stringify({ directory: real, request })}\n`;
 }
 
 /**
@@ -136,7 +144,8 @@ export function controlLine(directory: string, request: unknown): string {
  */
 function throughOwner(directory: string, path: string): string[] {
   const pid = process.platform === "linux" ? ownerByFiles(directory).pid : null;
-  const there = `/proc/${pid}/root${path}`;
+  // Earlier versions note a relative path if TMPDIR is one.
+  const there = isAbsolute(path) ? `/proc/${pid}/root${path}` : `/proc/${pid}/cwd/${path}`;
   return pid === null || Buffer.byteLength(there) > mostPathBytes ? [] : [there];
 }
 
@@ -303,14 +312,14 @@ function failure({ code, message, remedy, details }: MaceKenError): Answered {
 
 /**
  * Listens in the first temporary directory where a socket can be created. If there is none, throws the error of the
- * usual directory.
+ * first one.
  */
 async function listenSomewhere(
   directory: string,
   connected: (socket: Socket) => void,
 ): Promise<{ readonly server: Server; readonly path: string }> {
   let refusal: unknown;
-  for (const temporary of new Set(process.platform === "win32" ? [""] : [tmpdir(), "/tmp"])) {
+  for (const temporary of new Set(process.platform === "win32" ? [""] : temporaryDirectories())) {
     try {
       const path = socketPath(temporary, directory);
       // This process has the directory's lock, so a socket file here was left by a process that is gone.
@@ -321,6 +330,13 @@ async function listenSomewhere(
     }
   }
   throw refusal;
+}
+
+/** The usual one comes last if `throughOwner` could not reach a socket there. */
+function temporaryDirectories(): string[] {
+  const usual = absolute(tmpdir());
+  const bytes = otherRootBytes + Buffer.byteLength(join(usual, userFolder)) + 1 + nameLength;
+  return process.platform === "linux" && bytes > mostPathBytes ? ["/tmp", usual] : [usual, "/tmp"];
 }
 
 function listen(path: string, connected: (socket: Socket) => void): Promise<Server> {
@@ -347,9 +363,9 @@ function listen(path: string, connected: (socket: Socket) => void): Promise<Serv
  */
 function socketPath(temporary: string, directory: string): string {
   const { createHash } = process.getBuiltinModule("node:crypto");
-  const name = createHash("sha256").update(directory).digest("hex").slice(0, 24);
+  const name = createHash("sha256").update(directory).digest("hex").slice(0, nameLength);
   if (process.platform === "win32") return `\\\\.\\pipe\\maceken-control-${name}`;
-  const folder = join(temporary, `maceken-${process.getuid?.() ?? "user"}`);
+  const folder = join(temporary, userFolder);
   // Check the length before anything is created there.
   const bytes = Buffer.byteLength(join(folder, name));
   if (bytes > mostPathBytes)
