@@ -82,3 +82,30 @@ test("files that cannot be compiled: an error if they were named, otherwise a no
   assert.match(named.stderr, /^MK_COMPILE_FAILED: .*broken\.ts:1:8/);
   assert.match((await folder.run("compile", "nowhere")).stderr, /^MK_FILE_NOT_FOUND: /);
 });
+
+test("a continuation that will be refused is named with its line, here and at the start, and the program runs", async () => {
+  const folder = new Folder();
+  folder.write(
+    "shop.ts",
+    `import { app, Service } from "maceken";
+    class Shop extends Service {
+      static messages = { fine: true };
+      fine(): number { this.turn.schedule(() => { this.fine(); }, "1 h"); return 1; }
+      two(): void { this.turn.schedule(() => { this.fine(); this.fine(); }, 1); }
+      async state(): Promise<void> { await this.turn.sleep(1); this.turn.every(async () => { await this.two(this.n); }, 1); }
+      local(): void { const later = () => this.fine(); this.turn.send(later); }
+      shifted(id: number): void { this.turn.when(this.turn.send(this.fine), () => this.two(id)); }
+    }
+    export default app({ version: 1 }).service("shop", () => new Shop());`,
+  );
+  const linesIn = (text: string): string[] =>
+    Array.from(text.matchAll(/shop\.ts:(\d+): .*this\.turn\.(\w+)/g), ([, line, taker]) => `${line} ${taker}`);
+  const lines = ["5 schedule", "6 every", "7 send", "8 when"];
+  for (const cache of ["empty", "filled"]) {
+    const { stdout, code } = await folder.run("compile", "shop.ts");
+    assert.deepEqual([code, linesIn(stdout).sort()], [0, lines], cache);
+  }
+  const node = folder.start(["run", "shop.ts", "--name", "a", "--data", "data", "--http", "0"]);
+  assert.equal((await call(await node.url(), "/shop/fine")).body, 1);
+  assert.deepEqual(linesIn((await node.kill("SIGTERM")).stderr).sort(), lines);
+});

@@ -149,7 +149,7 @@ class Worker extends Service {
       this.turn.when(reply, this.seenOne);
       this.turn.when(reply, this.seenOne);
     }
-    if (which === "bound") this.turn.when(reply, this.seenOne.bind(this));
+    if (which === "bound") this.turn.when(reply, this.seenOne.bind({}));
   }
   private seenOne() {}
   bad() {

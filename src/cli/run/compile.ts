@@ -12,7 +12,7 @@ export const command: CommandSpec = {
   name: "compile",
   summary: "compile a program before its first start",
   description:
-    "Compiles the files, all that they import, and the packages in use, into the cache that `maceken run` and maceken/register\nread: node_modules/.cache/maceken, or $MACEKEN_CACHE. Run it last when you build an image. The program is not started.",
+    "Compiles the files, all that they import, and the packages in use, into the cache that `maceken run` and maceken/register\nread: node_modules/.cache/maceken, or $MACEKEN_CACHE. Run it last when you build an image. The program is not started.\nWarnings name lines that will fail when they run; they do not change the exit code.",
   arguments: [{ name: "PATH", help: "files and folders; default: this folder", optional: true, multiple: true }],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken compile dist",
@@ -32,14 +32,15 @@ async function run(input: CommandInput): Promise<number> {
   } catch (error) {
     throw unusable(`the cache cannot be written: ${(error as Error).message}`);
   }
-  const { modules, failed } = compileAhead(starts, directory);
+  const { modules, failed, warnings } = compileAhead(starts, directory);
   // A file that was named is certainly part of the program.
   const named = failed.find(({ filename }) => starts.includes(filename));
   if (named !== undefined) throw named.error;
   const others = failed.map(({ filename }) => relative(process.cwd(), filename));
-  if (input.flags["json"] === true) await printJson({ directory, modules, failed: others });
+  if (input.flags["json"] === true) await printJson({ directory, modules, failed: others, warnings });
   else {
     await print(`compiled ${modules} modules into ${relative(process.cwd(), directory) || directory}\n`);
+    for (const warning of warnings) await print(`warning: ${warning}\n`);
     if (others.length > 0)
       await print(`not compiled, which matters only if the program loads them: ${listOf(others)}\n`);
   }

@@ -20,6 +20,7 @@ import { contentHash } from "../text/content-hash.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
 import { structureOf } from "../text/structure.ts";
+import { asyncContinuation, findAsyncContinuations } from "./async-continuations.ts";
 import { AsyncNames, choosePrefix, runtime } from "./async-names.ts";
 import { isDurable, Storage } from "./async-storage.ts";
 import { AwaitPlaces } from "./await-places.ts";
@@ -57,6 +58,7 @@ interface Edit extends TextRange {
  * durable.
  */
 export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
+  findAsyncContinuations(input.code, input.program);
   const module = new AsyncModule(input);
   module.visit(input.program, undefined);
   if (module.edits.length === 0) return undefined;
@@ -167,7 +169,7 @@ class AsyncModule {
   #demandNoWaitInside(method: Node): void {
     forEachChild(method, (child) => {
       if (isClass(child) || (child.type === "CallExpression" && isCallOf("durable", child, this.#durable))) return;
-      if (isDurable(child) && suspends(child["body"]))
+      if (isDurable(child) && suspends(child["body"]) && asyncContinuation(child) === undefined)
         throw new Refusal(
           child.start,
           "an async function with `await` is inside a method of a service that is not async",

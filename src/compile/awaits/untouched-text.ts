@@ -6,6 +6,7 @@
 import { bare, forEachChild, isFunction, namesIn, type Node, type TextRange } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import { Scope } from "../text/scopes.ts";
+import { asyncContinuation } from "./async-continuations.ts";
 import { runtime } from "./async-names.ts";
 import { isDurable } from "./async-storage.ts";
 import type { Piece } from "./step-text.ts";
@@ -206,7 +207,13 @@ class Renderer {
 
   #asyncFunction(node: Node): void {
     const { args } = this.#writer.unit.names;
+    // Also for a continuation, because the functions behind it are stored under their numbers.
     const call = this.#start(node);
+    const continuation = asyncContinuation(node);
+    if (continuation !== undefined) {
+      for (const part of [continuation.method, ...continuation.added]) this.visit(part, true);
+      return;
+    }
     if (node.type === "ArrowFunctionExpression")
       return this.#replace(node.start, node.end, [`(...${args})=>`, ...call(args)]);
     this.#replace(node.start, node.end, [`function ${node["id"]?.name ?? ""}(...${args}){return `, ...call(args), "}"]);

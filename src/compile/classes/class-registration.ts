@@ -39,14 +39,7 @@ export interface RegisteredModule {
   readonly owner: ModuleOwner;
 }
 
-/** Something in the module that does not have the effect that it seems to have. */
-export interface Warning {
-  readonly offset: number;
-  readonly message: string;
-}
-
 export class ClassRegistration {
-  readonly warnings: Warning[] = [];
   readonly #state: ModuleState;
   readonly #classPath: string;
   readonly #volatile: MacekenImports;
@@ -70,7 +63,7 @@ export class ClassRegistration {
   /** Call it for each call inside a function. Warns if it is a call of `volatile` that marks no field. */
   noteCall(call: Node): void {
     if (!this.#judged.has(call) && isCallOf("volatile", call, this.#volatile))
-      this.warnings.push({ offset: call.start, message: misplaced });
+      this.#state.warnings.push({ offset: call.start, message: misplaced });
   }
 
   /** `isLocal`: a function makes the class. `addBarrier` must write the barrier into the class. */
@@ -100,7 +93,7 @@ export class ClassRegistration {
     tables.replaceCells(this.#state);
     const volatiles = volatileFields(definition, this.#volatile, module, tables, (call, message) => {
       this.#judged.add(call);
-      this.warnings.push({ offset: call.start, message });
+      this.#state.warnings.push({ offset: call.start, message });
     });
     for (const { value } of volatiles) this.#judged.add(bare(value));
     const writes = this.#constants === undefined ? noConstructorWrites : constructorWrites(definition, this.#constants);

@@ -3,11 +3,11 @@
  * order (outer before inner, as edits.ts requires). The rewriting itself is in writes/ and in
  * classes/class-registration.ts. Reads, declarations of variables and most literals stay unchanged.
  */
-import { ClassRegistration, type RegisteredModule, type Warning } from "../classes/class-registration.ts";
+import { ClassRegistration, type RegisteredModule } from "../classes/class-registration.ts";
 import { ConstructorFunctions } from "../classes/constructor-functions.ts";
 import { type ModuleScope, moduleScopeOf, type ModuleWrite } from "../classes/module-scope.ts";
 import { afterDirectives, forEachChild, isClass, isFunction, type Node } from "../text/ast.ts";
-import { Refusal } from "../text/compile-error.ts";
+import { Refusal, type Warning } from "../text/compile-error.ts";
 import type { Edits } from "../text/edits.ts";
 import type { ModuleFormat } from "../text/module-format.ts";
 import { ModuleState } from "../writes/module-state.ts";
@@ -39,7 +39,11 @@ export function writeBarrier(
     mayRunEarly: mayRunEarly(input),
   });
   const first = body.find((statement) => typeof statement["directive"] !== "string");
-  return { prelude, preludeAt: first?.start ?? input.code.length, warnings: walker.classes.warnings };
+  return {
+    prelude,
+    preludeAt: first?.start ?? input.code.length,
+    warnings: input.owner === "library" ? [] : state.warnings,
+  };
 }
 
 /**

@@ -17,6 +17,7 @@ import { Lines } from "../text/lines.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
 import { notUtf8, refuseUtf16, replacement } from "../text/source-encoding.ts";
 import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip-types.ts";
+import { warningText } from "../text/warnings.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
 
@@ -162,13 +163,6 @@ function lostCharacter(code: string, comments: readonly TextRange[]): number | u
   for (let at = code.indexOf(replacement); at >= 0; at = code.indexOf(replacement, at + 1))
     if (!comments.some(({ start, end }) => start <= at && at < end)) return at;
   return undefined;
-}
-
-/** Code that prints the warnings when the module runs, also when the module comes from the cache. */
-function warningText(warnings: ReadonlySet<string>): string {
-  return [...warnings]
-    .map((warning) => `globalThis.process?.emitWarning?.(${JSON.stringify(warning)},"MaceKenWarning");`)
-    .join("");
 }
 
 interface Parsed {

@@ -4,6 +4,12 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 
+/** The code at this offset is compiled, but will not do what it seems to. */
+export interface Warning {
+  readonly offset: number;
+  readonly message: string;
+}
+
 /** Thrown if the compiler does not accept the code at this offset. */
 export class Refusal extends Error {
   readonly offset: number;

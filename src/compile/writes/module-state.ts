@@ -5,6 +5,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { bare, chainNext, isClass, isFunction, type Node, suspends } from "../text/ast.ts";
+import type { Warning } from "../text/compile-error.ts";
 import type { Edits, Replacement } from "../text/edits.ts";
 import type { PreludeNames, RuntimeName } from "./prelude.ts";
 
@@ -43,6 +44,7 @@ export class ModuleState {
   /** Starts of expression statements: text inserted there must not begin with a parenthesis. */
   readonly statementStarts = new Set<number>();
   readonly functions: FunctionState[] = [];
+  readonly warnings: Warning[] = [];
   usesSharedTemporary = false;
   #temporaries = 0;
 

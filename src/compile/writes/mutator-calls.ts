@@ -6,7 +6,7 @@
  */
 import { bare, isFunction, lastOptionalLink, type Node } from "../text/ast.ts";
 import { mutatorNames } from "./barrier-contract.ts";
-import { continuationArrow } from "./continuation-arrows.ts";
+import { continuationArrows } from "./continuation-arrows.ts";
 import { callHint } from "./keyed-touch.ts";
 import type { ModuleState } from "./module-state.ts";
 import { rewriteChain } from "./optional-chains.ts";
@@ -18,7 +18,7 @@ export function callExpression(state: ModuleState, call: Node): void {
   const name = staticKey(callee);
   if (name === undefined) return computedCall(state, call, callee);
   if (mutatorNames.has(name)) return mutatorCall(state, call, callee, name);
-  continuationArrow(state, call, name);
+  continuationArrows(state, call);
   if ((name === "call" || name === "apply" || name === "bind") && mayBeMutator(callee["object"]))
     wrapObject(state, callee, `${state.use("f")}(`);
 }

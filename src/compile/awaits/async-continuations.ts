@@ -1,0 +1,27 @@
+/**
+ * Finds the async functions that are continuations: `this.turn.schedule(async () => { await this.expire(id); }, ms)`.
+ * Their method is stored and they never run, so they need not be durable.
+ */
+import { forEachChild, type Node } from "../text/ast.ts";
+import { continuationsIn, type MethodCall, methodCallOf } from "../text/continuations.ts";
+
+const found = new WeakMap<Node, MethodCall>();
+
+/** Call it before anything of the module is compiled. */
+export function findAsyncContinuations(code: string, program: Node): void {
+  if (!/\bturn\b/.test(code) || !/\basync\s*(?:\(|function\b|[\w$]+\s*=>)/.test(code)) return;
+  const visit = (node: Node): void => {
+    if (node.type === "CallExpression")
+      for (const continuation of continuationsIn(code, node)) {
+        const call = continuation.node["async"] === true ? methodCallOf(code, continuation) : undefined;
+        if (typeof call === "object") found.set(continuation.node, call);
+      }
+    forEachChild(node, visit);
+  };
+  visit(program);
+}
+
+/** Undefined for all other functions. */
+export function asyncContinuation(node: Node): MethodCall | undefined {
+  return found.get(node);
+}
