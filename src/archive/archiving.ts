@@ -18,13 +18,13 @@ export interface ArchiveOptions {
    * package `@aws-sdk/client-s3`. Turns arrive there within some seconds, and never wait for it.
    * @example await startNode({ app, name: "shop", data: "./data", archive: "/mnt/backups" });
    */
-  readonly archive?: string;
+  readonly archive?: string | undefined;
   /**
    * How long every turn can be restored from the archive. What is only needed for older ones is removed, but never the newest state.
    * Default: for ever.
    * @example await startNode({ app, name: "shop", data: "./data", archive: "s3://backups/nodes", keepArchive: "30 d" });
    */
-  readonly keepArchive?: Duration;
+  readonly keepArchive?: Duration | undefined;
 }
 
 /** Each eighth of it takes a snapshot. */

@@ -9,9 +9,11 @@ export type Duration = number | `${number} ${"ms" | "s" | "min" | "h" | "d"}`;
 
 const units: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** The remedy for anything that is not a duration. */
-export const durationRemedy =
-  'Write a number and its unit with a space between them: "500 ms", "30 s", "29 min", "12 h" or "7 d". In code, a number alone is milliseconds.';
+/** The remedy for a text that is not a duration. */
+export const unitRemedy =
+  'Write a number and its unit with a space between them: "500 ms", "30 s", "29 min", "12 h" or "7 d".';
+/** The same where a number may be given too. */
+export const durationRemedy = `${unitRemedy} In code, a number alone is milliseconds.`;
 
 /** NaN for anything that is not a duration. */
 export function millisecondsOf(duration: Duration): number {

@@ -197,6 +197,11 @@ export const errorCodes = {
     true,
   ),
   MK_CLIENT_UNREACHABLE: code("Check that the node is running and listens on this address.", true, false),
+  MK_CLIENT_WAITING: code(
+    "The call may still take effect, so repeat it only with an idempotency key. `maceken frames ls DIR` shows what it waits for.",
+    true,
+    false,
+  ),
   MK_CLIENT_STOPPED: code("Create a new client, or keep the node running until its answers have arrived.", true, false),
 
   // Nodes and peers

@@ -10,9 +10,9 @@ export interface MaceKenErrorOptions {
   readonly details?: unknown;
   readonly cause?: unknown;
   /** Replaces the table's remedy where the code that throws knows a better one. */
-  readonly remedy?: string;
+  readonly remedy?: string | undefined;
   /** Replaces what the table says of all calls that end with this code, where it is known what became of this one. */
-  readonly certainlyDidNotRun?: boolean;
+  readonly certainlyDidNotRun?: boolean | undefined;
 }
 
 /**

@@ -45,50 +45,52 @@ export {
  */
 export interface CheckOptions {
   /** The search ends after this many states. Default: limited only by memory. */
-  readonly maxStates?: number;
+  readonly maxStates?: number | undefined;
   /** The search ends after this time. Default: no limit. */
-  readonly maxSeconds?: number;
+  readonly maxSeconds?: number | undefined;
   /** How many turns from the initial state the search goes. Default: no limit. */
-  readonly maxDepth?: number;
+  readonly maxDepth?: number | undefined;
   /**
    * "ken" (the default): crashes are not explored, because an app cannot notice them. "none", for comparison: a node
    * that crashes loses its state, as in classic Mace, and there are up to `crashes` crashes.
    */
-  readonly persistence?: "ken" | "none";
+  readonly persistence?: "ken" | "none" | undefined;
   /**
    * Faults that an app can notice, because a node loses state: "lost disk" (it starts again as a new one) and "restored
    * backup" (it goes on from a backup that was taken at any time before). Its peers get MK_PEER_LOST. Default: none.
    */
-  readonly faults?: readonly LossKind[];
+  readonly faults?: readonly LossKind[] | undefined;
   /** With `faults` or `persistence: "none"`, the most of these faults, for all nodes together. Default 1. */
-  readonly crashes?: number;
+  readonly crashes?: number | undefined;
   /**
    * Takes random walks instead of exploring every state, for worlds that are too large for that: `steps` steps in
    * total, at most `maxSteps` (default 1,000) in one walk. A liveness property is reported as violated if it has not
    * come true when nothing more can happen, or if it comes true neither in a long walk nor in any of many more walks
    * from where that one ended. `shrink`: whether the trace of a violation is made shorter, default true.
    */
-  readonly walk?: {
-    readonly steps: number;
-    readonly seed: number;
-    readonly maxSteps?: number;
-    readonly shrink?: boolean;
-  };
+  readonly walk?:
+    | {
+        readonly steps: number;
+        readonly seed: number;
+        readonly maxSteps?: number | undefined;
+        readonly shrink?: boolean | undefined;
+      }
+    | undefined;
   /**
    * Counts more as a difference: time passes when a timer fires, and Maps and Sets whose keys come in another order are not the same. Needed where handlers
    * compare times or depend on the order of keys; there may be no end of states. By default, a search that finds nothing looks at 10,000 states in this way if
    * handlers read the clock, or fill Maps in different orders.
    */
-  readonly closely?: boolean;
+  readonly closely?: boolean | undefined;
   /**
    * Nodes that start with the state in their data directories, which are read but not run (`maceken check --from DIR`).
    * The other nodes start as new ones.
    */
-  readonly from?: ReadonlyMap<string, StoredNode>;
+  readonly from?: ReadonlyMap<string, StoredNode> | undefined;
   /** An AbortSignal that stops the search. The result is then what was found so far. */
-  readonly signal?: { readonly aborted: boolean };
+  readonly signal?: { readonly aborted: boolean } | undefined;
   /** Called several times a second. */
-  onProgress?(progress: CheckProgress): void;
+  onProgress?: ((progress: CheckProgress) => void) | undefined;
 }
 
 /**

@@ -113,7 +113,7 @@ async function onOneCore(
   const search =
     walk === undefined
       ? new EveryState(model, { maxStates, maxDepth })
-      : new Walks(model, { maxSteps: 1000, ...walk, choose: seededChance(walk.seed) });
+      : new Walks(model, { ...walk, maxSteps: walk.maxSteps ?? 1000, choose: seededChance(walk.seed) });
   const progress = (): CheckProgress => progressOf({ ...search.figures(), ...model.turnCounts() }, watch, model, 1);
   let end: CheckResult["end"] | undefined;
   while (end === undefined) {

@@ -56,7 +56,7 @@ async function rowsOf(pool: PostgresPool, statements: string, signal: EffectCont
  */
 export function postgresMessages(
   pool: PostgresPool<unknown>,
-  { pollMs = 500 }: { readonly pollMs?: Duration } = {},
+  { pollMs = 500 }: { readonly pollMs?: Duration | undefined } = {},
 ): DatabaseEffects {
   surviveLostConnections(pool);
   const longestMs = millisecondsOf(pollMs);

@@ -86,22 +86,22 @@ export interface AppOptions {
   /** A positive integer. Raise it whenever the meaning of the stored state changes. A node does not start with a lower version than its data have. */
   readonly version: number;
   /** Names of services that earlier versions had and that were removed on purpose. Their state is deleted. */
-  readonly removed?: readonly string[];
+  readonly removed?: readonly string[] | undefined;
   /**
    * What to do with stored timers, continuations and deferred messages whose method no longer exists. "refuse" (the default): the node does not
    * start, and lists them. "dead-letters": they become dead letters, and callers that wait for an answer get MK_PARKED.
    */
-  readonly missingMethods?: "refuse" | "dead-letters";
+  readonly missingMethods?: "refuse" | "dead-letters" | undefined;
   /**
    * ES modules of earlier versions, with paths relative to the file that calls `app`. Calls that are suspended in their async functions finish in the
    * old code; new calls use the new code.
    */
-  readonly retired?: readonly string[];
+  readonly retired?: readonly string[] | undefined;
   /**
    * What happens to a call whose handler fails at every try, unless its entry in `messages` says otherwise: "answer" (the default) or "hold", see
    * `Messages`.
    */
-  readonly failure?: FailureRule;
+  readonly failure?: FailureRule | undefined;
 }
 
 /** An app as the kernel reads it. */

@@ -15,20 +15,20 @@ import type { EffectContext } from "./turn-context.ts";
  */
 export interface EffectOptions {
   /** How often it is tried before its outcome is MK_OUTSIDE_FAILED. Default 5; Infinity for no limit. */
-  readonly tries?: number;
+  readonly tries?: number | undefined;
   /** The pause after the first try. It doubles with each further one. Default: 100 ms, 500 ms, 2 s, then 10 s. */
-  readonly retryDelayMs?: Duration;
+  readonly retryDelayMs?: Duration | undefined;
   /** What the pause doubles to. Default 10 s. */
-  readonly maxRetryDelayMs?: Duration;
+  readonly maxRetryDelayMs?: Duration | undefined;
   /** The limit for one try: then `signal` is aborted, and the try has failed. Default: none. */
-  readonly timeoutMs?: Duration;
+  readonly timeoutMs?: Duration | undefined;
   /** How many of this effect run at once. Default 16. */
-  readonly concurrency?: number;
+  readonly concurrency?: number | undefined;
   /**
    * The pause between the starts of two tries, for services that take only so many requests: 200 ms for five a second. Default: none.
    * @example effect(async (_, item: string) => (await fetch(`https://prices.example/${item}`)).text(), { spacingMs: 200 });
    */
-  readonly spacingMs?: Duration;
+  readonly spacingMs?: Duration | undefined;
 }
 
 export interface EffectPolicy extends EffectHooks {

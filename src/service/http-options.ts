@@ -56,11 +56,13 @@ export interface HttpOptions<U> {
    *   },
    * });
    */
-  authenticate?(request: PlatformRequest, asked: AskedMessage): Caller<U> | Promise<Caller<U>>;
+  authenticate?:
+    | { method(request: PlatformRequest, asked: AskedMessage): Caller<U> | Promise<Caller<U>> }["method"]
+    | undefined;
   /** The HTTP status with which a Rejection is answered, from 400 to 599. Default 409. */
-  status?(rejection: Rejection): number;
+  status?: { method(rejection: Rejection): number }["method"] | undefined;
   /** A path in front of `/SERVICE/METHOD`, where a framework mounts the node without removing it: "/api". */
-  readonly basePath?: `/${string}`;
+  readonly basePath?: `/${string}` | undefined;
 }
 
 /** Errors: MK_APP_INVALID. */

@@ -107,23 +107,23 @@ type Schemas<A extends readonly unknown[]> = { readonly [I in keyof A]: Standard
 
 interface Entry<T, A extends readonly unknown[]> {
   /** One Standard Schema for each parameter. They run before the guard and the handler, which gets their output. */
-  readonly args?: Schemas<A>;
+  readonly args?: Schemas<A> | undefined;
   /** The message is handled only if this returns true. It may only read. */
   guard?(service: T): boolean;
   /** What happens when the guard does not hold: default "reject". Deferred messages are kept, durable and in order, and tried again when the state changes. */
-  readonly otherwise?: "drop" | "reject" | "defer";
+  readonly otherwise?: "drop" | "reject" | "defer" | undefined;
   /** Who may call: "peers" are other nodes and the services of this one, "http" is HTTP and clients; any of them is the default. */
-  readonly from?: "peers" | "http" | "any";
+  readonly from?: "peers" | "http" | "any" | undefined;
   /**
    * What happens when the handler fails at every try, with anything but a Rejection. "answer" (the default): the caller gets an error. "hold": the
    * call stays where it was, as a dead letter, and its caller waits until an operator has retried it with repaired code, or dropped it.
    */
-  readonly failure?: FailureRule;
+  readonly failure?: FailureRule | undefined;
   /**
    * True for a message that only reads: if its handler changes something, sends a message or waits, it throws MK_READ_ONLY. Over HTTP, such a message can
    * be sent with GET.
    */
-  readonly readOnly?: true;
+  readonly readOnly?: true | undefined;
 }
 
 export type FailureRule = "answer" | "hold";

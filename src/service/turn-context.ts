@@ -13,7 +13,7 @@ import type { Answer, Deferred, Reply } from "./messages.ts";
  * A durable timer, which can be stored in a field. It also fires after a restart of the node: perhaps late, never
  * early.
  * @example
- * const timer: Timer = this.turn.schedule(this.remind, "1 h", "ann");
+ * const timer: Timer = this.turn.schedule(() => { this.remind("ann"); }, "1 h");
  * timer.cancel();
  */
 export interface Timer {
@@ -24,7 +24,7 @@ export interface Timer {
 }
 
 /** At least five fields: what lacks one does not compile. */
-type CronExpression = `${string} ${string} ${string} ${string} ${string}`;
+export type CronExpression = `${string} ${string} ${string} ${string} ${string}`;
 
 /**
  * When a periodic timer fires: every so often, or at the times of a cron expression. `timeZone` is one of Intl's, default "UTC", never the machine's. A local
@@ -34,8 +34,8 @@ type CronExpression = `${string} ${string} ${string} ${string} ${string}`;
  * const nightly: Schedule = { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" };
  */
 export type Schedule =
-  | { readonly cron: CronExpression; readonly timeZone?: string; readonly name?: string }
-  | { readonly periodMs: Duration; readonly name?: string };
+  | { readonly cron: CronExpression; readonly timeZone?: string | undefined; readonly name?: string | undefined }
+  | { readonly periodMs: Duration; readonly name?: string | undefined };
 
 /** The platform's AbortSignal, if its types are available: the folders without I/O are compiled without them. */
 type PlatformAbortSignal = typeof globalThis extends { AbortSignal: { prototype: infer S } }
@@ -162,7 +162,7 @@ export interface Turn<O extends Outside, U = unknown> {
    * handler, `await reply` does the same. Throws MK_CONTINUATION_ANONYMOUS if `method` is not a method of this service, and MK_REPLY_USED if the
    * reply is already awaited.
    * @example
-   * this.turn.when(this.bank.balance("ann"), this.onBalance, "ann");
+   * this.turn.when(this.bank.balance("ann"), (outcome) => { this.onBalance(outcome, "ann"); });
    */
   when<R, C extends unknown[]>(
     reply: Reply<R>,
@@ -173,7 +173,7 @@ export interface Turn<O extends Outside, U = unknown> {
    * A durable timer: calls `method(...args)` once, after `delay` or later, also if the node was restarted since. If the method throws, it is tried again,
    * and becomes a dead letter in the end. Throws MK_TIMER_PERIOD if the delay is negative or not a number.
    * @example
-   * const timer = this.turn.schedule(this.remind, "1 h", "ann");
+   * const timer = this.turn.schedule(() => { this.remind("ann"); }, "1 h");
    */
   schedule<A extends unknown[]>(
     method: (...args: A) => void | undefined | Promise<void>,
@@ -184,8 +184,8 @@ export interface Turn<O extends Outside, U = unknown> {
    * A durable timer that calls `method(...args)` again and again: after each `period`, at least 1 ms, or by a schedule. If the node was down for several
    * periods, the method is called once for all of them. Throws MK_TIMER_PERIOD if the period is below 1 ms, or the schedule never comes.
    * @example
-   * this.turn.every(this.remind, "1 d", "ann");
-   * this.turn.every(this.remind, { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" }, "bob");
+   * this.turn.every(() => { this.remind("ann"); }, "1 d");
+   * this.turn.every(() => { this.remind("bob"); }, { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" });
    */
   every<A extends unknown[]>(
     method: (...args: A) => void | undefined | Promise<void>,
@@ -208,7 +208,7 @@ export interface Turn<O extends Outside, U = unknown> {
   /**
    * Calls a method of this service in a separate turn, with copies of the arguments: to split long work, or to do something that is not undone with this turn.
    * @example
-   * this.turn.send(this.remind, "ann");
+   * this.turn.send(() => { this.remind("ann"); });
    */
   send<A extends unknown[], R>(method: (...args: A) => R, ...args: NoInfer<A>): Reply<Answer<R>>;
   /**
@@ -258,7 +258,7 @@ export interface Turn<O extends Outside, U = unknown> {
    * await this.turn.outside({ effect: "sendMail", idempotencyKey: `confirm ${orderId}` }, "ann", "hello");
    */
   outside<K extends keyof O & string>(
-    effect: { readonly effect: K; readonly idempotencyKey: string },
+    effect: { readonly effect: K; readonly idempotencyKey?: string | undefined },
     ...args: EffectArgs<O[K]>
   ): Reply<EffectResult<O[K]>>;
 }

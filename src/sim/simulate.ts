@@ -27,47 +27,47 @@ import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/worl
  */
 export interface SimulateOptions {
   /** The first seed. Default 1. */
-  readonly seed?: number;
+  readonly seed?: number | undefined;
   /** How many seeds are run, one after the other. Default 20. */
-  readonly seeds?: number;
+  readonly seeds?: number | undefined;
   /** The kinds of faults that may happen; an empty list for none. Default: all that Ken masks. */
-  readonly faults?: readonly FaultKind[];
+  readonly faults?: readonly FaultKind[] | undefined;
   /** Additional faults at exact times. The phase with faults lasts until the last of them is over. */
-  readonly schedule?: readonly PlannedFault[];
+  readonly schedule?: readonly PlannedFault[] | undefined;
   /** The largest number of faults that are drawn for a run. Default 12. */
-  readonly maxFaults?: number;
+  readonly maxFaults?: number | undefined;
   /** For how long faults happen, in simulated ms. Default: 300 ms, 3 s or 30 s, depending on the seed. */
-  readonly faultyMs?: number;
+  readonly faultyMs?: number | undefined;
   /**
    * How long a world has to finish its work after all faults are over, in simulated ms. At least 60,000; default
    * 130,000.
    */
-  readonly settleMs?: number;
+  readonly settleMs?: number | undefined;
   /**
    * "when needed": nodes that all dial each other connect only when one has a message for the other, and know each
    * other's keys from the start. For worlds of hundreds of nodes, each of which talks to few others. Default "at once".
    */
-  readonly connects?: "at once" | "when needed";
+  readonly connects?: "at once" | "when needed" | undefined;
   /**
    * "none": every turn is durable at once, and no process ends unless its node departs. For worlds of thousands of
    * nodes, in which the logs would take most of the time. Default "simulated".
    */
-  readonly disks?: "simulated" | "none";
+  readonly disks?: "simulated" | "none" | undefined;
   /**
    * "full" checks the whole heap after every turn, to find writes that the barrier could not see. Default: "full" for
    * one seed in four.
    */
-  readonly audit?: "full" | "off";
+  readonly audit?: "full" | "off" | undefined;
   /** Runs the surviving turns again without failures, and compares the results. Default true. */
-  readonly reference?: boolean;
+  readonly reference?: boolean | undefined;
   /** Looks for fewer faults and calls that cause the same violation. Default true. */
-  readonly shrink?: boolean;
+  readonly shrink?: boolean | undefined;
   /** Called for everything that happens, in each run. */
-  readonly onTrace?: (line: TraceLine) => void;
+  readonly onTrace?: ((line: TraceLine) => void) | undefined;
   /** Called after each seed. */
-  readonly onProgress?: (progress: SimulationFigures) => void;
+  readonly onProgress?: ((progress: SimulationFigures) => void) | undefined;
   /** An AbortSignal that stops the simulation after the present seed. The result has what was found until then. */
-  readonly signal?: { readonly aborted: boolean };
+  readonly signal?: { readonly aborted: boolean } | undefined;
 }
 
 /**

@@ -45,17 +45,17 @@ export interface SystemOptions<A> {
    * const mails: string[] = [];
    * await startSystem({ mailer }, { effects: { mailer: { sendMail: (to) => void mails.push(to) } } });
    */
-  readonly effects?: { readonly [N in keyof A]?: Fakes<EffectsOf<ServicesOf<A[N]>>> };
+  readonly effects?: { readonly [N in keyof A]?: Fakes<EffectsOf<ServicesOf<A[N]>>> } | undefined;
   /**
    * Data directories or backups to begin with, by node: yesterday's production under today's code. They are only read.
    * @example
    * await startSystem({ mailer }, { from: { mailer: "./backups/monday" }, now: new Date("2026-11-03") });
    */
-  readonly from?: { readonly [N in keyof A]?: string };
+  readonly from?: { readonly [N in keyof A]?: string } | undefined;
   /** The system's time at the start. Default 2030-01-01T00:00Z. */
-  readonly now?: Date;
+  readonly now?: Date | undefined;
   /** Decides chance in services, and which of two messages arrives first. Default 1. */
-  readonly seed?: number;
+  readonly seed?: number | undefined;
 }
 
 /**
@@ -105,7 +105,7 @@ export interface FailedWork {
  */
 export interface CrashOptions {
   /** How long the node is down, in the system's time. Default 1 s. */
-  readonly downMs?: Duration;
+  readonly downMs?: Duration | undefined;
 }
 
 /**

@@ -152,3 +152,16 @@ test("maceken find needs no options, and only the nodes' own pages may search ea
   assert.deepEqual([await statusFor(north), await statusFor(`http://localhost:${port}`)], [200, 401]);
   await dev.kill("SIGINT");
 });
+
+test("--listen moves the ports for peers, which avoid those that are taken and those for HTTP", async () => {
+  const folder = new Folder();
+  folder.write("stock.ts", stock);
+  const [port] = await freePorts(1);
+  const other = createServer().listen(port, "0.0.0.0");
+  after(() => other.close());
+  const dev = folder.start(["dev", "bank.ts", "stock.ts", "--http", String(port), "--listen", String(port)]);
+  await dev.until(/In another terminal/);
+  const ports = [...dev.stdout.matchAll(/127\.0\.0\.1:(\d+)/g)].map(([, each]) => Number(each));
+  assert.equal(new Set(ports.filter((each) => each > port! && each < port! + 100)).size, 6, dev.stdout);
+  assert.equal((await dev.kill("SIGINT")).code, exitCode.ok);
+});

@@ -111,16 +111,16 @@ ${id}`, { id, ...{ n: order.lines[0]! + 1 } }, [order.note?.text ?? "none"]);
     this.turn.schedule(async () => { await this.later("awaited delay", id); }, await Promise.resolve(1));
     await this.turn.send(async () => this.later("send", id));
   }
-  note(...what: unknown[]): void {
+  private note(...what: unknown[]): void {
     this.seen.push(what);
   }
-  delete(...what: unknown[]): void {
+  private delete(...what: unknown[]): void {
     this.note(...what);
   }
-  heard({ ok }: Outcome<void>, what: string): void {
+  private heard({ ok }: Outcome<void>, what: string): void {
     this.note(what, ok);
   }
-  async later(...what: unknown[]): Promise<void> {
+  private async later(...what: unknown[]): Promise<void> {
     await this.turn.sleep(1);
     this.note(...what);
   }

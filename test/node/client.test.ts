@@ -262,15 +262,35 @@ test("a deadline in the middle of a try does not hide why the one before failed"
   });
 });
 
+test("a call that waits at a running node has its own code: as the cause, or itself for a program that asks", async () => {
+  const edge = await startEdge(() => new Promise(() => {}));
+  const options = { deadlineMs: 2_000, maxConnections: 1, retryDelayMs: undefined, idempotencyKey: undefined };
+  const failure = (call: Promise<unknown>): Promise<MaceKenError> => call.catch((error: unknown) => error) as never;
+  const asking = client<Bank>(`${edge.url}/bank`, { ...options, reportWaiting: true });
+  const [usual, own] = await Promise.all([
+    failure(client<Bank>(`${edge.url}/bank`, options).count()),
+    failure(asking.count()),
+  ]);
+  assert.deepEqual(
+    [usual.code, (usual.cause as MaceKenError).code, own.code, own.certainlyDidNotRun],
+    ["MK_CLIENT_UNREACHABLE", "MK_CLIENT_WAITING", "MK_CLIENT_WAITING", false],
+  );
+  assert.match(usual.remedy, /frames ls/);
+  assert.equal(edge.submitted.length, 2, "asking whether the node is there runs nothing");
+});
+
 test("a node that accepts and says nothing is given up at the deadline", async () => {
   const silent = createTcpServer((socket) => socket.on("error", () => {}).resume());
   silent.listen(0, "127.0.0.1");
   await new Promise((listening) => silent.once("listening", listening));
   after(() => silent.close());
   const { port } = silent.address() as { port: number };
-  await assert.rejects(client<Bank>(`http://127.0.0.1:${port}/bank`, { deadlineMs: 200 }).count(), {
-    code: "MK_CLIENT_UNREACHABLE",
-  });
+  await assert.rejects(
+    client<Bank>(`http://127.0.0.1:${port}/bank`, { deadlineMs: 200, reportWaiting: true }).count(),
+    {
+      code: "MK_CLIENT_UNREACHABLE",
+    },
+  );
 });
 
 test("what is not a node is told at once: nonsense, other servers, cut answers", async () => {

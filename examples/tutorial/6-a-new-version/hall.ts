@@ -29,7 +29,10 @@ export class Hall extends Service<typeof effects> {
 
   book(seat: string, who: string): string {
     if (this.bookings.has(seat)) throw new Rejection(`${seat} is taken`);
-    this.bookings.set(seat, { who, price, timer: this.turn.schedule(this.release, holdFor, seat) });
+    const timer = this.turn.schedule(() => {
+      this.release(seat);
+    }, holdFor);
+    this.bookings.set(seat, { who, price, timer });
     return `${seat} is yours, ${who}, if you pay within ${holdFor}`;
   }
   async pay(seat: string): Promise<string> {

@@ -18,7 +18,7 @@ import { usage } from "../command/parse.ts";
 import { stopRequested } from "./stop-request.ts";
 
 const defaultHttpPort = 8080;
-const firstPeerPort = 7101;
+const defaultPeerPort = 7101;
 const mostPort = 65_535;
 const colours = ["cyan", "magenta", "green", "yellow", "blue"] as const;
 
@@ -40,6 +40,13 @@ export const command: CommandSpec = {
       most: mostPort,
       help: `the first node's port for HTTP; the others get the next free ones. Default ${defaultHttpPort}`,
     },
+    listen: {
+      type: "number",
+      value: "PORT",
+      least: 1,
+      most: mostPort,
+      help: `the same for the ports on which the nodes reach each other. Default ${defaultPeerPort}`,
+    },
   },
   example: "maceken dev orders.ts stock.ts",
   run,
@@ -53,12 +60,12 @@ interface DevNode {
 
 async function run(input: CommandInput): Promise<number> {
   const nodes = nodesOf(input.lists["APP"]!, input.values["data"] ?? "data");
-  const firstHttpPort = input.numbers["http"] ?? defaultHttpPort;
+  const first = { http: input.numbers["http"] ?? defaultHttpPort, listen: input.numbers["listen"] ?? defaultPeerPort };
   const stopping = stopRequested().then(() => "stop");
   for (;;) {
     let portTaken: (why: string) => void;
     const taken = new Promise<string>((resolve) => (portTaken = resolve));
-    const processes = await startAll(nodes, firstHttpPort, () => portTaken("ports"));
+    const processes = await startAll(nodes, first, () => portTaken("ports"));
     const why = await Promise.race([stopping, taken]);
     await Promise.all(processes.map((each) => each.close()));
     if (why === "stop") return exitCode.ok;
@@ -82,11 +89,11 @@ function nodesOf(apps: readonly string[], parent: string): DevNode[] {
 /** `onPortTaken`: another process took one of the ports before the node did. All nodes then need new addresses. */
 async function startAll(
   nodes: readonly DevNode[],
-  firstHttpPort: number,
+  first: Readonly<Record<"http" | "listen", number>>,
   onPortTaken: () => void,
 ): Promise<DevProcess[]> {
-  const http = await freePorts(firstHttpPort, nodes.length);
-  const listen = await freePorts(firstPeerPort, 2 * nodes.length);
+  const http = await freePorts(first.http, nodes.length, []);
+  const listen = await freePorts(first.listen, 2 * nodes.length, http);
   const admin = listen.splice(nodes.length).map((port) => `127.0.0.1:${port}`);
   // Nodes that know each other's keys do not have to warn about their first contact.
   const keys = await Promise.all(nodes.map(({ data }) => nodeKey(data)));
@@ -158,20 +165,23 @@ function coloured(text: string, i: number): string {
   return process.stdout.isTTY && process.stdout.hasColors() ? styleText(colours[i % colours.length]!, text) : text;
 }
 
-async function freePorts(first: number, count: number): Promise<number[]> {
+async function freePorts(first: number, count: number, planned: readonly number[]): Promise<number[]> {
   const ports: number[] = [];
   for (let port = first; ports.length < count; port++) {
     if (port > mostPort) throw usage(command, `not enough ports are free from ${first} on`);
+    if (planned.includes(port)) continue;
     if ((await isFree(port, "127.0.0.1")) && (await isFree(port, "::1"))) ports.push(port);
   }
   return ports;
 }
 
-/** A host that this machine does not have is free. */
+/** A host that this machine does not have is free. A port that the system reserves is not. */
 function isFree(port: number, host: string): Promise<boolean> {
   const server = createServer();
   return new Promise((resolve) => {
-    server.once("error", (error: NodeJS.ErrnoException) => resolve(error.code !== "EADDRINUSE"));
+    server.once("error", (error: NodeJS.ErrnoException) =>
+      resolve(error.code !== "EADDRINUSE" && error.code !== "EACCES"),
+    );
     server.listen(port, host, () => server.close(() => resolve(true)));
   });
 }

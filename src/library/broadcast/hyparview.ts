@@ -18,20 +18,20 @@ import { nodeOf } from "../overlay/node-of.ts";
  */
 export interface HyParViewOptions {
   /** The members that exist from the beginning. All other nodes join. Default: none. */
-  readonly founders?: Mesh;
+  readonly founders?: Mesh | undefined;
   /** The largest number of neighbours. A node looks for one less: the last place is for nodes that join. Default 5. */
-  readonly active?: number;
+  readonly active?: number | undefined;
   /** The largest number of other members that a node remembers. Default 30. */
-  readonly passive?: number;
+  readonly passive?: number | undefined;
   /**
    * How often a node exchanges known members with one of its neighbours. This also shows that the neighbour is there.
    * Infinity: never. Default 30 s.
    */
-  readonly periodMs?: number;
+  readonly periodMs?: number | undefined;
   /** A neighbour that has not answered for this long is replaced. Default 60 s. */
-  readonly goneAfterMs?: number;
+  readonly goneAfterMs?: number | undefined;
   /** Reports nodes that are gone, so that they are replaced at once. */
-  readonly detector?: FailureDetector;
+  readonly detector?: FailureDetector | undefined;
 }
 
 /** Why a node asks to be a neighbour: a node that has too few neighbours is not refused. */

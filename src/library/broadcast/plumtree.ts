@@ -24,17 +24,17 @@ export interface PlumtreeOptions {
   /** Gives this node its neighbours. */
   readonly membership: Membership;
   /** How many of the newest messages are kept for members that were away or that join. Default 1,000. */
-  readonly keep?: number;
+  readonly keep?: number | undefined;
   /**
    * How long news is collected before it is announced over lazy links. Infinity: never, so a node that is cut off from
    * the tree stays so until it gets another neighbour. Default 5 s.
    */
-  readonly announceMs?: number;
+  readonly announceMs?: number | undefined;
   /**
    * How long a node waits for messages that others have announced before it asks for them. Some members wait up to
    * twice as long. Default 1 s.
    */
-  readonly graftAfterMs?: number;
+  readonly graftAfterMs?: number | undefined;
 }
 
 /** A message on its way. */

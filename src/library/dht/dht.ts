@@ -19,22 +19,22 @@ import { Replication } from "./replication.ts";
  */
 export interface DhtOptions {
   /** How many nodes have each value. One less may depart at once without losing anything. Default 3. */
-  readonly replicas?: number;
+  readonly replicas?: number | undefined;
   /**
    * Into how many ranges the keys are divided. Choose several times as many as there will ever be nodes, and the same
    * number on all nodes. Default 256.
    */
-  readonly partitions?: number;
+  readonly partitions?: number | undefined;
   /**
    * How long an owner answers reads without asking its copies, after they last confirmed a request. Must be less than
    * the time in which the overlay or a detector finds out that a node is gone. Default 60 s.
    */
-  readonly leaseMs?: number;
+  readonly leaseMs?: number | undefined;
   /**
    * A request that is not answered for this long is sent again: it may have been with a node that has departed.
    * Infinity: never. Default 30 s.
    */
-  readonly retryMs?: number;
+  readonly retryMs?: number | undefined;
 }
 
 /**

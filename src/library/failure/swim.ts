@@ -22,14 +22,14 @@ export interface SwimOptions {
    * Names of nodes that are known from the beginning; this node may be among them. One that is running is enough: it
    * reports the others.
    */
-  readonly known?: readonly string[];
+  readonly known?: readonly string[] | undefined;
   /** How often a node pings another. Default 10 s. */
-  readonly periodMs?: number;
+  readonly periodMs?: number | undefined;
   /**
    * A node that has been away for this long is believed to be gone. Choose more than the longest downtime of your
    * machines. Default 10 minutes.
    */
-  readonly goneAfterMs?: number;
+  readonly goneAfterMs?: number | undefined;
 }
 
 /** For the same incarnation, a later entry outweighs an earlier one. */

@@ -22,16 +22,16 @@ export interface ChordOptions {
   /** The members that exist from the beginning: at least `successors` + 1. All other nodes join. */
   readonly founders: Founders;
   /** How many successors a node knows. One less of these neighbours may depart at once. Default 4. */
-  readonly successors?: number;
+  readonly successors?: number | undefined;
   /** How often a node checks its place in the ring. Default 30 s. */
-  readonly periodMs?: number;
+  readonly periodMs?: number | undefined;
   /** How often one finger is looked up. Infinity: no fingers, so a route may be as long as the ring. Default 60 s. */
-  readonly fingerMs?: number;
+  readonly fingerMs?: number | undefined;
   /**
    * A node that has not answered a question for this long is believed to be gone for good. Infinity: only nodes that
    * are declared gone are. Default 10 minutes.
    */
-  readonly goneAfterMs?: number;
+  readonly goneAfterMs?: number | undefined;
 }
 
 /**

@@ -24,16 +24,16 @@ export interface PastryOptions {
   /** The members that exist from the beginning: at least one. All other nodes join. */
   readonly founders: Founders;
   /** How many neighbours a node knows on either side. One less may vanish at once. Default 4. */
-  readonly side?: number;
+  readonly side?: number | undefined;
   /** How often a node asks its next neighbour, in turn, which nodes it knows. Infinity: never. Default 30 s. */
-  readonly periodMs?: number;
+  readonly periodMs?: number | undefined;
   /** How often a node asks the next node of its routing table, in turn. Infinity: never. Default 20 s. */
-  readonly tableMs?: number;
+  readonly tableMs?: number | undefined;
   /**
    * A node that has not answered a question for this long is believed to be gone for good. Infinity: only nodes that
    * are declared gone are. Default 10 minutes.
    */
-  readonly goneAfterMs?: number;
+  readonly goneAfterMs?: number | undefined;
 }
 
 /**

@@ -44,7 +44,7 @@ export interface Step {
    * Undoes the step if the saga fails. Called if the step was done, or if nobody can know whether it was. If it is
    * refused, it is called again after `undoAgainAfterMs`. Without it there is nothing to undo.
    */
-  readonly undo?: Call;
+  readonly undo?: Call | undefined;
 }
 
 /**
@@ -79,9 +79,9 @@ export function callTo<T>({ address }: Ref<T>): Calls<T> {
  */
 export interface SagasOptions {
   /** A saga that has not finished after this time is undone. Infinity: never. Default 10 minutes. */
-  readonly giveUpAfterMs?: number;
+  readonly giveUpAfterMs?: number | undefined;
   /** An `undo` that is refused is called again after this time, until it succeeds. Default 1 minute. */
-  readonly undoAgainAfterMs?: number;
+  readonly undoAgainAfterMs?: number | undefined;
 }
 
 interface RunningStep extends Step {

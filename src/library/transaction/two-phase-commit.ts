@@ -36,9 +36,9 @@ import type { Part, Transactions, TransactionUser } from "./transactions.ts";
  */
 export interface TwoPhaseCommitOptions {
   /** A transaction that is not decided after this time is aborted. Infinity: never. Default 60 s. */
-  readonly decideWithinMs?: number;
+  readonly decideWithinMs?: number | undefined;
   /** Reports coordinators that do not come back. A wrong verdict does no harm. */
-  readonly detector?: FailureDetector;
+  readonly detector?: FailureDetector | undefined;
 }
 
 type Request = Omit<Part, "node">;

@@ -27,7 +27,7 @@ export interface AggregationOptions<T> {
    * How long changes are collected before they are reported together. Each level of the tree delays the total by this
    * time. Default 1 s.
    */
-  readonly delayMs?: number;
+  readonly delayMs?: number | undefined;
 }
 
 /**

@@ -22,7 +22,7 @@ export interface RandTreeOptions extends WatchOptions {
   /** The root, followed by the nodes that replace it when it is gone, in this order. The same on all nodes. */
   readonly roots: readonly string[];
   /** The largest number of children of a node. Default 8. */
-  readonly maxChildren?: number;
+  readonly maxChildren?: number | undefined;
 }
 
 /**

@@ -28,7 +28,7 @@ export interface ScribeOptions extends WatchOptions {
   /** Finds the root of each group. */
   readonly overlay: Overlay;
   /** How many of a group's last messages a node keeps for nodes that come from elsewhere in the tree. Default 100. */
-  readonly kept?: number;
+  readonly kept?: number | undefined;
 }
 
 /** A node that is to become part of the tree, and the number of its link to the node that takes it. */

@@ -11,14 +11,14 @@ import type { FailureDetector, FailureUser } from "../failure/failure-detector.t
 
 export interface WatchOptions {
   /** Reports nodes that are gone. Without a detector, this node asks the nodes that it relies on, every `periodMs`. */
-  readonly failures?: FailureDetector;
+  readonly failures?: FailureDetector | undefined;
   /** How often this node repeats requests that may have been lost with another node. Infinity: never. Default 30 s. */
-  readonly periodMs?: number;
+  readonly periodMs?: number | undefined;
   /**
    * Without a failure detector: a node that has not answered for this long is believed to be gone. Choose more than the
    * longest downtime of a machine. Infinity: no node ever is. Default 10 minutes.
    */
-  readonly goneAfterMs?: number;
+  readonly goneAfterMs?: number | undefined;
 }
 
 export interface WatchApi {

@@ -22,6 +22,8 @@ const maxAnswerBytes = 64 * 1024 * 1024;
 const unknownNameMs = 2_000;
 /** If there is no connection after this long, try again: the host may have another address by now. */
 const connectMs = 5_000;
+/** So long before its deadline, the node is asked whether it is there at all. */
+const probeMs = 1_000;
 
 type Try =
   | { readonly kind: "outcome"; readonly outcome: Outcome<unknown> }
@@ -33,6 +35,8 @@ type Try =
       readonly isNameMissing?: boolean;
       readonly afterMs?: number;
     }
+  /** The time is over. The call was sent, and the node answers other requests. */
+  | { readonly kind: "waiting" }
   /** The failure will not pass by itself. */
   | { readonly kind: "never"; readonly reason: string; readonly error?: unknown };
 
@@ -45,6 +49,7 @@ export class Exchange {
   readonly #send: SendRequest;
   readonly #noAnswer: string;
   #wasNameFound = false;
+  #probe: Promise<boolean> | undefined;
 
   constructor(origin: URL, options: ClientSettings) {
     this.#origin = origin;
@@ -77,6 +82,7 @@ export class Exchange {
       const isNameMissing = result.kind === "again" && result.isNameMissing === true;
       this.#wasNameFound ||= !isNameMissing;
       if (result.kind === "outcome") return result.outcome;
+      if (result.kind === "waiting") throw this.#stillWaiting(path);
       // The deadline may end an attempt that has only just begun. The reason why the previous one failed then says
       // more.
       last = result.reason === this.#noAnswer && last !== "" ? `${result.reason}; before that: ${last}` : result.reason;
@@ -93,7 +99,36 @@ export class Exchange {
     });
   }
 
-  #try(path: string, body: Buffer, head: Readonly<Record<string, string>>, timeoutMs: number): Promise<Try> {
+  /** Programs that compare the code with MK_CLIENT_UNREACHABLE get another one only if they ask for it. */
+  #stillWaiting(path: string): MaceKenError {
+    const url = `${this.#origin.origin}${path}`;
+    const details = { url, reason: this.#noAnswer };
+    const message = `${url}: ${this.#noAnswer}; the node is running, and the call is still waiting there`;
+    const cause = new MaceKenError("MK_CLIENT_WAITING", message, { details });
+    if (this.#options.reportWaiting) return cause;
+    return new MaceKenError("MK_CLIENT_UNREACHABLE", message, { cause, details, remedy: cause.remedy });
+  }
+
+  /**
+   * An open connection proves nothing: the process may be suspended, or its machine gone. So the call is sent once more,
+   * without its arguments, which a node of any version refuses at once, wherever it is mounted. Calls share one such request.
+   */
+  #isNodeThere(path: string, head: Readonly<Record<string, string>>, timeoutMs: number): Promise<boolean> {
+    this.#probe ??= this.#try(path, Buffer.alloc(0), head, timeoutMs, true).then((result) => {
+      this.#probe = undefined;
+      const error = result.kind === "outcome" && !result.outcome.ok ? result.outcome.error : undefined;
+      return error instanceof MaceKenError && error.code === "MK_HTTP_BAD_REQUEST";
+    });
+    return this.#probe;
+  }
+
+  #try(
+    path: string,
+    body: Buffer,
+    head: Readonly<Record<string, string>>,
+    timeoutMs: number,
+    isProbe = false,
+  ): Promise<Try> {
     return new Promise((resolve) => {
       const headers = {
         ...head,
@@ -101,13 +136,22 @@ export class Exchange {
         "content-length": body.length,
         accept: valueMediaType,
       };
-      const request = this.#send({ ...this.#address, path, headers }, (response) => readAnswer(response, settle));
-      const timer = setTimeout(
+      // Calls that wait may be using all connections.
+      const options = { ...this.#address, path, headers, ...(isProbe ? { agent: false } : undefined) };
+      const request = this.#send(options, (response) => readAnswer(response, settle));
+      let isWaiting = false;
+      const lastMs = isProbe ? 0 : Math.max(0, Math.min(probeMs, timeoutMs / 2));
+      const giveUp = (): void => {
+        settle(isWaiting ? { kind: "waiting" } : { kind: "again", reason: this.#noAnswer });
+        request.destroy();
+      };
+      let timer = setTimeout(
         () => {
-          settle({ kind: "again", reason: this.#noAnswer });
-          request.destroy();
+          timer = setTimeout(giveUp, lastMs);
+          if (!isProbe && request.writableFinished)
+            void this.#isNodeThere(path, head, lastMs).then((isThere) => (isWaiting = isThere));
         },
-        Math.max(1, timeoutMs),
+        Math.max(1, timeoutMs - lastMs),
       );
       function settle(result: Try): void {
         clearTimeout(timer);
@@ -135,7 +179,7 @@ export class Exchange {
 function senderOver(protocol: "node:http" | "node:https", connections: object): SendRequest {
   const { Agent, request } = process.getBuiltinModule(protocol) as typeof import("node:http");
   const agent = new Agent(connections);
-  return (options, onResponse) => request({ ...options, agent }, onResponse);
+  return (options, onResponse) => request({ agent, ...options }, onResponse);
 }
 
 function readAnswer(response: IncomingMessage, settle: (result: Try) => void): void {

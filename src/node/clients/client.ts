@@ -25,29 +25,38 @@ export interface ClientOptions {
    * Time limit for a call in ms, including the time that the handler takes; then the call throws MK_CLIENT_UNREACHABLE. Default 30,000. If the name of
    * the host was never found, the limit is 2,000.
    */
-  readonly deadlineMs?: number;
+  readonly deadlineMs?: number | undefined;
+  /**
+   * If the deadline ends while the call is waiting at a node that is running, throw MK_CLIENT_WAITING. Default false: that error is the `cause` of an
+   * MK_CLIENT_UNREACHABLE.
+   */
+  readonly reportWaiting?: boolean | undefined;
   /** Pause in ms before a call is sent again. Default 50. */
-  readonly retryDelayMs?: number;
+  readonly retryDelayMs?: number | undefined;
   /** Limit for simultaneous connections; further calls wait for a free one. Default 256. */
-  readonly maxConnections?: number;
+  readonly maxConnections?: number | undefined;
   /**
    * Headers for each request, such as a token for `authenticate`. A function is called before each call, so that the token may change.
    * @example
    * const token = async () => "secret";
    * client<Bank>("http://127.0.0.1:8080/bank", { headers: async () => ({ authorization: `Bearer ${await token()}` }) });
    */
-  readonly headers?: HeaderValues | (() => HeaderValues | Promise<HeaderValues>);
+  readonly headers?: HeaderValues | (() => HeaderValues | Promise<HeaderValues>) | undefined;
   /**
    * A key of your own, such as the id of an event. For one call: the same call with this key gets the same answer and does not run again, also from another
    * process, and a different one throws MK_KEY_REUSED. At most 255 printable ASCII characters.
    */
-  readonly idempotencyKey?: string;
+  readonly idempotencyKey?: string | undefined;
 }
 
 type HeaderValues = Readonly<Record<string, string>>;
-export type ClientSettings = ClientOptions & typeof defaults;
 
-const defaults = { deadlineMs: 30_000, retryDelayMs: 50, maxConnections: 256 };
+export interface ClientSettings {
+  readonly deadlineMs: number;
+  readonly retryDelayMs: number;
+  readonly maxConnections: number;
+  readonly reportWaiting: boolean;
+}
 
 /**
  * A typed client for the service at `http://HOST:PORT/SERVICE`, for programs outside of the node. Each method returns a promise that resolves with
@@ -61,8 +70,9 @@ const defaults = { deadlineMs: 30_000, retryDelayMs: 50, maxConnections: 256 };
  */
 export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
   const { origin, path } = parseTarget(url);
-  const settings = { ...defaults, ...options };
-  const { headers, idempotencyKey } = settings;
+  const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options;
+  const settings = { deadlineMs, retryDelayMs, maxConnections, reportWaiting };
+  const { headers, idempotencyKey } = options;
   if (idempotencyKey !== undefined) demandKey(idempotencyKey);
   let exchange: Promise<Exchange> | undefined;
   return methodProxy(async (method, args) => {

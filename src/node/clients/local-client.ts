@@ -29,9 +29,9 @@ export interface CallOptions<U = unknown> {
    * A key of your own, such as the id of a webhook's event. For one call: the same call with this key gets the same answer and does not run again, and
    * a different one throws MK_KEY_REUSED. At most 255 printable ASCII characters.
    */
-  readonly idempotencyKey?: string;
+  readonly idempotencyKey?: string | undefined;
   /** The user for whom the program calls: the handler's `this.turn.sender.user`. The key belongs to this user. */
-  readonly user?: U;
+  readonly user?: U | undefined;
 }
 
 /** Errors: MK_USAGE if an option is invalid. */

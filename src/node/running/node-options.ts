@@ -14,105 +14,105 @@ export interface NodeOptions<S> extends ArchiveOptions {
   /** The node's name, by which peers address it. A data directory belongs to one name. */
   readonly name: string;
   /** The data directory, created if it does not exist. A node needs either this or `log`. */
-  readonly data?: string;
+  readonly data?: string | undefined;
   /**
    * Keeps the node's data in a PostgreSQL database instead, so that another machine can go on with them. Needs the package `pg`. The guide says
    * what the database must do. While another process has the node, this one is its standby, and the start takes as long.
    * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "0.0.0.0:8080" });
    */
-  readonly log?: string;
+  readonly log?: string | undefined;
   /** `HOST:PORT` where peers connect; port 0 takes a free one. Without it no peer can connect, but the node can still connect to peers. */
-  readonly listen?: string;
+  readonly listen?: string | undefined;
   /** `HOST:PORT` where HTTP requests arrive. */
-  readonly http?: string;
+  readonly http?: string | undefined;
   /**
    * How long an idle HTTP connection is kept, in ms. It must be longer than the keep-alive time of a load balancer in front of the node,
    * or some requests get a 502. Default 620,000, enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: 3_700_000 });
    */
-  readonly httpKeepAliveMs?: number;
+  readonly httpKeepAliveMs?: number | undefined;
   /**
    * `HOST:PORT` for operators: a dashboard, `/metrics`, `/livez` and `/readyz`. Without it, the last three are where `http` is.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", admin: "127.0.0.1:9090" });
    */
-  readonly admin?: string;
+  readonly admin?: string | undefined;
   /**
    * Whoever has it may see and change everything in the dashboard at `admin`: at least 16 characters. Without it, the dashboard is only for
    * this machine, and `admin` has to be a loopback address.
    * @example await startNode({ app, name: "shop", data: "./data", admin: "0.0.0.0:9090", adminToken: process.env.ADMIN_TOKEN! });
    */
-  readonly adminToken?: string;
+  readonly adminToken?: string | undefined;
   /**
    * How long the answers to idempotency keys are kept at least. Default "24 h". Payment providers, for instance, repeat their webhooks for days.
    * @example await startNode({ app, name: "shop", data: "./data", keepAnswers: "7 d" });
    */
-  readonly keepAnswers?: Duration;
+  readonly keepAnswers?: Duration | undefined;
   /**
    * Peers by name: `HOST:PORT` to connect to, `#KEY` or `HOST:PORT#KEY` if their key is known beforehand, null for a peer that connects to
    * this node and whose key the node already knows. Otherwise the key is learned at the first contact.
    * @example await startNode({ app, name: "shop", data: "./data", listen: "0.0.0.0:7000", peers: { bank: "bank.internal:7000" } });
    */
-  readonly peers?: Readonly<Record<string, string | null>>;
+  readonly peers?: Readonly<Record<string, string | null>> | undefined;
   /** Which nodes may connect: "listed", those in `peers` (the default), or "any". */
-  readonly accept?: "listed" | "any";
+  readonly accept?: "listed" | "any" | undefined;
   /** True sends everything unencrypted and believes every name. Only for measurements, and only on loopback addresses. */
-  readonly insecurePlaintext?: boolean;
+  readonly insecurePlaintext?: boolean | undefined;
   /** False gives up durability and exactly-once delivery, to see what they are for. Never use it with data that matter. */
-  readonly durable?: boolean;
+  readonly durable?: boolean | undefined;
   /**
    * How to look for writes that the heap could not see, because code that was not compiled made them. "full" checks all objects after each
    * turn, and a finding ends the node; it is the default under a test runner (node:test, Vitest, Jest). "rolling" checks some now and then,
    * in at most 2 % of the time, and all of them with each snapshot; findings are noted and logged. It is the default elsewhere.
    */
-  readonly audit?: "full" | "rolling" | "off";
+  readonly audit?: "full" | "rolling" | "off" | undefined;
   /**
    * Space for messages that wait for one peer, most of it on disk. When it is half full, requests from outside that send to this peer get
    * MK_OUTBOX_FULL (503); when it is full, every call to the peer throws it. Default 1 GiB.
    */
-  readonly outboxQuotaBytes?: number;
+  readonly outboxQuotaBytes?: number | undefined;
   /** Space for kept answers, most of it on disk. When it is full, requests with a new key get MK_KEYS_FULL (503) until older ones expire. Default 4 GiB. */
-  readonly answersQuotaBytes?: number;
+  readonly answersQuotaBytes?: number | undefined;
   /**
    * Space for turns that a snapshot has replaced, which `maceken log` and the dashboard still show; 0 keeps none. By default they get what the
    * log leaves unused of its own space.
    * @example await startNode({ app, name: "shop", data: "./data", historyQuotaBytes: 2 ** 30 });
    */
-  readonly historyQuotaBytes?: number;
+  readonly historyQuotaBytes?: number | undefined;
   /** Limit for the arguments of one message between nodes. The smaller limit of two peers applies. Default 16 MiB, at least 300 bytes. */
-  readonly maxMessageBytes?: number;
+  readonly maxMessageBytes?: number | undefined;
   /**
    * A turn that runs longer ends the process with exit code 9, because nothing else can run meanwhile. Default 30,000 ms; 0 means no limit.
    * Start, recovery and upgrades do not count.
    */
-  readonly maxTurnMs?: number;
+  readonly maxTurnMs?: number | undefined;
   /** A turn that ran longer is noted with the name of its handler (MK_TURN_SLOW), at most once a second for each. Default 100 ms; 0 notes none. */
-  readonly slowTurnMs?: number;
+  readonly slowTurnMs?: number | undefined;
   /**
    * How long to wait for another process that uses the data directory, in ms. For supervisors that start the next process before the last one
    * has ended. Default 0: the start fails at once with MK_DIRECTORY_LOCKED. With `log`, how long to be a standby; default for ever.
    * @example await startNode({ app, name: "shop", data: "./data", waitForDirectoryMs: 30_000 });
    */
-  readonly waitForDirectoryMs?: number;
+  readonly waitForDirectoryMs?: number | undefined;
   /**
    * True takes the node over from the process that runs it on this data directory, without a gap: requests wait for a moment, and none fails. If
    * this process cannot go on with the data, the start fails and the old process continues. If no process runs, this is a usual start.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", takeOver: true });
    */
-  readonly takeOver?: boolean;
+  readonly takeOver?: boolean | undefined;
   /**
    * True lets an older version of the app go on with the data of a newer one. What only the newer one has is lost, and the start is refused if the older code
    * lacks something that it needs for the data. `maceken upgrade --dry-run --take-back` says so beforehand. Use it for one start.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", takeOver: true, takeBack: true });
    */
-  readonly takeBack?: boolean;
+  readonly takeBack?: boolean | undefined;
   /**
    * True answers messages that are declared `readOnly` also while this process is a standby (`log`). The header `maceken-age-ms` of an answer says
    * how old the state is.
    * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "0.0.0.0:8080", standbyReads: true });
    */
-  readonly standbyReads?: boolean;
+  readonly standbyReads?: boolean | undefined;
   /** Called when another process has taken over the node and this one is done. Default: ends the process with exit code 0. */
-  readonly onTakenOver?: () => void;
+  readonly onTakenOver?: (() => void) | undefined;
   /**
    * Ends a start that waits as a standby (`log`): it then rejects with MK_CLIENT_STOPPED. A node that runs is ended with `stop()`.
    * @example
@@ -120,14 +120,14 @@ export interface NodeOptions<S> extends ArchiveOptions {
    * process.once("SIGTERM", () => ending.abort());
    * await startNode({ app, name: "shop", log: "postgres://db1,db2/app", signal: ending.signal });
    */
-  readonly signal?: { readonly aborted: boolean };
+  readonly signal?: { readonly aborted: boolean } | undefined;
   /** True lets waiting async calls finish and accepts no new ones: before an upgrade that changes their code. */
-  readonly drainFrames?: boolean;
+  readonly drainFrames?: boolean | undefined;
   /**
    * Called with every note for the operator. Default: warnings and errors are printed to stderr.
    * @example await startNode({ app, name: "shop", data: "./data", onNote: ({ level, message }) => console.log(level, message) });
    */
-  readonly onNote?: (note: Note) => void;
+  readonly onNote?: ((note: Note) => void) | undefined;
   /** Called when the node cannot continue, because of its disk or a bug. Default: throws the error, which ends the process. */
-  readonly onFatal?: (error: unknown) => void;
+  readonly onFatal?: ((error: unknown) => void) | undefined;
 }

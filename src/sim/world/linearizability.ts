@@ -28,9 +28,9 @@ export interface SequentialModel<S = any> {
   /** By method, what a call changes and returns. If it throws, a Rejection with the same message is right. */
   readonly calls: Readonly<Record<string, (state: S, ...args: any[]) => unknown>>;
   /** For services that keep things apart: of which part a call is, as `(key) => key`. It gets the call's arguments. Saves much time in long histories. */
-  readonly part?: (...args: any[]) => unknown;
+  readonly part?: ((...args: any[]) => unknown) | undefined;
   /** The name of the service, if others have methods of the same name. */
-  readonly service?: string;
+  readonly service?: string | undefined;
 }
 
 export interface ModelCall {

@@ -52,7 +52,7 @@ export interface NodeDeclaration {
   /**
    * The nodes that this one dials; default: all others. If neither of two nodes dials the other, they never connect.
    */
-  readonly dials?: readonly string[];
+  readonly dials?: readonly string[] | undefined;
 }
 
 /**
@@ -271,29 +271,29 @@ export interface WorldOptions {
   /** The app of each node, by the node's name. */
   readonly nodes: Readonly<Record<string, AnyApp | NodeDeclaration>>;
   /** The calls of each client. A client makes its next call when the one before is answered. */
-  readonly clients?: Readonly<Record<string, readonly ClientCall[] | ClientProgram>>;
+  readonly clients?: Readonly<Record<string, readonly ClientCall[] | ClientProgram>> | undefined;
   /** What must hold. Default: only what holds in every world. */
-  readonly properties?: readonly AnyProperty[];
+  readonly properties?: readonly AnyProperty[] | undefined;
   /**
    * The possible outcomes of each outside effect. The model checker tries them all; the simulator chooses one at
    * random. Default: success with undefined.
    */
-  readonly effects?: Readonly<Record<string, (...args: readonly never[]) => readonly Outcome<unknown>[]>>;
+  readonly effects?: Readonly<Record<string, (...args: readonly never[]) => readonly Outcome<unknown>[]>> | undefined;
   /**
    * For the model checker: states in which this does not hold are checked, but nothing is explored from them. This
    * limits a world that would grow for ever.
    */
-  readonly constraint?: Predicate;
+  readonly constraint?: Predicate | undefined;
   /**
    * For the model checker: groups of nodes, by name, that differ only in their names. States that are the same after
    * exchanging such nodes count as one. Other nodes must not keep them in an order either: put refs in a Set or a Map,
    * not in an array. Only for properties of single states ("always").
    */
-  readonly symmetric?: readonly (readonly string[])[];
+  readonly symmetric?: readonly (readonly string[])[] | undefined;
   /**
    * Clients and handlers may be left without an answer. Otherwise it is a violation if nothing more can happen and somebody still waits. Default false.
    */
-  readonly mayWaitForever?: boolean;
+  readonly mayWaitForever?: boolean | undefined;
 }
 
 /**

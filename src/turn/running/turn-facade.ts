@@ -212,12 +212,12 @@ export class TurnFacade {
   }
 
   outside(
-    effect: string | { readonly effect: string; readonly idempotencyKey: string },
+    effect: string | { readonly effect: string; readonly idempotencyKey?: string | undefined },
     ...args: unknown[]
   ): Reply<unknown> {
     if (typeof effect === "string") return this.#live.outside(this.#service, effect, args);
     const { effect: name, idempotencyKey } = effect;
-    if (typeof idempotencyKey !== "string" || idempotencyKey === "")
+    if (idempotencyKey !== undefined && (typeof idempotencyKey !== "string" || idempotencyKey === ""))
       throw new MaceKenError("MK_USAGE", "the `idempotencyKey` of an effect must be a text");
     return this.#live.outside(this.#service, name, args, idempotencyKey);
   }
