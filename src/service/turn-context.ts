@@ -184,8 +184,8 @@ export interface Turn<O extends Outside, U = unknown> {
    * A durable timer that calls `method(...args)` again and again: after each `period`, at least 1 ms, or by a schedule. If the node was down for several
    * periods, the method is called once for all of them. Throws MK_TIMER_PERIOD if the period is below 1 ms, or the schedule never comes.
    * @example
-   * this.turn.every(() => { this.remind("ann"); }, "1 d");
-   * this.turn.every(() => { this.remind("bob"); }, { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" });
+   * this.turn.every(this.remind.bind(this), "1 d", "ann");
+   * this.turn.every(this.remind.bind(this), { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" }, "bob");
    */
   every<A extends unknown[]>(
     method: (...args: A) => void | undefined | Promise<void>,

@@ -97,6 +97,7 @@ class Forms extends Service<typeof outside> {
       this.note("values", -1, `a
 ${id}`, { id, ...{ n: order.lines[0]! + 1 } }, [order.note?.text ?? "none"]);
     }, 1);
+    // biome-ignore lint/suspicious/useIterableCallbackReturn: this `every` is not that of arrays
     this.turn.every(() => { this.note("every", id); }, 900);
     void this.turn.send(() => { this.note("send", id); });
     this.turn.when(this.turn.send(this.note, "asked"), (outcome) => { this.heard(outcome, "when"); });

@@ -48,12 +48,7 @@ class Job extends Service<typeof outside> {
     this.turn.schedule(() => {
       this.ring();
     }, duration(env["DELAY"]));
-    this.turn.every(
-      () => {
-        this.ring();
-      },
-      { cron: cron(env["AT"]), timeZone: env["ZONE"], name: env["NAME"] },
-    );
+    this.turn.every(this.ring.bind(this), { cron: cron(env["AT"]), timeZone: env["ZONE"], name: env["NAME"] });
     return await this.turn.outside({ effect: "key", idempotencyKey: env["KEY"] });
   }
   private ring(): void {
