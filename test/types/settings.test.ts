@@ -66,8 +66,11 @@ test("settings from the environment set timers, and options that are undefined h
   })
     .service("job", () => new Job())
     .outside(outside);
-  const system = await startSystem({ jobs }, { seed: undefined, now: undefined, effects: { jobs: outside } });
-  assert.match(await system.client("jobs/job").run(), /./);
+  const system = await startSystem(
+    { jobs },
+    { seed: undefined, now: undefined, effects: { jobs: { key: () => "sent" } } },
+  );
+  assert.equal(await system.client("jobs/job").run(), "sent");
   await system.advance("1 d");
   assert.equal(system.read("jobs/job").rings, 2);
   await system[Symbol.asyncDispose]();
