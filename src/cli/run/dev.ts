@@ -45,7 +45,7 @@ export const command: CommandSpec = {
       value: "PORT",
       least: 1,
       most: mostPort,
-      help: `the same for the ports on which the nodes reach each other. Default ${defaultPeerPort}`,
+      help: `the same for the ports on which the nodes reach each other, and then for their dashboards. Default ${defaultPeerPort}`,
     },
   },
   example: "maceken dev orders.ts stock.ts",
