@@ -22,7 +22,7 @@ type Exact<T> = {
   [K in keyof T]-?: object extends Pick<T, K> ? (Record<K, undefined> extends Pick<T, K> ? never : K) : never;
 }[keyof T];
 type None<_ extends never> = true;
-export type AllTakeUndefined = [
+type AllTakeUndefined = [
   None<Exact<AppOptions>>,
   None<Exact<CallOptions<string>>>,
   None<Exact<CheckOptions>>,
@@ -35,6 +35,8 @@ export type AllTakeUndefined = [
   // @ts-expect-error: the check can fail
   None<Exact<{ some?: string }>>,
 ];
+
+void (undefined as AllTakeUndefined | undefined);
 
 const env: Record<string, string | undefined> = { DELAY: "5 s", AT: " 0  2 * * * " };
 const outside = { key: effect(({ idempotencyKey }) => idempotencyKey, { timeoutMs: undefined, tries: undefined }) };
