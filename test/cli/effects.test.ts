@@ -138,7 +138,7 @@ test("a paused effect", async (t) => {
   await t.test("waits while others go on, and is shown as paused", async () => {
     await call(url, "/shop/tell", "ann");
     await call(url, "/shop/remind", "bob");
-    await until("the other effect has run", () => existsSync(join(folder.path, "mails")));
+    await until("the other effect has run", () => existsSync(join(folder.path, "mails")) && mails().length > 0);
     assert.deepEqual(mails(), ["bob"]);
     const listed = (await effects("ls", "data")).stdout;
     assert.match(listed, /mail\("ann"\) +shop +paused/);
