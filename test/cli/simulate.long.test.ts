@@ -138,3 +138,20 @@ for (const first of ofTheDay([1, 6, 11], 3)) {
     t.diagnostic(`${figures.turns} turns, ${figures.crashes} crashes`);
   });
 }
+
+test("a handler that uses a timer of the process is named with its own line", async () => {
+  const folder = new Folder();
+  folder.write(
+    "world.ts",
+    `import { app, Service } from "maceken";
+import { call, world } from "maceken/sim";
+class Peeper extends Service {
+  static readonly messages = { peep: true } as const;
+  peep() { setTimeout(() => {}); }
+}
+const only = app({ version: 1 }).service("peeper", () => new Peeper());
+export default world({ nodes: { only }, clients: { ann: [call<Peeper>("only/peeper").peep()] } });`,
+  );
+  const { stdout, stderr } = await folder.run("simulate", "world.ts", "--seeds", "1");
+  assert.match(stdout + stderr, /a handler used setTimeout, .*\(at Peeper\.peep \(.*world\.ts:5:\d+\)\)/);
+});
