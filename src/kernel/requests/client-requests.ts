@@ -73,12 +73,8 @@ export class ClientRequests {
     if (service === undefined) return refuse("MK_ADDRESS_INVALID", "the key of a service is too long");
     const key = keyOf(request);
     const { via, caller, accepts, mustRead, trace, context, effects } = request;
-    const origin = {
-      kind: "external",
-      request: request.request,
-      key,
-      ...(effects === undefined ? {} : { effects }),
-    } as const;
+    const plain = { kind: "external", request: request.request, key } as const;
+    const origin = effects === undefined ? plain : { ...plain, effects };
     const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
     const message = withTrace({ service, method: request.method, args: request.args, origin, sender }, trace);
     if (key === null) return { kind: "run", input: { kind: "request", request: message, accepts, mustRead, context } };

@@ -227,8 +227,21 @@ export class HttpEdge implements HttpHandler {
     const accepts = isStrict ? this.#acceptsJson : undefined;
     const mustRead = exchange.method !== "POST";
     const { context } = exchange;
-    const from = { via, caller, trace, context, effects } as const;
-    const request = { service, method, args, key, session, accepts, mustRead, ...from } as const;
+    // Written out: a spread here costs a few percent of a request.
+    const request = {
+      service,
+      method,
+      args,
+      key,
+      session,
+      accepts,
+      mustRead,
+      via,
+      caller,
+      trace,
+      context,
+      effects,
+    } as const;
     const answered = (outcome: Outcome<unknown>): void => {
       const answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
       if (isBeside) return exchange.answer(withAge(answer, this.#options.ageMs!()));
