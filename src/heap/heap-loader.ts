@@ -29,6 +29,8 @@ type Type = abstract new (...args: never[]) => object;
 interface FinishOptions {
   /** What constructors made at the last start, as the state says. */
   readonly constructed?: (root: object) => ConstructedFields | undefined;
+  /** Nobody will update objects whose class has changed, so they are not looked for. */
+  readonly asItIs?: boolean;
   /** False leaves volatile fields out. */
   readonly volatiles?: boolean;
   /** The first turn will say which new fields many objects have got here (growth.ts). */
@@ -218,7 +220,7 @@ export class HeapLoader {
 
   /** Does for each object what can be done at once, and returns those that need more. */
   #visitAll(each: (object: object) => void, options: FinishOptions, outdated: OutdatedObjects): Unfinished {
-    const { volatiles = true, type = Object } = options;
+    const { volatiles = true, asItIs = false, type = Object } = options;
     const { ids, objects, shapes, prepared } = this.#images.loaded;
     const { volatile, frozen }: Unfinished = { volatile: [], frozen: [] };
     /** Of the prepared objects, there is nothing left to do for those. */
@@ -244,7 +246,7 @@ export class HeapLoader {
       if (isTracked(shape.kind)) track(object, shape.kind);
       if (shape.attributes !== "") noteUnusual(object);
       if (shape.record !== undefined) {
-        outdated.see(object, shape);
+        if (!asItIs) outdated.see(object, shape);
         if (shape.record.volatiles.size > 0 && volatiles) volatile.push([object, shape]);
       }
       if (shape.integrity !== 0) frozen.push([object, shape]);

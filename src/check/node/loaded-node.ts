@@ -151,10 +151,11 @@ export class LoadedNode {
     const loader = new HeapLoader(node.#heap);
     for (const chunk of chunks) loader.snapshotChunk(new Reader(chunk));
     const waiting: ReplyState[] = [];
-    loader.finish((object) => {
+    const see = (object: object): void => {
       if (object instanceof ReplyState && object.isOpen) waiting.push(object);
       else if (isLocalOrigin(object)) node.#calls.add(object.call);
-    });
+    };
+    loader.finish(see, { asItIs: true });
     const { state } = node;
     for (const reply of waiting) {
       node.#executor.replies.loaded(reply);
