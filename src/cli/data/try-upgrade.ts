@@ -3,7 +3,6 @@
  * throws everything away. Writes nothing and sends nothing; messages that the turn would send are only counted. The
  * node can keep running.
  */
-import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -30,6 +29,7 @@ import {
 } from "./upgrade-changes.ts";
 import { type SuspendedFate, suspendedFates } from "./suspended-fates.ts";
 import { demandDirectory, demandSound, loadInto } from "../../observe/log/read-directory.ts";
+import { newIncarnation } from "../../node/process/random-name.ts";
 
 /** Of each kind of waiting work. */
 const mostWaiting = 5;
@@ -90,7 +90,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
     app,
     peering: noPeers,
     random: Math.random,
-    newIncarnation: () => randomBytes(12).toString("hex"),
+    newIncarnation,
     durable: true,
     takesBack,
   });
