@@ -17,7 +17,7 @@ const pauseMs = 1;
 /**
  * At most this many blocks are written before the snapshot: an application may send messages as fast as they move out.
  */
-const lightenedBlocks = 128;
+const mostSpilledBlocks = 128;
 
 export interface SnapshotTakingPorts {
   readonly kernel: Kernel;
@@ -35,7 +35,7 @@ export interface SnapshotTakingPorts {
 
 export class SnapshotTaking {
   readonly #ports: SnapshotTakingPorts;
-  #lightened = 0;
+  #spilledBlocks = 0;
   #snapshot: KernelSnapshot | undefined;
   #writer: SnapshotWriter | undefined;
   /** The log's `bytesWritten` when the snapshot began. */
@@ -63,7 +63,7 @@ export class SnapshotTaking {
 
   #spillMessages(): void {
     this.#ports.spillMessages();
-    if (this.#ports.kernel.hasMessagesToSpill && ++this.#lightened < lightenedBlocks)
+    if (this.#ports.kernel.hasMessagesToSpill && ++this.#spilledBlocks < mostSpilledBlocks)
       this.#ports.scheduler.nextRound(() => this.#next(() => this.#spillMessages()));
     else if (!this.#ports.isStopped()) this.#begin();
   }
