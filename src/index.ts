@@ -42,4 +42,5 @@ export { startNode } from "./node/start-node.ts";
 export type { MaceNode } from "./node/clients/mace-node.ts";
 export type { NodeOptions } from "./node/running/node-options.ts";
 export { client, type ClientOptions } from "./node/clients/client.ts";
+export { errorMiddleware, errorResponse } from "./node/clients/call-errors.ts";
 export type { CallOptions } from "./node/clients/local-client.ts";

@@ -6,7 +6,7 @@ import app from "./visits.ts";
 const node = await startNode({ app, name: "web", data: "data" });
 const server = fastify();
 // POST /api/visits/count: the app's basePath is "/api". In this hook, Fastify has not read the body yet.
-server.addHook("onRequest", (request, reply, next) => node.middleware(request.raw, reply.raw, next));
+server.addHook("onRequest", node.middleware);
 server.get<{ Params: { page: string } }>("/visits/:page", async ({ params }) =>
   node.client("visits").count(params.page),
 );

@@ -2,7 +2,6 @@
  * Starts a node: opens its data directory, recovers its state or begins a new one, and listens. The steps of a start are here, with the reasons for
  * their order; the work is done in their own files. What runs then is in running-node.ts.
  */
-import type { IncomingMessage, ServerResponse } from "node:http";
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { setTimeout } from "../base/timers-node.ts";
@@ -25,6 +24,7 @@ import { loadedSoon } from "./running/loaded-soon.ts";
 import { LockedLog } from "./running/locked-log.ts";
 import { localClient } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
+import { statusChooser } from "./http/chosen-status.ts";
 import { MemoryWatch } from "./watching/memory-watch.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
@@ -243,6 +243,7 @@ async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined
 /** Its functions may be passed on without it: they do not need `this`. */
 function maceNode<S>(running: RunningNode, key: string, tracer: Tracer | undefined): MaceNode<S> {
   const { kernel, http, address } = running;
+  const statusOf = statusChooser(kernel.options.app.httpOptions, running.options.onNote);
   const node: MaceNode<S> = {
     name: kernel.options.name,
     key,
@@ -251,13 +252,16 @@ function maceNode<S>(running: RunningNode, key: string, tracer: Tracer | undefin
       return kernel.durable;
     },
     client: (service, calls) =>
-      localClient(service, running.submit, calls, tracer && (() => tracer.incoming())) as never,
-    fetch: async (request) => (await http.load()).fetch(request),
+      localClient(service, running.submit, calls, tracer && (() => tracer.incoming()), statusOf) as never,
+    fetch: async (request, ...native) => (await http.load()).fetch(request, ...native),
     middleware: (request, response, next) =>
-      void http
-        .load()
-        .then(({ middleware }) => middleware(request as IncomingMessage, response as ServerResponse, next)),
-    admin: async (request) => (await http.load()).admin(request),
+      void http.load().then((loaded) => loaded.middleware(request as never, response as never, next)),
+    admin: ((request: Request, response: never, next?: () => void) =>
+      typeof request.headers.get === "function"
+        ? http.load().then((loaded) => loaded.admin(request))
+        : void http
+            .load()
+            .then((loaded) => loaded.adminMiddleware(request as never, response, next))) as MaceNode<S>["admin"],
     stop: () => enterEmptyContext(() => running.stop()),
     [Symbol.asyncDispose]: () => node.stop(),
   };

@@ -25,13 +25,18 @@ type Caller<U> = (U & Identity) | PlatformResponse | undefined;
  * @example
  * const clerksOnly = ({ service, message }: AskedMessage) => service === "orders" && message === "refund";
  */
-export interface AskedMessage {
+export interface AskedMessage<Native = any> {
   /** The name of the service, as in its address. */
   readonly service: string;
   /** The key, if the app has a service for each key. */
   readonly key?: string;
   /** The name of the method. */
   readonly message: string;
+  /**
+   * The framework's own request, with the user or session that it has found: what `node.middleware` was given. With `node.fetch` it is the second argument,
+   * such as Hono's context, or else the Request. Undefined on the node's own port.
+   */
+  readonly native?: Native | undefined;
 }
 
 /**
@@ -59,7 +64,7 @@ export interface HttpOptions<U> {
   authenticate?:
     | { method(request: PlatformRequest, asked: AskedMessage): Caller<U> | Promise<Caller<U>> }["method"]
     | undefined;
-  /** The HTTP status with which a Rejection is answered, from 400 to 599. Default 409. */
+  /** The HTTP status with which a Rejection is answered, from 400 to 599, also by a framework whose route has called a client. Default 409. */
   status?: { method(rejection: Rejection): number }["method"] | undefined;
   /** A path in front of `/SERVICE/METHOD`, where a framework mounts the node without removing it: "/api". */
   readonly basePath?: `/${string}` | undefined;

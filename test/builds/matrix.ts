@@ -9,7 +9,7 @@ import { runThroughReleases, simulateReleases } from "./releases.ts";
 import { type Group, install } from "./matrix-packages.ts";
 import { allBundles } from "./more-bundlers.ts";
 import { jest, jestSettings, runtime, vitest } from "./runners.ts";
-import { countThroughKills, servers } from "./servers.ts";
+import { countThroughKills, logins, servers } from "./servers.ts";
 
 const { words: given } = campaignOptions({
   command: "npm run matrix",
@@ -40,6 +40,7 @@ for (const build of allBuilds)
   if (isMeant(build.name)) void test(build.name, () => simulateReleases(build, builds[0]!));
 for (const build of allBundles) check(build.name, "builds", (folder) => runThroughReleases(folder, build));
 for (const server of servers) check(server.name, server.group, (folder) => countThroughKills(folder, server));
+check("Logins, errors and the dashboard in Express, Fastify, Hono and NestJS", "servers", logins);
 for (const setting of Object.keys(jestSettings) as (keyof typeof jestSettings)[])
   check(`Jest, ${setting}`, "jest", (folder) => jest(folder, setting));
 for (const version of [3, 5] as const) check(`Vitest ${version}`, `vitest${version}`, vitest);

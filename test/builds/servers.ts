@@ -117,6 +117,13 @@ export async function countThroughKills(folder: string, { build, group }: Server
   }
 }
 
+/** The program checks itself. */
+export async function logins(folder: string): Promise<void> {
+  rmSync(join(folder, "data"), { recursive: true, force: true });
+  cpSync(join(repository, "test/builds/logins.mjs"), join(folder, "logins.mjs"));
+  execFileSync(process.execPath, [...register, "logins.mjs"], { cwd: folder, stdio: ["ignore", "ignore", "inherit"] });
+}
+
 /** Tries until the server listens. */
 async function get(child: ChildProcess, url: string): Promise<string> {
   const until = performance.now() + patienceMs;

@@ -66,8 +66,9 @@ const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({
     basePath: "/api",
-    async authenticate(request) {
+    async authenticate(request, { native }) {
       const token = request.headers.get("authorization");
+      if (token === "framework") return native?.user;
       if (token === null) return undefined;
       if (token === "old") return Response.json({ renew: "your token" }, { status: 403, headers: { "x-a": "b" } });
       if (token === "broken") throw new Error("the table of users is at 10.0.0.7");
@@ -248,6 +249,42 @@ test("the middleware takes a body that was parsed before, and refuses numbers th
   }
 });
 
+test("`authenticate` gets the user whom the framework has found, and the answer keeps the framework's headers", async () => {
+  const user: User = { id: "cy", role: "clerk" };
+  let hijacked = 0;
+  const server = createServer((request, response) => {
+    if (request.headers["x-wrapped"] === undefined) {
+      response.setHeader("x-framework", "yes");
+      return node.middleware(Object.assign(request, { user }), response);
+    }
+    // As Fastify does, after it has read the body.
+    const wrapped = { raw: request, headers: request.headers, user, body: ["nuts"] };
+    const reply = { raw: response, hijack: () => hijacked++, getHeaders: () => ({ "x-framework": "yes" }) };
+    request.resume().on("end", () => node.middleware(wrapped, reply));
+  });
+  await new Promise<void>((listening) => void server.listen(0, "127.0.0.1", listening));
+  const served: Way = (path, init) => fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`, init);
+  const place = (way: Way, headers = {}): Promise<Response> =>
+    post(way, "/api/orders/place", ["nuts"], { authorization: "framework", ...headers });
+  const requestOf = (path: string, init?: RequestInit): Request =>
+    Object.assign(new Request(`http://shop.example${path}`, init), { user });
+  try {
+    for (const headers of [{}, { "x-wrapped": "yes" }]) {
+      const response = await place(served, headers);
+      assert.deepEqual([(await answerOf(response))[1].by, response.headers.get("x-framework")], ["cy", "yes"]);
+    }
+    assert.equal(hijacked, 1);
+    const byFetch = async (...native: [unknown?]): Promise<string | undefined> =>
+      (await answerOf(await place((path, init) => node.fetch(requestOf(path, init), ...native))))[1].by;
+    assert.deepEqual([await byFetch(), await byFetch(undefined)], ["cy", undefined]);
+    assert.equal(await byFetch({ user: { id: "bob" } }), "bob");
+    assert.equal((await place(ways["its own port"]!)).status, 401);
+  } finally {
+    server.closeAllConnections();
+    server.close();
+  }
+});
+
 test("node.client and client() take the key of an event, a user and headers", async () => {
   const before = await count();
   const user: User = { id: "ann", role: "clerk" };
@@ -303,6 +340,26 @@ test("a program mounts the dashboard behind its own login", async () => {
     ) as Promise<Response>;
   assert.equal(((await (await ask({ "sec-fetch-site": "same-origin" })).json()) as { name: string }).name, "shop");
   assert.equal((await ask({ "sec-fetch-site": "cross-site" })).status, 401);
+});
+
+test("the dashboard is also a middleware, and is found where the framework leaves its path in the URL", async () => {
+  const server = createServer((request, response) => node.admin(request, response, () => response.end("passed on")));
+  await new Promise<void>((listening) => void server.listen(0, "127.0.0.1", listening));
+  const way: Way = (path, init) => fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`, init);
+  try {
+    assert.match(await (await way("/")).text(), /^<!doctype html>/);
+    assert.equal((await answerOf(await post(way, "/ask", { command: "status" })))[1].name, "shop");
+    assert.equal(await (await way("/users")).text(), "passed on");
+  } finally {
+    server.closeAllConnections();
+    server.close();
+  }
+  const statusAt = async (path: string, accept = "*/*"): Promise<number> =>
+    (await node.admin(new Request(`http://shop.example${path}`, { headers: { accept } }))).status;
+  assert.deepEqual(
+    [await statusAt("/admin"), await statusAt("/ops", "text/html"), await statusAt("/ops/readz")],
+    [200, 200, 404],
+  );
 });
 
 test("answers are kept for as long as the program says", async () => {

@@ -10,7 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
 import type { ClientSettings } from "./client.ts";
-import { decodeOutcome, valueMediaType } from "../http/http-protocol.ts";
+import { decodeOutcome, statusHeader, valueMediaType } from "../http/http-protocol.ts";
 
 /** Longer answers are cut off: 64 MiB is four of the largest messages. */
 const maxAnswerBytes = 64 * 1024 * 1024;
@@ -228,6 +228,9 @@ function judge(response: IncomingMessage, body: Buffer): Try {
   }
   if (status === 503)
     return { kind: "again", reason: outcome.ok ? "HTTP status 503" : outcome.error.message, error: outcome.error };
+  const chosen = Number(response.headers[statusHeader]);
+  if (!outcome.ok && chosen >= 400 && chosen <= 599)
+    Object.defineProperty(outcome.error, "status", { value: chosen, configurable: true });
   return { kind: "outcome", outcome };
 }
 

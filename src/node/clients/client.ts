@@ -8,6 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Client } from "../../service/messages.ts";
 import { askingEffects, effectsHeader } from "../effects/asking-effects.ts";
+import { forCaller } from "./call-errors.ts";
 import { CallNumbers } from "./call-numbers.ts";
 import type { Exchange } from "./client-exchange.ts";
 import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
@@ -75,26 +76,30 @@ export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
   const { headers, idempotencyKey } = options;
   if (idempotencyKey !== undefined) demandKey(idempotencyKey);
   let exchange: Promise<Exchange> | undefined;
-  return methodProxy(async (method, args) => {
-    // Encode the arguments now, so that later changes by the caller do not matter.
-    const body = encodeArgumentValues(args, `${path}.${method}`);
-    exchange ??= import("./client-exchange.ts").then(({ Exchange }) => new Exchange(origin, settings));
+  return methodProxy(async function call(method, args) {
+    try {
+      // Encode the arguments now, so that later changes by the caller do not matter.
+      const body = encodeArgumentValues(args, `${path}.${method}`);
+      exchange ??= import("./client-exchange.ts").then(({ Exchange }) => new Exchange(origin, settings));
 
-    const effects = askingEffects();
-    const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
-    const given = typeof headers === "function" ? await headers() : headers;
-    const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
-      (await exchange!).ask(`${path}/${encodeURIComponent(method)}`, body, () => ({
-        ...given,
-        ...asking,
-        ...head(),
-      }));
-    const outcome =
-      idempotencyKey === undefined
-        ? await inSession(origin.origin, ask)
-        : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
-    if (outcome.ok) return outcome.value;
-    throw outcome.error;
+      const effects = askingEffects();
+      const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
+      const given = typeof headers === "function" ? await headers() : headers;
+      const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
+        (await exchange!).ask(`${path}/${encodeURIComponent(method)}`, body, () => ({
+          ...given,
+          ...asking,
+          ...head(),
+        }));
+      const outcome =
+        idempotencyKey === undefined
+          ? await inSession(origin.origin, ask)
+          : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
+      if (outcome.ok) return outcome.value;
+      throw outcome.error;
+    } catch (error) {
+      throw forCaller(error, call);
+    }
   }) as Client<T>;
 }
 

@@ -14,6 +14,8 @@ import { ownCopy } from "../../heap/own-copy.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
 import { askingEffects } from "../effects/asking-effects.ts";
 import { demandKey } from "../http/idempotency-key.ts";
+import type { StatusChooser } from "../http/chosen-status.ts";
+import { forCaller } from "./call-errors.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { callerOf } from "../http/user.ts";
 
@@ -40,23 +42,28 @@ export function localClient(
   submit: (request: Omit<ExternalRequest, "kind" | "request">) => Promise<Outcome<unknown>>,
   { idempotencyKey, user }: CallOptions = {},
   activeTrace?: () => string | undefined,
+  statusOf?: StatusChooser,
 ): object {
   const key = idempotencyKey === undefined ? undefined : demandKey(idempotencyKey);
   const known = user === undefined ? undefined : callerOf(user);
-  return methodProxy(async (method, args) => {
-    scratch.reset();
-    writeMessageValue(scratch, args, `${service}.${method}: arguments`);
-    const copy = readMessageValue(new Reader(scratch.view())) as unknown[];
-    // The state of the node may keep both the user, with the call, and the answer to a key.
-    const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
-    const trace = activeTrace?.();
-    const effects = askingEffects();
-    const outcome = await callInContext((context) =>
-      submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }),
-    );
-    const answer = outcome.ok ? outcome.value : outcome.error;
-    const own = key === undefined ? answer : ownCopy(answer);
-    if (outcome.ok) return own;
-    throw own;
+  return methodProxy(async function call(method, args) {
+    try {
+      scratch.reset();
+      writeMessageValue(scratch, args, `${service}.${method}: arguments`);
+      const copy = readMessageValue(new Reader(scratch.view())) as unknown[];
+      // The state of the node may keep both the user, with the call, and the answer to a key.
+      const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
+      const trace = activeTrace?.();
+      const effects = askingEffects();
+      const outcome = await callInContext((context) =>
+        submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }),
+      );
+      const answer = outcome.ok ? outcome.value : outcome.error;
+      const own = key === undefined ? answer : ownCopy(answer);
+      if (outcome.ok) return own;
+      throw own;
+    } catch (error) {
+      throw forCaller(error, call, statusOf?.(error));
+    }
   });
 }

@@ -16,6 +16,11 @@ export interface NodeResponse {
   readonly headersSent: boolean;
   end(): unknown;
 }
+type Middleware = (
+  request: NodeRequest,
+  response: NodeResponse | { readonly raw: NodeResponse },
+  next?: () => void,
+) => void;
 
 /**
  * A running node.
@@ -35,12 +40,12 @@ export interface MaceNode<S> extends AsyncDisposable {
    * option is invalid.
    */
   client<K extends keyof S & string>(service: K, options?: CallOptions<UserOf<S[K]>>): Client<S[K]>;
-  /** The services over HTTP without a port of their own, for Hono, Next and others that use the Web's Request: `hono.mount("/api", node.fetch)`. */
-  readonly fetch: (request: PlatformRequest) => Promise<PlatformResponse>;
+  /** The services over HTTP without a port of their own, for Hono, Next and others that use the Web's Request: `hono.mount("/api", node.fetch)`. `authenticate` gets `native`. */
+  readonly fetch: (request: PlatformRequest, native?: unknown) => Promise<PlatformResponse>;
   /** The same for Express, Connect, Fastify, Nest and node:http: `express().use("/api", node.middleware)`. Other requests are passed on to `next`. */
-  readonly middleware: (request: NodeRequest, response: NodeResponse, next?: () => void) => void;
-  /** The dashboard and the other pages for operators, to be mounted behind a login of your own: `hono.mount("/admin", node.admin)`. */
-  readonly admin: (request: PlatformRequest) => Promise<PlatformResponse>;
+  readonly middleware: Middleware;
+  /** The dashboard and the other pages for operators, to be mounted behind a login of your own, like `fetch` or like `middleware`: `express().use("/admin", login, node.admin)`. */
+  readonly admin: Middleware & ((request: PlatformRequest) => Promise<PlatformResponse>);
   /** Accepts no more requests, sends the answers that are ready, and closes everything. Durable state is safe with or without it. */
   stop(): Promise<void>;
 }

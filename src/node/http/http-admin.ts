@@ -9,7 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { maySearch, refusalOf, type AdminAccess } from "./admin-access.ts";
 import { errorAnswer, textAnswer } from "./http-answer.ts";
 import { BodyMemory } from "./http-body.ts";
-import { ParsedBody, type HttpAnswer, type HttpExchange, type HttpHandler } from "./http-exchange.ts";
+import { ParsedBody, type HttpAnswer, type HttpExchange } from "./http-exchange.ts";
 import { bodyFormat, pathOf } from "./http-request.ts";
 
 export interface AdminOptions {
@@ -35,7 +35,7 @@ const preflightHeaders = ["access-control-allow-headers", "authorization, conten
 const errorFormat = { format: "json", maxDepth: 0 } as const;
 const maxQuestionBytes = 64 * 1024;
 
-export class AdminPages implements HttpHandler {
+export class AdminPages {
   readonly #options: AdminOptions;
   readonly #memory = new BodyMemory(64 * maxQuestionBytes);
   #page: string | undefined;
@@ -48,10 +48,23 @@ export class AdminPages implements HttpHandler {
     return path === "/livez" || path === "/readyz" || path === "/metrics";
   }
 
-  /** A framework may have mounted the pages below any path, so only its last part counts. Then `access` is "mounted". */
+  /**
+   * Behind the program's own login. Some frameworks leave the path of the mount in the URL, and Next.js removes a slash at
+   * its end. So the dashboard is also at `/admin`, and at any other path that a browser opens. `pass`: what to call instead,
+   * if the framework has other routes to try.
+   */
+  mounted(exchange: HttpExchange, pass?: () => void): void {
+    const page = lastPart(pathOf(exchange.url));
+    if (page === "/" || page === "/ask" || page === "/find" || this.has(page)) return this.handle(exchange, "mounted");
+    if (pass !== undefined) return pass();
+    const isDashboard = page === "/admin" || exchange.headers.accept?.includes("text/html") === true;
+    exchange.answer(isDashboard ? this.answer("/", exchange) : nothingAt(pathOf(exchange.url)));
+  }
+
+  /** A framework or a proxy may have put the pages below any path, so only its last part counts. */
   handle(exchange: HttpExchange, access: AdminAccess = "mounted"): void {
     const path = pathOf(exchange.url);
-    const page = path.slice(path.lastIndexOf("/"));
+    const page = lastPart(path);
     if (page === "/find") this.#find(exchange, access);
     else if (page === "/ask" && exchange.method === "POST")
       this.#ask(exchange, access, (answer) => exchange.answer(answer));
@@ -116,6 +129,10 @@ export class AdminPages implements HttpHandler {
         refuse(new MaceKenError(why === "tooLarge" ? "MK_TOO_LARGE" : "MK_HTTP_BAD_REQUEST", `the body is ${why}`)),
     );
   }
+}
+
+function lastPart(path: string): string {
+  return path.slice(path.lastIndexOf("/"));
 }
 
 function parse(body: Buffer | string): unknown {

@@ -8,7 +8,7 @@ import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { errorBody, statusOf } from "./http-errors.ts";
 import { withDoubt } from "../../turn/state/outcome-bytes.ts";
 import type { HttpAnswer, MessageHeaders, HeadFault } from "./http-exchange.ts";
-import { didNotRunHeader, encodeOutcome, valueMediaType } from "./http-protocol.ts";
+import { didNotRunHeader, encodeOutcome, statusHeader, valueMediaType } from "./http-protocol.ts";
 import { answerFormat, mayRepeat, type BodyFormat } from "./http-request.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { codecOf, shownAs } from "../../codec/value-codec.ts";
@@ -25,6 +25,8 @@ export interface AnswerOptions {
   readonly maxDepth: number;
   /** Overrides the status that belongs to the error's code. */
   readonly status?: number;
+  /** The status that the app has chosen for a Rejection. `client()` gets it in a header, because it tries again after some statuses. */
+  readonly chosen?: number;
   /** The request is refused, and may be the repetition of one that has run: nobody has looked at its key. */
   readonly isRepeated?: boolean;
   /** The methods that the path supports, for status 405. */
@@ -70,9 +72,10 @@ export function errorAnswer(given: Rejection | MaceKenError, options: AnswerOpti
     if (!isTooLong(thrown)) throw thrown;
     body = bodyOf(shortened(error));
   }
-  const status = options.status ?? statusOf(error);
+  const status = options.status ?? (isValue ? undefined : options.chosen) ?? statusOf(error);
   const headers = [...(isValue ? valueHeaders : jsonHeaders)];
   if (error instanceof MaceKenError) headers.push(didNotRunHeader, String(error.certainlyDidNotRun));
+  if (isValue && options.chosen !== undefined) headers.push(statusHeader, String(options.chosen));
   if (status === 401) headers.push(...challenge);
   if (status === 415) headers.push(...acceptedInstead(error));
   if (status === 503) headers.push("retry-after", "1");

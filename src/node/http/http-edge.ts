@@ -6,19 +6,17 @@
  */
 import { boundTo } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { Rejection, type Outcome } from "../../base/rejection.ts";
+import type { Outcome } from "../../base/rejection.ts";
 import { nameOfKey } from "../../base/service-key.ts";
-import { isPersistent } from "../../heap/objects/mark.ts";
-import { ownCopy } from "../../heap/own-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller, ExternalRequest } from "../../kernel/contract/kernel-input.ts";
 import type { AnswerCounts } from "../../observe/state/metrics.ts";
-import { programStack } from "../../observe/words/program-frames.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
 import { effectsHeader, effectsIn } from "../effects/asking-effects.ts";
 import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
 import { nothingAt, type AdminPages } from "./http-admin.ts";
+import { statusChooser, type StatusChooser } from "./chosen-status.ts";
 import { BodyMemory } from "./http-body.ts";
 import { identify, webRequest } from "./authenticate.ts";
 import {
@@ -106,12 +104,14 @@ export class HttpEdge implements HttpHandler {
   readonly #options: EdgeOptions;
   readonly #http: HttpOptions<unknown>;
   /** Report failures of the app's hooks. Strangers can cause as many as they like. */
-  readonly #notes: Readonly<Record<"authenticate" | "status", (note: Note) => void>>;
+  readonly #notes: Readonly<Record<"authenticate", (note: Note) => void>>;
+  readonly #statusOf: StatusChooser;
 
   constructor(options: EdgeOptions) {
     this.#options = options;
     const { onNote = () => {} } = options;
-    this.#notes = { authenticate: rareNotes(onNote), status: rareNotes(onNote) };
+    this.#notes = { authenticate: rareNotes(onNote) };
+    this.#statusOf = statusChooser(options.http, onNote);
     this.#http = options.http ?? {};
     this.limits = { ...defaultHttpLimits, ...options.limits };
     this.#shortText = Math.min(this.limits.maxDepth, this.limits.maxParsedBytes / worstFactor);
@@ -153,6 +153,8 @@ export class HttpEdge implements HttpHandler {
     const asked = askedMessage(target, this.#options.isKeyed);
     if (asked === undefined)
       return this.#refuse(exchange, new MaceKenError("MK_ADDRESS_INVALID", "the key of a service is too long"), format);
+    // Not enumerable: programs log `asked`, and keep it with the user.
+    if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
     const makeRequest = (): Request => webRequest(exchange.head, target, this.#http.basePath);
     void identify(makeRequest, asked, this.#http.authenticate, this.#notes.authenticate).then((found) => {
       if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
@@ -252,31 +254,9 @@ export class HttpEdge implements HttpHandler {
 
   readonly #acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, this.limits.maxDepth);
 
-  /**
-   * The app may choose the status of a Rejection. Its turn is over, so whatever the app says, the caller gets it. To
-   * `client()`, which asks for values, some statuses mean that it should try again.
-   */
   #optionsFor(outcome: Outcome<unknown>, format: BodyFormat): AnswerOptions {
-    const options = this.#answerOptions(format);
-    if (outcome.ok || !(outcome.error instanceof Rejection)) return options;
-    if (this.#http.status === undefined || format === "value") return options;
-    let status: unknown;
-    let stack: string | undefined;
-    try {
-      // The state keeps the answer to a key.
-      status = this.#http.status(isPersistent(outcome.error) ? ownCopy(outcome.error) : outcome.error);
-    } catch (error) {
-      status = error;
-      stack = programStack(error);
-    }
-    if (Number.isInteger(status) && (status as number) >= 400 && (status as number) <= 599)
-      return { ...options, status: status as number };
-    this.#notes.status({
-      level: "error",
-      message: `\`status\` of app(…).http must return a number from 400 to 599 for a Rejection, not ${String(status)}; 409 was sent`,
-      ...(stack === undefined ? {} : { fields: { stack } }),
-    });
-    return options;
+    const chosen = outcome.ok ? undefined : this.#statusOf(outcome.error);
+    return chosen === undefined ? this.#answerOptions(format) : { ...this.#answerOptions(format), chosen };
   }
 
   #answerOptions(format: BodyFormat): AnswerOptions {

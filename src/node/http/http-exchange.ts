@@ -64,6 +64,8 @@ export interface HeadFault {
 export interface HttpExchange {
   /** That of the program's own server, which has passed the request on: what it does with the answer happens there, too. */
   readonly context?: AsyncContext;
+  /** The framework's own object for the request, for `authenticate`. */
+  readonly native?: unknown;
   readonly method: string;
   /** With the query; without the part that a framework has removed. */
   readonly url: string;

@@ -21,6 +21,8 @@ export const valueMediaType = "application/vnd.maceken.value";
 export const sessionHeader = "maceken-session";
 /** In answers that are errors: `true` or `false`, as `MaceKenError.certainlyDidNotRun`. */
 export const didNotRunHeader = "maceken-certainly-did-not-run";
+/** In answers that are a Rejection as a value: the status that the app has chosen for it. */
+export const statusHeader = "maceken-status";
 /** In answers of a standby: how old the state is that it has read, in ms. */
 export const ageHeader = "maceken-age-ms";
 /**

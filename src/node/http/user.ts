@@ -10,7 +10,10 @@ const longestId = 64;
 export function callerOf(user: unknown): Caller {
   const id = typeof user === "object" && user !== null ? (user as { id?: unknown }).id : user;
   if (typeof id !== "string" || id === "")
-    throw new MaceKenError("MK_USAGE", "a user is a text that is not empty, or an object with such a text as `id`");
+    throw new MaceKenError(
+      "MK_USAGE",
+      `a user is a text that is not empty, or an object with such a text as \`id\`${typeof id === "number" ? ": write String(id) for a number" : ""}`,
+    );
   return { user: copyValue(user, "the user"), id: id.length <= longestId ? id : `sha256 ${digestOf(id)}` };
 }
 

@@ -14,11 +14,13 @@ export class FetchExchange implements HttpExchange {
   readonly context = presentContext();
   readonly headers: IncomingHttpHeaders;
   readonly url: string;
+  readonly native: unknown;
   readonly #request: Request;
   readonly #resolve: (response: Response) => void;
   #free: () => void = () => {};
 
-  constructor(request: Request, resolve: (response: Response) => void) {
+  constructor(request: Request, resolve: (response: Response) => void, native?: unknown) {
+    this.native = native;
     this.#request = request;
     this.#resolve = resolve;
     this.headers = Object.fromEntries(request.headers);

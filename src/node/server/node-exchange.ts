@@ -26,7 +26,6 @@ const lingerMs = 2000;
 /** What frameworks add to a request. */
 interface MountedRequest extends IncomingMessage {
   readonly originalUrl?: string;
-  readonly body?: unknown;
 }
 
 export interface ExchangeOptions {
@@ -84,8 +83,19 @@ export class NodeExchange implements HttpExchange {
         done(body);
       };
       readBody(request, limits.maxBytes, share, arrived, refuse);
-    } else if (Buffer.isBuffer(request.body)) done(request.body);
-    else done(typeof request.body === "string" ? Buffer.from(request.body) : new ParsedBody(request.body));
+      return;
+    }
+    const body = this.parsedBody;
+    done(Buffer.isBuffer(body) ? body : typeof body === "string" ? Buffer.from(body) : new ParsedBody(body));
+  }
+
+  /** What a framework has made of the body. */
+  protected get parsedBody(): unknown {
+    return undefined;
+  }
+
+  protected writeHead(status: number, head: readonly string[]): void {
+    this.#response.writeHead(status, head as string[]);
   }
 
   answer({ status, headers, body: given }: HttpAnswer, isEarly = false): void {
@@ -96,7 +106,7 @@ export class NodeExchange implements HttpExchange {
     if (status !== 204 && status !== 304)
       head.push("content-length", String(typeof body === "string" ? Buffer.byteLength(body) : body.length));
     if ((isEarly || this.#options.isClosing) && this.#request.httpVersionMajor < 2) head.push("connection", "close");
-    response.writeHead(status, head);
+    this.writeHead(status, head);
     if (isEarly) {
       response.write(body);
       discardBody(this.#request, lingerMs, () => response.end());

@@ -3,7 +3,6 @@
  * `middleware`, `admin`). They share one edge, which decides what requests mean, and its memory for bodies. Loaded when the
  * first of them is needed.
  */
-import type { IncomingMessage, ServerResponse } from "node:http";
 import type { MaceKenError } from "../../base/error.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { FetchExchange } from "./fetch-exchange.ts";
@@ -13,7 +12,7 @@ import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { startHttpServer, type SendConnection, HttpServer } from "./http-server.ts";
 import type { SocketHandle } from "./paused-connections.ts";
-import { NodeExchange } from "./node-exchange.ts";
+import { MountedExchange, type FrameworkRequest, type FrameworkResponse } from "./mounted-exchange.ts";
 
 export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOptions {
   /** Who may use the dashboard on the port for operators; undefined if there is no such port. */
@@ -26,8 +25,6 @@ export type HttpPort = "services" | "operators";
 export type HttpAddresses = { readonly [port in HttpPort]?: HostPort | undefined };
 
 export type SendToPort = (port: HttpPort, ...what: Parameters<SendConnection>) => Promise<void>;
-
-export type Middleware = (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
 
 export class NodeHttp {
   readonly #edge: HttpEdge;
@@ -107,21 +104,29 @@ export class NodeHttp {
     await Promise.all(Array.from(this.#servers.values(), (server) => server.close(graceMs)));
   }
 
-  fetch(request: Request): Promise<Response> {
-    return answered(request, (exchange) => this.#edge.handle(exchange, {}));
+  /** `given`: what the program passes on to `authenticate`, if anything. It may be undefined, as a user who is not logged in. */
+  fetch(request: Request, ...given: unknown[]): Promise<Response> {
+    return answered(request, (exchange) => this.#edge.handle(exchange, {}), given.length === 0 ? request : given[0]);
   }
 
   admin(request: Request): Promise<Response> {
-    return answered(request, (exchange) => this.#admin.handle(exchange));
+    return answered(request, (exchange) => this.#admin.mounted(exchange));
   }
 
-  readonly middleware: Middleware = (request, response, next) => {
+  middleware(request: FrameworkRequest, response: FrameworkResponse, next?: () => void): void {
+    this.#edge.handle(this.#mounted(request, response), { pass: next });
+  }
+
+  adminMiddleware(request: FrameworkRequest, response: FrameworkResponse, next?: () => void): void {
+    this.#admin.mounted(this.#mounted(request, response), next);
+  }
+
+  #mounted(request: FrameworkRequest, response: FrameworkResponse): MountedExchange {
     const { memory, limits } = this.#edge;
-    const exchange = new NodeExchange(request, response, { memory, unfetchedMs: limits.unfetchedMs, isClosing: false });
-    this.#edge.handle(exchange, { pass: next });
-  };
+    return new MountedExchange(request, response, { memory, unfetchedMs: limits.unfetchedMs, isClosing: false });
+  }
 }
 
-function answered(request: Request, handle: HttpHandler["handle"]): Promise<Response> {
-  return new Promise((resolve) => handle(new FetchExchange(request, resolve)));
+function answered(request: Request, handle: HttpHandler["handle"], native?: unknown): Promise<Response> {
+  return new Promise((resolve) => handle(new FetchExchange(request, resolve, native)));
 }

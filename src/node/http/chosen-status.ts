@@ -1,0 +1,35 @@
+/** Calls the app's `status`, and checks what it returns. The turn is over, so whatever it does, the caller gets the Rejection. */
+import { Rejection } from "../../base/rejection.ts";
+import { isPersistent } from "../../heap/objects/mark.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { programStack } from "../../observe/words/program-frames.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { HttpOptions } from "../../service/http-options.ts";
+
+/** Undefined if the app chooses none for this error. */
+export type StatusChooser = (error: unknown) => number | undefined;
+
+export function statusChooser(http: HttpOptions<unknown> | undefined, onNote: (note: Note) => void): StatusChooser {
+  // Strangers can cause as many failures as they like.
+  const note = rareNotes(onNote);
+  return (error) => {
+    if (http?.status === undefined || !(error instanceof Rejection)) return undefined;
+    let status: unknown;
+    let stack: string | undefined;
+    try {
+      // The state keeps the answer to a key.
+      status = http.status(isPersistent(error) ? ownCopy(error) : error);
+    } catch (thrown) {
+      status = thrown;
+      stack = programStack(thrown);
+    }
+    if (Number.isInteger(status) && (status as number) >= 400 && (status as number) <= 599) return status as number;
+    note({
+      level: "error",
+      message: `\`status\` of app(…).http must return a number from 400 to 599 for a Rejection, not ${String(status)}; 409 was sent`,
+      ...(stack === undefined ? {} : { fields: { stack } }),
+    });
+    return undefined;
+  };
+}

@@ -1,0 +1,48 @@
+/**
+ * A request that a framework on `node:http` has passed on. The framework has added to it, and may have set headers of the
+ * answer already. Fastify has objects of its own around those of Node.
+ */
+import type { IncomingMessage, OutgoingHttpHeader, ServerResponse } from "node:http";
+import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
+
+interface FastifyReply {
+  readonly raw: ServerResponse;
+  /** Fastify sends no answer of its own after this. */
+  hijack(): unknown;
+  getHeaders(): Record<string, OutgoingHttpHeader | undefined>;
+}
+
+export type FrameworkRequest = (IncomingMessage | { readonly raw: IncomingMessage }) & { readonly body?: unknown };
+export type FrameworkResponse = ServerResponse | FastifyReply;
+
+export class MountedExchange extends NodeExchange {
+  readonly native: FrameworkRequest;
+  readonly #response: ServerResponse;
+  readonly #reply: FastifyReply | undefined;
+
+  constructor(request: FrameworkRequest, response: FrameworkResponse, options: ExchangeOptions) {
+    const isWrapped = "hijack" in response;
+    const raw = isWrapped ? response.raw : response;
+    super("rawHeaders" in request ? request : request.raw, raw, options);
+    this.native = request;
+    this.#response = raw;
+    this.#reply = isWrapped ? response : undefined;
+  }
+
+  protected override get parsedBody(): unknown {
+    return this.native.body;
+  }
+
+  /** One by one: sessions and loggers replace `writeHead`, and not all of them understand a list. */
+  protected override writeHead(status: number, head: readonly string[]): void {
+    const response = this.#response;
+    this.#reply?.hijack();
+    for (const [name, value] of Object.entries(this.#reply?.getHeaders() ?? {}))
+      if (value !== undefined) response.setHeader(name, value);
+    for (let i = 0; i < head.length; i += 2) {
+      if (head[i] === "set-cookie") response.appendHeader(head[i]!, head[i + 1]!);
+      else response.setHeader(head[i]!, head[i + 1]!);
+    }
+    response.writeHead(status);
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * Goal: an error of a client that a route does not catch becomes its status. Method: the errors of real calls are read as the default handlers of
+ * frameworks read them. `npm run matrix` asks the frameworks themselves (test/builds/logins.mjs).
+ */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { inspect } from "node:util";
+import { z } from "zod";
+import {
+  app,
+  client,
+  errorMiddleware,
+  errorResponse,
+  Rejection,
+  Service,
+  startNode,
+  type Client,
+  type MaceNode,
+  type Messages,
+} from "#maceken/index.js";
+import { freePorts } from "../lib/free-ports.ts";
+
+class Orders extends Service {
+  static readonly messages: Messages<Orders> = {
+    refuse: { args: [z.string()] },
+    closed: { guard: () => false },
+    fail: true,
+  };
+  refuse(why: string): void {
+    throw new Rejection(why, { left: 0 });
+  }
+  closed(): void {}
+  fail(): void {
+    throw new Error("a bug");
+  }
+}
+
+const shop = app({ version: 1 })
+  .service("orders", () => new Orders())
+  .http({ status: ({ message }) => (message === "later" ? 503 : 409) });
+const data = mkdtempSync(join(tmpdir(), "maceken-call-errors-"));
+let node: MaceNode<{ orders: Orders }>;
+
+before(async () => {
+  node = await startNode({ app: shop, name: "shop", data, http: "127.0.0.1:0", onNote: () => {} });
+});
+after(async () => {
+  await node.stop();
+  rmSync(data, { recursive: true });
+});
+
+async function route(call: () => Promise<unknown>): Promise<any> {
+  try {
+    await call();
+  } catch (error) {
+    return error;
+  }
+  assert.fail("the call was answered");
+}
+
+const clients: Readonly<Record<string, () => Client<Orders>>> = {
+  "node.client": () => node.client("orders"),
+  "node.client with a key": () => node.client("orders", { idempotencyKey: crypto.randomUUID() }),
+  client: () => client<Orders>(`http://127.0.0.1:${node.address.http!.port}/orders`),
+};
+const cases: readonly [call: (orders: any) => Promise<unknown>, status: number, code: string][] = [
+  [(orders) => orders.refuse("sold out"), 409, "REJECTED"],
+  [(orders) => orders.refuse("later"), 503, "REJECTED"],
+  [(orders) => orders.refuse(7), 400, "MK_ARGUMENTS_INVALID"],
+  [(orders) => orders.closed(), 409, "MK_GUARDED"],
+  [(orders) => orders.nothing(), 404, "MK_METHOD_UNKNOWN"],
+];
+
+for (const [name, orders] of Object.entries(clients)) {
+  test(`${name}: an error has its status where frameworks look, and the stack of its caller`, async () => {
+    for (const [call, status, code] of cases) {
+      const error = await route(() => call(orders()));
+      assert.deepEqual([error.status, error.statusCode, error.expose], [status, status, true]);
+      for (const response of [error.getResponse(), errorResponse(error)]) {
+        const body = await response.json();
+        assert.deepEqual([response.status, body.code, body.message], [status, code, error.message]);
+      }
+      assert.match(error.stack, /\n {4}at async route /);
+      assert.doesNotMatch(error.stack, /\/(?:src|dist)\//);
+      assert.doesNotMatch(JSON.stringify(error), /status|expose|headers/);
+    }
+  });
+
+  test(`${name}: a failure of the program is left to the framework, which logs it`, async () => {
+    const error = await route(() => orders().fail());
+    assert.deepEqual([error.status, "getResponse" in error], [undefined, false]);
+    assert.throws(
+      () => errorResponse(error),
+      (thrown) => thrown === error,
+    );
+  });
+}
+
+test("a program can still give an error another status, by either name", async () => {
+  for (const name of ["status", "statusCode"]) {
+    const error = Object.assign(await route(() => node.client("orders").refuse("no")), { [name]: 403 });
+    assert.deepEqual([error.status, error.statusCode, error.getResponse().status], [403, 403, 403]);
+  }
+});
+
+test("a node that takes no calls is 503, and its address is not shown", async () => {
+  const [port] = await freePorts(1);
+  const away = await route(() => client<Orders>(`http://127.0.0.1:${port}/orders`, { deadlineMs: 100 }).closed());
+  assert.deepEqual([away.status, away.expose, away.headers], [503, false, { "retry-after": "1" }]);
+  assert.doesNotMatch(await away.getResponse().text(), /127\.0\.0\.1/);
+  assert.doesNotMatch(inspect(away), /\/(?:src|dist)\//);
+
+  const stopped = await startNode({ app: shop, name: "stopped", data: join(data, "stopped"), onNote: () => {} });
+  await stopped.stop();
+  assert.equal((await route(() => stopped.client("orders").closed())).status, 503);
+});
+
+test("errorMiddleware answers with JSON, and passes other errors on", async () => {
+  const server = createServer(async (request, response) => {
+    const error = request.url === "/other" ? new Error("other") : await route(() => node.client("orders").refuse("é"));
+    errorMiddleware(error, request, response, (passed) => response.end(String(passed)));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  try {
+    const response = await fetch(url);
+    const { message, details } = (await response.json()) as Rejection;
+    assert.deepEqual([response.status, message, details], [409, "é", { left: 0 }]);
+    assert.equal(await (await fetch(`${url}/other`)).text(), "Error: other");
+  } finally {
+    server.closeAllConnections();
+    server.close();
+  }
+});
