@@ -17,7 +17,6 @@ export const checkCase: Case = {
     const found: Record<"raft" | "chord" | "commit", Searched[]> = { raft: [], chord: [], commit: [] };
     const walk: number[] = [];
     const packed: number[] = [];
-    const cores: number[] = [];
     for (let run = 0; run < runs; run++) {
       progress(`run ${run + 1} of ${runs}`);
       const child = await Child.start({
@@ -31,7 +30,6 @@ export const checkCase: Case = {
         for (const list of [[], walk]) list.push(await child.call("walk", steps));
         for (const list of [[], found.commit]) list.push(await child.call("commit"));
         for (const list of [[], packed]) list.push(await child.call("packed"));
-        cores.push(await child.call("cores", maxStates * 4));
       } finally {
         await child.stop();
       }
@@ -81,12 +79,6 @@ export const checkCase: Case = {
           note: "of the set of visited states, in check.states-raft",
         },
       ),
-      figure(cores, {
-        ...options,
-        name: "check.two-cores",
-        unit: "times",
-        note: "speed on two cores compared with one, in the world of check.states-raft, including the start of the threads",
-      }),
       figure(
         found.commit.map(({ statesPerSecond }) => statesPerSecond),
         {

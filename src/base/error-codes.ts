@@ -55,7 +55,7 @@ export const errorCodes = {
   ),
   MK_CONTINUATION_FOREIGN: code("Pass a method of the same service; call the other service from there."),
   MK_WORLD_INVALID: code("Correct the part of world({ … }) that the message names."),
-  MK_CORE_FAILED: code("Search with one core: --cores 1. If that fails as well, its message names the cause."),
+  MK_CORE_FAILED: code("Update maceken, or search with --cores 1: only version 0.2 and earlier ones raise this error."),
   MK_NONDETERMINISTIC: code(
     "Use this.turn.now() and this.turn.random() for time and random numbers, and an outside effect for everything else that differs from run to run.",
   ),

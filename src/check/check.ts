@@ -109,7 +109,7 @@ export interface CheckProgress extends SearchFigures {
   readonly turnsLookedUp: number;
   /** Different states of single nodes, summed over all nodes. */
   readonly nodeStates: number;
-  /** The number of cores that take part in the search. */
+  /** Always 1: a search runs on one core. */
   readonly cores: number;
 }
 

@@ -1,14 +1,9 @@
-/**
- * Runs a search from its start to its result. It begins on one core, and starts again on several if the world turns out
- * to be large. Meanwhile it reports progress, and stops when it is asked to.
- */
+/** Runs a search from its start to its result. Meanwhile it reports progress, and stops when it is asked to. */
 import { seededChance } from "../sim/time/choices.ts";
 import { installTraps } from "../sim/time/turn-traps.ts";
 import { type WorldDefinition, unreachedOf } from "../sim/world/world-definition.ts";
 import { AppModel } from "./world/app-model.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
-import { canBeShared, SearchOnCores } from "./cores/cores.ts";
-import type { Cores } from "./cores/core-helper.ts";
 import { EveryState } from "./search/every-state.ts";
 import { Walks } from "./search/walks.ts";
 import type { Found } from "./search/trace-walk.ts";
@@ -18,19 +13,13 @@ import { traceOf } from "./trace/trace.ts";
 const progressEveryMs = 200;
 /** How many states are looked at closely when nothing was found. */
 const mostCloserStates = 10_000;
-/** After this many states on one core, several cores start the search again from scratch. */
-const statesOnOneCore = 50_000;
 
-/** `cores`: the cores that may share the search. Errors: those of `check`; with `cores` also MK_CORE_FAILED. */
-export async function explore(definition: WorldDefinition, options: CheckOptions, cores?: Cores): Promise<CheckResult> {
+/** Errors: those of `check`. */
+export async function explore(definition: WorldDefinition, options: CheckOptions): Promise<CheckResult> {
   const remove = installTraps();
   try {
-    const { walk } = options;
-    const isShared = cores !== undefined && cores.count > 1 && walk === undefined && canBeShared(definition, options);
     const watch = new Watch(options);
-    const result =
-      (await onOneCore(definition, options, watch, isShared ? (cores.from ?? statesOnOneCore) : Infinity)) ??
-      (await onCores(definition, options, watch, cores!));
+    const result = await searched(definition, options, watch);
     return withUnreached(await lookedAtClosely(result, definition, options, watch));
   } finally {
     remove();
@@ -49,12 +38,11 @@ async function lookedAtClosely(
 ): Promise<CheckResult> {
   const { end, coarse } = result;
   if (end !== "complete" || options.closely === true || (coarse.clock.length === 0 && !coarse.order)) return result;
-  const closer = (await onOneCore(
+  const closer = await searched(
     definition,
     { ...options, closely: true, maxStates: Math.min(options.maxStates ?? Infinity, mostCloserStates) },
     watch,
-    Infinity,
-  ))!;
+  );
   if (closer.violation !== undefined) return closer;
   const inBoth = (one: readonly string[], other: readonly string[]): string[] =>
     one.filter((each) => other.includes(each));
@@ -101,55 +89,26 @@ class Watch {
   }
 }
 
-/** Undefined if the search is not over after `mostStates` states. */
-async function onOneCore(
-  definition: WorldDefinition,
-  options: CheckOptions,
-  watch: Watch,
-  mostStates: number,
-): Promise<CheckResult | undefined> {
+async function searched(definition: WorldDefinition, options: CheckOptions, watch: Watch): Promise<CheckResult> {
   const model = new AppModel(definition, options);
   const { walk, maxStates = Infinity, maxDepth = Infinity } = options;
   const search =
     walk === undefined
       ? new EveryState(model, { maxStates, maxDepth })
       : new Walks(model, { ...walk, maxSteps: walk.maxSteps ?? 1000, choose: seededChance(walk.seed) });
-  const progress = (): CheckProgress => progressOf({ ...search.figures(), ...model.turnCounts() }, watch, model, 1);
+  const progress = (): CheckProgress => ({
+    ...search.figures(),
+    seconds: watch.seconds,
+    ...model.turnCounts(),
+    nodeStates: model.nodes.reduce((sum, { states }) => sum + states.count, 0),
+    cores: 1,
+  });
   let end: CheckResult["end"] | undefined;
   while (end === undefined) {
-    if (search.figures().states >= mostStates) return undefined;
     end = search.run();
     if (await watch.look(progress)) end ??= "stopped";
   }
   return resultOf(end, progress(), search.found(), model, options);
-}
-
-async function onCores(
-  definition: WorldDefinition,
-  options: CheckOptions,
-  watch: Watch,
-  cores: Cores,
-): Promise<CheckResult> {
-  const { maxStates = Infinity, maxDepth = Infinity, persistence, faults, crashes, closely } = options;
-  const settings = { persistence, faults, crashes, closely };
-  const search = new SearchOnCores(definition, settings, { maxStates, maxDepth }, cores);
-  try {
-    const progress = (): CheckProgress => progressOf(search.figures(), watch, search.model, cores.count);
-    const end = await search.run(() => watch.look(progress));
-    return resultOf(end, progress(), end === "violated" ? await search.found() : undefined, search.model, options);
-  } finally {
-    await search.end();
-  }
-}
-
-function progressOf(
-  { turnsExecuted, turnsLookedUp, ...figures }: ReturnType<SearchOnCores["figures"]>,
-  { seconds }: Watch,
-  { nodes }: AppModel,
-  cores: number,
-): CheckProgress {
-  const nodeStates = nodes.reduce((sum, { states }) => sum + states.count, 0);
-  return { ...figures, seconds, turnsExecuted, turnsLookedUp, nodeStates, cores };
 }
 
 /** Below this number of states of one node, nothing has grown. */

@@ -5,7 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BreadthFirst } from "#maceken/check/search/breadth-first.js";
-import { FoundPaths } from "#maceken/check/tables/found-paths.js";
 import { Frontier } from "#maceken/check/tables/frontier.js";
 import { type SearchRules, hashHigh, hashLow, type Model, type Successors } from "#maceken/check/tables/model.js";
 import { VisitedStates } from "#maceken/check/tables/visited-states.js";
@@ -88,7 +87,7 @@ test("bounds: states, depth, and a constraint", () => {
 });
 
 test("no two states of a million that look alike share a fingerprint, and a state costs 17 bytes or little more", (t) => {
-  const visited = new VisitedStates(new FoundPaths());
+  const visited = new VisitedStates();
   const side = 1000;
   for (let x = 0; x < side; x++) {
     for (let y = 0; y < side; y++)
@@ -103,7 +102,7 @@ test("no two states of a million that look alike share a fingerprint, and a stat
 });
 
 test("the fingerprint that stands for an empty place is a state like any other", () => {
-  const visited = new VisitedStates(new FoundPaths());
+  const visited = new VisitedStates();
   assert.equal(visited.add(0, 0, -1, 0), 0);
   assert.equal(visited.add(0, 0, -1, 0), -1);
 });

@@ -284,7 +284,6 @@ test("what is no world is told with a remedy; wrong command lines do nothing", a
     [["check", "nowhere.ts"], /no file nowhere/],
     [["check", "good.ts", "--max-states", "many"], /--max-states must be a whole number, not "many"/],
     [["check", "good.ts", "--seed", "1"], /--walk STEPS/],
-    [["check", "good.ts", "--cores", "0"], /--cores must be a whole number from 1 to 64/],
     [["check", "good.ts", "--cores", "all"], /--cores must be a whole number/],
     [["check", "good.ts", "--walk", "9", "--max-depth", "1"], /--walk cannot be combined/],
     [["check", "good.ts", "--crashes", "1"], /--without-ken/],

@@ -1,8 +1,6 @@
 /**
- * `npm run check:examples`: explores the worlds of the examples, one line each, and compares them with checked-worlds.ts. Large worlds that a
- * file declares are shared among all cores.
+ * `npm run check:examples`: explores the worlds of the examples, one line each, and compares them with checked-worlds.ts.
  */
-import { coresFor } from "#maceken/cli/check/check-cores.js";
 import { campaignOptions, ProgressLine, wrong } from "../lib/campaign-command.ts";
 import { checkedWorlds, type CheckedWorld } from "./checked-worlds.ts";
 import { explore } from "./explore.ts";
@@ -27,24 +25,24 @@ const wanted = checkedWorlds.filter(isWanted);
 if (wanted.length === 0) wrong(command, `no world is called like ${words.join(" or ")}`);
 
 const nameWidth = Math.max(...wanted.map(({ name }) => name.length));
-const widths = [10, 12, 5, 8, 9, 5];
+const widths = [10, 12, 5, 8, 9];
 const line = (name: string, figures: readonly string[], result: string): void =>
   console.log(
     `${name.padEnd(nameWidth)} ${figures.map((figure, column) => figure.padStart(widths[column]!)).join(" ")}  ${result}`,
   );
 const whole = (value: number): string => Math.round(value).toLocaleString("en");
 
-line("world", ["states", "transitions", "depth", "seconds", "states/s", "cores"], "result");
+line("world", ["states", "transitions", "depth", "seconds", "states/s"], "result");
 const progress = new ProgressLine();
 let failed = 0;
 for (const [at, world] of wanted.entries()) {
   progress.show(`${at + 1} of ${wanted.length}: ${world.name}`);
-  const { states, transitions, depth, seconds, cores, found, wrong: difference } = await explore(world, coresFor);
+  const { states, transitions, depth, seconds, found, wrong: difference } = await explore(world);
   progress.end();
   if (difference !== undefined) failed++;
   line(
     world.name,
-    [whole(states), whole(transitions), whole(depth), seconds.toFixed(1), whole(states / seconds), whole(cores)],
+    [whole(states), whole(transitions), whole(depth), seconds.toFixed(1), whole(states / seconds)],
     difference === undefined ? found : `WRONG: ${difference}`,
   );
 }

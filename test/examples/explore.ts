@@ -1,15 +1,9 @@
 /** Explores one of the worlds of the table and holds what it found against what is expected. Prints nothing. */
 import { check, type CheckResult, WorldDefinition } from "#maceken/check/check.js";
-import type { Cores } from "#maceken/check/cores/core-helper.js";
-import { explore as exploreShared } from "#maceken/check/explore.js";
 import { BreadthFirst } from "#maceken/check/search/breadth-first.js";
-import { join } from "node:path";
-import { repository } from "../lib/consumer-project.ts";
 import type { CheckedWorld, Expected, HandWritten } from "./checked-worlds.ts";
 
-const examples = join(repository, "examples");
-
-type Figures = Pick<CheckResult, "states" | "transitions" | "depth" | "seconds" | "cores">;
+type Figures = Pick<CheckResult, "states" | "transitions" | "depth" | "seconds">;
 
 export interface Explored extends Figures {
   /** `holds`, or what is violated. */
@@ -23,37 +17,25 @@ interface Result extends Figures {
   readonly violation: { readonly property: string; readonly turns: number } | undefined;
 }
 
-/** `coresFor`: for the worlds that a file declares. */
-export async function explore(
-  { what, options, expected }: CheckedWorld,
-  coresFor?: (file: string) => Cores,
-): Promise<Explored> {
+export async function explore({ what, options, expected }: CheckedWorld): Promise<Explored> {
   const subject =
     typeof what === "function"
       ? what()
       : ((await import(`../../examples/${what}`)) as { readonly default: WorldDefinition }).default;
-  const cores = typeof what === "function" ? undefined : coresFor?.(join(examples, what));
-  const result =
-    subject instanceof WorldDefinition ? await exploreWorld(subject, options, cores) : exploreModel(subject);
-  const { states, transitions, depth, seconds, cores: used, violation } = result;
+  const result = subject instanceof WorldDefinition ? await exploreWorld(subject, options) : exploreModel(subject);
+  const { states, transitions, depth, seconds, violation } = result;
   return {
     states,
     transitions,
     depth,
     seconds,
-    cores: used,
     found: violation === undefined ? "holds" : `violated in ${violation.turns} turns: ${violation.property}`,
     wrong: difference(result, expected),
   };
 }
 
-async function exploreWorld(
-  world: WorldDefinition,
-  options: CheckedWorld["options"] = {},
-  cores?: Cores,
-): Promise<Result> {
-  const { violation, ...result } =
-    cores === undefined ? await check(world, options) : await exploreShared(world, options, cores);
+async function exploreWorld(world: WorldDefinition, options: CheckedWorld["options"] = {}): Promise<Result> {
+  const { violation, ...result } = await check(world, options);
   return { ...result, violation: violation && { property: violation.property, turns: violation.trace.length - 1 } };
 }
 
@@ -68,14 +50,13 @@ function exploreModel({ model, violation }: HandWritten): Result {
     transitions: search.transitions,
     depth: search.depth,
     seconds: (performance.now() - begun) / 1000,
-    cores: 1,
     end,
     violation: found && { property: found.what, turns: search.trace(found.state).length - 1 },
   };
 }
 
 export function difference(
-  { states, depth, end, violation }: Omit<Result, "seconds" | "transitions" | "cores">,
+  { states, depth, end, violation }: Omit<Result, "seconds" | "transitions">,
   expected: Expected,
 ): string | undefined {
   if ("violated" in expected) {

@@ -5,7 +5,6 @@
 import { assert } from "../../base/assert.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
-import type { Name, Naming } from "../tables/naming.ts";
 import { PairTable } from "../tables/pair-table.ts";
 import { PayloadTable } from "./messages.ts";
 
@@ -18,21 +17,11 @@ export class ClientStates {
   readonly #states: ClientState[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #outcomes: Outcome<unknown>[] = [];
-  readonly #payloads: PayloadTable;
+  readonly #payloads = new PayloadTable();
   readonly #called = new PairTable();
   readonly #answered = new PairTable();
   /** The state of a client that has made no call. */
-  readonly first = this.#enterState({ made: 0, answers: [] });
-  readonly #nameState: Name | undefined;
-
-  /** `naming`: given when several cores search, so that all of them use the same numbers. */
-  constructor(naming?: Naming) {
-    this.#payloads = new PayloadTable(naming);
-    this.#nameState = naming?.table((reader) => {
-      const made = reader.uint();
-      this.#enterState({ made, answers: Array.from({ length: reader.uint() }, () => reader.uint()) });
-    });
-  }
+  readonly first = this.#numberOf({ made: 0, answers: [] });
 
   madeBy(state: number): number {
     return this.#states[state]!.made;
@@ -81,20 +70,8 @@ export class ClientStates {
     const key = keyOf(state);
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
-    if (this.#nameState === undefined) return this.#enterState(state);
-    return this.#nameState(
-      () => this.#numbers.get(key),
-      (writer) => {
-        writer.uint(state.made);
-        writer.uint(state.answers.length);
-        for (const answer of state.answers) writer.uint(answer);
-      },
-    );
-  }
-
-  #enterState(state: ClientState): number {
     const number = this.#states.push(state) - 1;
-    this.#numbers.set(keyOf(state), number);
+    this.#numbers.set(key, number);
     return number;
   }
 }

@@ -4,35 +4,17 @@
  * order (K4), so a queue is a complete description of a channel.
  */
 import { assert } from "../../base/assert.ts";
-import type { Name, Naming } from "../tables/naming.ts";
 import { PairTable } from "../tables/pair-table.ts";
 
 /** Gives numbers to payloads, so that equal ones have the same. */
 export class PayloadTable {
   readonly #payloads: Uint8Array[] = [];
   readonly #numbers = new Map<string, number>();
-  readonly #name: Name | undefined;
-
-  /** `naming`: given when several cores search, so that all of them use the same numbers. */
-  constructor(naming?: Naming) {
-    this.#name = naming?.table((reader) => void this.#enter(reader.raw(reader.remaining)));
-  }
 
   numberOf(payload: Uint8Array): number {
     const key = bytesKey(payload);
-    const known = this.#numbers.get(key);
-    if (known !== undefined) return known;
-    return this.#name === undefined
-      ? this.#enter(payload, key)
-      : this.#name(
-          () => this.#numbers.get(key),
-          (writer) => writer.raw(payload),
-        );
-  }
-
-  #enter(payload: Uint8Array, key = bytesKey(payload)): number {
-    const number = this.#payloads.push(payload) - 1;
-    this.#numbers.set(key, number);
+    let number = this.#numbers.get(key);
+    if (number === undefined) this.#numbers.set(key, (number = this.#payloads.push(payload) - 1));
     return number;
   }
 
@@ -47,12 +29,6 @@ export class MessageTable extends PayloadTable {
   readonly #tails: number[] = [0];
   readonly #queues = new PairTable();
   readonly #appended = new PairTable();
-  readonly #nameQueue: Name | undefined;
-
-  constructor(naming?: Naming) {
-    super(naming);
-    this.#nameQueue = naming?.table((reader) => void this.#enterQueue(reader.uint(), reader.uint()));
-  }
 
   /** The oldest message of a queue that is not empty. */
   head(queue: number): number {
@@ -80,18 +56,6 @@ export class MessageTable extends PayloadTable {
   #queue(head: number, tail: number): number {
     const known = this.#queues.get(head, tail);
     if (known >= 0) return known;
-    if (this.#nameQueue === undefined) return this.#enterQueue(head, tail);
-    const find = (): number | undefined => {
-      const queue = this.#queues.get(head, tail);
-      return queue < 0 ? undefined : queue;
-    };
-    return this.#nameQueue(find, (writer) => {
-      writer.uint(head);
-      writer.uint(tail);
-    });
-  }
-
-  #enterQueue(head: number, tail: number): number {
     const queue = this.#heads.push(head) - 1;
     this.#tails.push(tail);
     this.#queues.set(head, tail, queue);

@@ -27,16 +27,11 @@ export type NodeEvent =
 /** Gives numbers to events. Those with equal keys get the same number. */
 export class EventTable {
   readonly all: NodeEvent[] = [];
-  /** By number. The key of an event is the same on every core; its number may differ. */
-  readonly keys: string[] = [];
   readonly #numbers = new Map<string, number>();
 
   numberOf(event: NodeEvent, key: string): number {
     let number = this.#numbers.get(key);
-    if (number === undefined) {
-      this.#numbers.set(key, (number = this.all.push(event) - 1));
-      this.keys.push(key);
-    }
+    if (number === undefined) this.#numbers.set(key, (number = this.all.push(event) - 1));
     return number;
   }
 }

@@ -3,7 +3,6 @@
  * number. Every state is kept as a snapshot; those that were read last are also kept as live objects, for properties.
  */
 import { LoadedNode, type NodePorts } from "./loaded-node.ts";
-import type { Name, Naming } from "../tables/naming.ts";
 
 /** Live states that are kept for each node. One takes about 10 KB in addition to its content. */
 const keptAlive = 4096;
@@ -20,20 +19,9 @@ export class NodeStates {
   /** By state, the keys that were not in order when it was found. */
   readonly #orders = new Map<number, string>();
   readonly #alive = new Map<number, LoadedNode>();
-  readonly #name: Name | undefined;
 
-  /** `naming`: given when several cores search, so that all of them use the same numbers. */
-  constructor(ports: NodePorts, naming?: Naming) {
+  constructor(ports: NodePorts) {
     this.ports = ports;
-    this.#name = naming?.table((reader) => {
-      const key = reader.string();
-      const floor = reader.uint();
-      this.#enter(
-        key,
-        floor,
-        Array.from({ length: reader.uint() }, () => reader.raw(reader.uint())),
-      );
-    });
   }
 
   get count(): number {
@@ -54,31 +42,9 @@ export class NodeStates {
       if ((this.#orders.get(known) ?? "") !== order) this.ports.notes.note("order", "");
       return known;
     }
-    const chunks = node.chunks();
-    const number =
-      this.#name === undefined
-        ? this.#enter(key, floor, chunks)
-        : this.#name(
-            () => this.#numbers.get(key),
-            (writer) => {
-              writer.string(key);
-              writer.uint(floor);
-              writer.uint(chunks.length);
-              for (const chunk of chunks) {
-                writer.uint(chunk.length);
-                writer.raw(chunk);
-              }
-            },
-          );
+    const number = this.#chunks.push(node.chunks()) - 1;
     if (order !== "") this.#orders.set(number, order);
-    // With several cores, the table has a snapshot that was read from their log. It may be another core's, and make a
-    // node that differs from this one in its ids.
-    if (this.#chunks[number] === chunks) this.#keepAlive(number, node);
-    return number;
-  }
-
-  #enter(key: string, floor: number, chunks: readonly Uint8Array[]): number {
-    const number = this.#chunks.push(chunks) - 1;
+    this.#keepAlive(number, node);
     this.#floors.push(floor);
     this.#numbers.set(key, number);
     return number;

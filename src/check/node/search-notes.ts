@@ -5,7 +5,6 @@
  * A search is coarse in three ways: the clock stands still, there are only two random numbers, and the order of keys in
  * Maps and Sets does not count. It is noted which handlers could notice that.
  */
-import type { Name, Naming } from "../tables/naming.ts";
 
 export interface Coarse {
   /** Lines that read the time, such as `watchdog.ts:9`. */
@@ -16,8 +15,7 @@ export interface Coarse {
   readonly order: boolean;
 }
 
-const kinds = ["clock", "random", "order", "ran", "reached"] as const;
-type Kind = (typeof kinds)[number];
+type Kind = "clock" | "random" | "order" | "ran" | "reached";
 
 /** After so many uses without a new line, no more are looked at: a stack takes longer than many a handler. */
 const looksForNew = 100;
@@ -33,30 +31,16 @@ export class SearchNotes {
     ran: new Set(),
     reached: new Set(),
   };
-  readonly #name: Name | undefined;
   #looks = 0;
   #probes = 0;
   /** The lines that use random numbers in the probe that is under way. */
   #probed: Set<string> | undefined;
 
-  /** `naming`: given when several cores search. */
-  constructor(naming?: Naming) {
-    this.#name = naming?.table((reader) => void this.#noted[kinds[reader.uint()]!].add(reader.string()));
-  }
-
   note(kind: Kind, what: string): void {
     const noted = this.#noted[kind];
     if (noted.has(what)) return;
     if (kind === "clock") this.#looks = 0;
-    if (this.#name === undefined) noted.add(what);
-    else
-      this.#name(
-        () => (noted.has(what) ? 1 : undefined),
-        (writer) => {
-          writer.uint(kinds.indexOf(kind));
-          writer.string(what);
-        },
-      );
+    noted.add(what);
   }
 
   noted(kind: Kind): ReadonlySet<string> {

@@ -4,14 +4,11 @@
  */
 import { stackWithWaits } from "../../async/passages.ts";
 import { assert } from "../../base/assert.ts";
-import type { Reader } from "../../codec/reader.ts";
-import type { Writer } from "../../codec/writer.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { callOfInput, handlerOf } from "../../turn/running/turn-input.ts";
 import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
 import type { MessageTable } from "./messages.ts";
-import type { Name, Naming } from "../tables/naming.ts";
 import {
   eventInWords,
   inputOf,
@@ -55,53 +52,24 @@ export class TurnTable {
   readonly #parts: TurnParts;
   readonly #table = new PairTable();
   readonly #effects: (readonly TurnEffect[])[] = [];
-  readonly #naming: Naming | undefined;
-  readonly #name: Name | undefined;
-  /** If several cores search, the turns that any of them has executed: by state and event, the index in `#effects`. */
-  readonly #shared = new Map<string, number>();
   /** What the last turn has written. */
   #record: Uint8Array = new Uint8Array(0);
   executed = 0;
   lookedUp = 0;
 
-  /** `naming`: given when several cores search, so that they share the effects of turns. */
-  constructor(states: NodeStates, parts: TurnParts, naming?: Naming) {
+  constructor(states: NodeStates, parts: TurnParts) {
     this.#states = states;
     this.#parts = parts;
-    this.#naming = naming;
-    this.#name = naming?.table(
-      (reader) => void this.#shared.set(reader.string(), this.#effects.push(readEffects(reader)) - 1),
-    );
   }
 
   get(state: number, event: number): readonly TurnEffect[] {
     this.lookedUp++;
     let at = this.#table.get(state, event);
     if (at < 0) {
-      at =
-        this.#name === undefined
-          ? this.#effects.push([...this.#runAll(state, event)]) - 1
-          : this.#agreed(state, event, this.#name);
+      at = this.#effects.push([...this.#runAll(state, event)]) - 1;
       this.#table.set(state, event, at);
     }
     return this.#effects[at]!;
-  }
-
-  /**
-   * If several cores search: the index of the turn's effects, which usually only one core computes. Two may do so at
-   * the same time.
-   */
-  #agreed(state: number, event: number, name: Name): number {
-    const key = `${state} ${this.#parts.events.keys[event]}`;
-    const find = (): number | undefined => this.#shared.get(key);
-    this.#naming!.catchUp();
-    const known = find();
-    if (known !== undefined) return known;
-    const effects = [...this.#runAll(state, event)];
-    return name(find, (writer) => {
-      writer.string(key);
-      writeEffects(writer, effects);
-    });
   }
 
   *#runAll(state: number, number: number): Iterable<TurnEffect> {
@@ -190,30 +158,6 @@ function effectOf(
   drawn: string,
 ): TurnEffect {
   return { to, sent, answered, failure, drawn };
-}
-
-function writeEffects(writer: Writer, effects: readonly TurnEffect[]): void {
-  writer.uint(effects.length);
-  for (const { to, sent, answered, failure, drawn } of effects) {
-    writer.uint(to);
-    for (const numbers of [sent, answered]) {
-      writer.uint(numbers.length);
-      // Plus 1, because a node that the world does not have is -1.
-      for (const number of numbers) writer.uint(number + 1);
-    }
-    writer.string(failure ?? "");
-    writer.string(drawn);
-  }
-}
-
-function readEffects(reader: Reader): readonly TurnEffect[] {
-  const list = <T>(read: () => T): T[] => {
-    const found: T[] = [];
-    for (let left = reader.uint(); left > 0; left--) found.push(read());
-    return found;
-  };
-  const number = (): number => reader.uint() - 1;
-  return list(() => effectOf(reader.uint(), list(number), list(number), reader.string() || undefined, reader.string()));
 }
 
 /**

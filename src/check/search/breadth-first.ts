@@ -1,14 +1,22 @@
 /**
- * Breadth-first search on one core: visits every reachable state once, the nearest first, so the first violation has a
- * shortest trace. Runs in slices, so that the caller can show progress and stop it. Several cores share the work in
- * part-search.ts.
+ * Breadth-first search: visits every reachable state once, the nearest first, so the first violation has a shortest
+ * trace. Only the layer that is being expanded and the next one have whole states; the others are fingerprints. Runs in
+ * slices, so that the caller can show progress and stop it.
  */
-import { FoundPaths } from "../tables/found-paths.ts";
-import type { Model, SearchRules } from "../tables/model.ts";
-import type { StateGraph } from "../tables/state-graph.ts";
-import { StateLayers, type StateViolation } from "./state-layers.ts";
 import { walkActions } from "./trace-walk.ts";
-import type { VisitedStates } from "../tables/visited-states.ts";
+import { Frontier } from "../tables/frontier.ts";
+import { fingerprint, Successors, type Model, type SearchRules } from "../tables/model.ts";
+import { SleepSets } from "./sleep-sets.ts";
+import type { StateGraph } from "../tables/state-graph.ts";
+import { VisitedStates } from "../tables/visited-states.ts";
+
+export interface StateViolation {
+  readonly what: string;
+  /** The number of the state among those visited. */
+  readonly state: number;
+  /** Given if a step from that state is wrong: its action. */
+  readonly action?: number;
+}
 
 export interface SearchBounds {
   readonly maxStates: number;
@@ -27,54 +35,71 @@ export interface SearchFigures {
 }
 
 export class BreadthFirst {
+  readonly visited: VisitedStates;
+  transitions = 0;
+  /** Actions from the initial states to the layer being expanded. */
+  depth = 0;
+  violation: StateViolation | undefined;
   readonly #model: Model;
+  readonly #rules: SearchRules;
   readonly #bounds: SearchBounds;
-  readonly #layers: StateLayers<FoundPaths>;
+  readonly #successors: Successors;
+  readonly #graph: StateGraph | undefined;
+  /**
+   * Undefined if every transition must be recorded, if the model does not say which actions commute, or if there is a
+   * constraint or a symmetry: then exploring only one order of two actions could miss states.
+   */
+  readonly #sleep: SleepSets | undefined;
+  #layer: Frontier;
+  #next: Frontier;
+  /** The state that is being expanded, and the state that was found last. */
+  readonly #state: Int32Array;
+  readonly #found: Int32Array;
 
   /** `graph`: where every transition is recorded, if liveness properties need that. */
   constructor(model: Model, rules: SearchRules, bounds: Partial<SearchBounds> = {}, graph?: StateGraph) {
-    this.#model = model;
+    this.#graph = graph;
     this.#bounds = { maxStates: Infinity, maxDepth: Infinity, ...bounds };
-    this.#layers = new StateLayers(model, rules, { paths: new FoundPaths(), graph });
-    this.#layers.begin();
-  }
-
-  get visited(): VisitedStates {
-    return this.#layers.visited;
-  }
-
-  get transitions(): number {
-    return this.#layers.transitions;
-  }
-
-  /** Actions from the initial states to the layer being expanded. */
-  get depth(): number {
-    return this.#layers.depth;
-  }
-
-  get violation(): StateViolation | undefined {
-    return this.#layers.violation;
+    this.#sleep =
+      graph === undefined &&
+      rules.isBounded !== true &&
+      rules.stepsFrom === undefined &&
+      model.symmetry === undefined &&
+      model.processOf !== undefined
+        ? new SleepSets((source) => model.processOf!(source))
+        : undefined;
+    this.visited = new VisitedStates(graph !== undefined ? "numbers" : this.#sleep !== undefined ? "words" : undefined);
+    this.#model = model;
+    this.#rules = rules;
+    this.#successors = new Successors(model.width);
+    this.#layer = new Frontier(model.width);
+    this.#next = new Frontier(model.width);
+    this.#state = new Int32Array(model.width);
+    this.#found = new Int32Array(model.width);
+    model.initial().forEach((state, index) => {
+      const { low, high } = fingerprint(state);
+      this.#reach(state, 0, low, high, -1, index, 0, this.#layer);
+    });
   }
 
   /** States found and not expanded yet. */
   get waiting(): number {
-    return this.#layers.layerLength + this.#layers.nextLength;
+    return this.#layer.length + this.#next.length;
   }
 
   /** Expands at most this many states. Returns undefined while there are more to do. */
   run(states: number): SearchEnd | undefined {
     const { maxStates, maxDepth } = this.#bounds;
-    const layers = this.#layers;
     for (let i = 0; i < states; i++) {
-      if (layers.violation !== undefined) return "violated";
-      if (layers.visited.count >= maxStates) return "states";
-      if (layers.layerLength === 0) {
-        if (layers.nextLength === 0) return "complete";
-        if (layers.depth >= maxDepth) return "depth";
-        layers.nextLayer();
-        if (layers.depth >= maxDepth) return "depth";
+      if (this.violation !== undefined) return "violated";
+      if (this.visited.count >= maxStates) return "states";
+      if (this.#layer.length === 0) {
+        if (this.#next.length === 0) return "complete";
+        if (this.depth >= maxDepth) return "depth";
+        [this.#layer, this.#next] = [this.#next, this.#layer];
+        if (++this.depth >= maxDepth) return "depth";
       }
-      layers.expand();
+      this.#expand();
     }
     return undefined;
   }
@@ -88,5 +113,79 @@ export class BreadthFirst {
     for (let at = number; at >= 0; at = this.visited.paths.parentOf(at)) actions.push(this.visited.paths.actionOf(at));
     actions.reverse();
     return walkActions(this.#model, actions);
+  }
+
+  /** Expands the next state of the current layer. */
+  #expand(): void {
+    const number = this.#layer.shift(this.#state);
+    const { low, high } = this.#layer;
+    const successors = this.#successors;
+    const sleep = this.#sleep;
+    if (sleep !== undefined) this.visited.word = sleep.expanding(this.visited.wordOf(low, high), number);
+    successors.begin(this.#state, low, high, sleep?.isAwake);
+    this.#model.expand(this.#state, successors);
+    const { count, width, rows } = successors;
+    this.transitions += count;
+    if (this.#rules.stepsFrom !== undefined) this.#judgeSteps(number, this.#rules.stepsFrom(this.#state));
+    for (let i = 0; i < count; i++) {
+      sleep?.take(successors.sources[i]!);
+      const { low: lows, high: highs, actions } = successors;
+      this.#reach(rows, i * width, lows[i]!, highs[i]!, number, actions[i]!, sleep?.asleepAfter ?? 0, this.#next);
+    }
+    const graph = this.#graph;
+    if (graph === undefined) return;
+    graph.begin(number);
+    for (let i = 0; i < count; i++)
+      graph.add(this.visited.numberOf(successors.low[i]!, successors.high[i]!), successors.sources[i]!);
+  }
+
+  #judgeSteps(state: number, judge: (to: Int32Array) => string | undefined): void {
+    const { count, actions } = this.#successors;
+    for (let i = 0; i < count && this.violation === undefined; i++) {
+      const what = judge(this.#successors.row(i));
+      if (what !== undefined) this.violation = { what, state, action: actions[i]! };
+    }
+  }
+
+  /** The state that begins at `rows[from]` was reached. Its properties are checked only the first time. */
+  #reach(
+    rows: Int32Array,
+    from: number,
+    low: number,
+    high: number,
+    parent: number,
+    action: number,
+    word: number,
+    into: Frontier,
+  ): void {
+    const { symmetry } = this.#model;
+    const sleep = this.#sleep;
+    symmetry?.fingerprint(rows, from);
+    const number = this.visited.add(symmetry?.low ?? low, symmetry?.high ?? high, parent, action, word);
+    if (number < 0) {
+      if (sleep !== undefined && sleep.wakes(this.visited.word, word))
+        this.#wake(rows, from, low, high, parent, action, word);
+      return;
+    }
+    const state = this.#found;
+    for (let i = 0; i < state.length; i++) state[i] = rows[from + i]!;
+    const what = this.#rules.violation(state);
+    if (what !== undefined) this.violation ??= { what, state: number };
+    if (this.#rules.isExpanded(state)) into.push(rows, from, number, low, high);
+  }
+
+  /**
+   * A known state was reached with fewer sources asleep than before. If it was already expanded, it is expanded again
+   * for the actions that were passed over.
+   */
+  #wake(rows: Int32Array, from: number, low: number, high: number, parent: number, action: number, word: number): void {
+    const sleep = this.#sleep!;
+    const { visited } = this;
+    const woken = sleep.meet(visited.word, word);
+    visited.word = sleep.word;
+    if (woken === 0) return;
+    const number = visited.paths.note(parent, action);
+    sleep.again.set(number, woken);
+    this.#next.push(rows, from, number, low, high);
   }
 }

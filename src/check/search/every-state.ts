@@ -1,5 +1,5 @@
 /**
- * The search of every state on one core. breadth-first.ts finds the states; here the liveness properties are checked as
+ * The search of every state. breadth-first.ts finds the states; here the liveness properties are checked as
  * well, on the graph of all transitions so far (liveness.ts). Runs in slices, so that the caller can show progress and
  * stop it.
  */

@@ -7,7 +7,6 @@
  * a word.
  */
 import type { Source } from "../tables/model.ts";
-import type { Name, Naming } from "../tables/naming.ts";
 
 /**
  * How many sources can sleep; any further ones are always awake. The bit after theirs says that the state was expanded.
@@ -26,7 +25,6 @@ export class SleepSets {
   /** By process, the bits of its sources. */
   readonly #ofProcess = new Map<number, number>();
   readonly #processOf: (source: Source) => number;
-  readonly #name: Name | undefined;
   /** The sources that sleep in the state being expanded. */
   #asleep = 0;
   /** The only sources to explore, if the state is expanded again. */
@@ -34,10 +32,8 @@ export class SleepSets {
   #explored = 0;
   #last: Source = -1;
 
-  /** `naming`: given when several cores search, so that a source has the same bit on all of them. */
-  constructor(processOf: (source: Source) => number, naming?: Naming) {
+  constructor(processOf: (source: Source) => number) {
     this.#processOf = processOf;
-    this.#name = naming?.table((reader) => void this.#enter(reader.uint()));
   }
 
   /** To be called when the expansion of a state begins, with the state's word. Returns its new word. */
@@ -85,14 +81,7 @@ export class SleepSets {
   }
 
   #bitOf(source: Source): number {
-    const bit = this.#bits.get(source);
-    if (bit !== undefined) return bit;
-    return this.#name === undefined
-      ? this.#enter(source)
-      : this.#name(
-          () => this.#bits.get(source),
-          (writer) => writer.uint(source),
-        );
+    return this.#bits.get(source) ?? this.#enter(source);
   }
 
   #enter(source: Source): number {

@@ -13,17 +13,7 @@ const mark = 1 << 10;
 /** Actions with this number or a larger one are kept in a map of their own. */
 const manyActions = 0xff;
 
-/** Where a search records how it found each state. */
-export interface Paths {
-  readonly byteLength: number;
-  /**
-   * Records that a new state was found from `parent` (-1 for an initial state) by `action`. Returns the new state's
-   * number.
-   */
-  note(parent: number, action: number): number;
-}
-
-export class FoundPaths implements Paths {
+export class FoundPaths {
   count = 0;
   /** For each state, a zero for each number from the parent before it up to its own parent, then a one. */
   readonly #bits: Uint32Array[] = [];
@@ -38,7 +28,10 @@ export class FoundPaths implements Paths {
     return this.#bits.length * pieceLength * Uint32Array.BYTES_PER_ELEMENT + this.#actions.length * pieceLength;
   }
 
-  /** As in `Paths`. `parent` must not be smaller than in the call before. */
+  /**
+   * Records that a new state was found from `parent` (-1 for an initial state) by `action`, and returns its number.
+   * `parent` must not be smaller than in the call before.
+   */
   note(parent: number, action: number): number {
     assert(parent >= this.#lastParent, "states are expanded in the order of their numbers");
     const number = this.count++;

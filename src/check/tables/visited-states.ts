@@ -5,7 +5,7 @@
  * The first bits of a fingerprint select one of many hash tables. Each grows on its own and by little, so that only a
  * small part of the memory is copied at a time.
  */
-import type { FoundPaths, Paths } from "./found-paths.ts";
+import { FoundPaths } from "./found-paths.ts";
 
 const shardBits = 8;
 /** The bits of a fingerprint's upper half that say where in its shard it belongs. */
@@ -31,9 +31,9 @@ class Shard {
   }
 }
 
-export class VisitedStates<W extends Paths = FoundPaths> {
+export class VisitedStates {
   count = 0;
-  readonly paths: W;
+  readonly paths = new FoundPaths();
   readonly #slotWidth: number;
   readonly #keepsNumbers: boolean;
   readonly #shards: readonly Shard[];
@@ -42,8 +42,7 @@ export class VisitedStates<W extends Paths = FoundPaths> {
   #at = 0;
 
   /** `keeps`: what is kept with each fingerprint, the state's number or a word (sleep-sets.ts). Default: neither. */
-  constructor(paths: W, keeps?: "numbers" | "words") {
-    this.paths = paths;
+  constructor(keeps?: "numbers" | "words") {
     this.#keepsNumbers = keeps === "numbers";
     this.#slotWidth = keeps === undefined ? 2 : 3;
     this.#shards = Array.from({ length: 1 << shardBits }, () => new Shard(this.#slotWidth));

@@ -13,7 +13,6 @@ import { ClientStates } from "../node/clients.ts";
 import { MessageTable } from "../node/messages.ts";
 import { eventInWords, EventTable } from "../node/node-events.ts";
 import { unfair, type Choose, type Model, type Successors } from "../tables/model.ts";
-import type { Name, Naming } from "../tables/naming.ts";
 import { SearchNotes } from "../node/search-notes.ts";
 import type { StoredNode } from "../node/stored-node.ts";
 import { Symmetry } from "./symmetry.ts";
@@ -85,7 +84,6 @@ export class AppModel implements Model {
   readonly #lostEvents: readonly number[];
   /** The errors that handlers have thrown, by number. */
   readonly #failures: string[] = [""];
-  readonly #nameFailure: Name | undefined;
   /** By node. */
   readonly #births: readonly (readonly Birth[])[];
   readonly #initial: readonly Int32Array[];
@@ -95,8 +93,7 @@ export class AppModel implements Model {
   /** The events that may happen next in the state that is being expanded. */
   readonly #open: number[] = [];
 
-  /** `naming`: given when several cores search, so that the models of all cores use the same numbers. */
-  constructor(definition: WorldDefinition, options: ModelOptions = {}, naming?: Naming) {
+  constructor(definition: WorldDefinition, options: ModelOptions = {}) {
     const { persistence, faults = [], crashes = 1, from = new Map<string, StoredNode>(), closely = false } = options;
     const { properties, symmetric } = definition;
     const names = [...definition.nodes.keys()];
@@ -112,13 +109,12 @@ export class AppModel implements Model {
     this.layout = new StateLayout(names.length, definition.clients.size, linear.length, hasBackup);
     this.width = this.layout.width;
 
-    const notes = (this.notes = new SearchNotes(naming));
-    this.messages = new MessageTable(naming);
-    this.#nameFailure = naming?.table((reader) => void this.#failures.push(reader.string()));
+    const notes = (this.notes = new SearchNotes());
+    this.messages = new MessageTable();
     const chance = new Chance();
     const parts: TurnParts = {
       messages: this.messages,
-      clients: new ClientStates(naming),
+      clients: new ClientStates(),
       events: this.#events,
       chance,
       nodeNumber: (name) => names.indexOf(name),
@@ -126,7 +122,7 @@ export class AppModel implements Model {
     };
     this.nodes = Array.from(
       definition.nodes,
-      ([name, { app }]) => new ModelNode({ name, nodes: names, app, chance, notes, isClose: closely }, parts, naming),
+      ([name, { app }]) => new ModelNode({ name, nodes: names, app, chance, notes, isClose: closely }, parts),
     );
     this.clients = new ModelClients(definition, this.layout, parts, notes);
     this.#messageEvents = names.map(() => []);
@@ -277,16 +273,8 @@ export class AppModel implements Model {
   }
 
   #failureNumber(failure: string): number {
-    const find = (): number | undefined => {
-      const at = this.#failures.indexOf(failure);
-      return at < 0 ? undefined : at;
-    };
-    return (
-      find() ??
-      (this.#nameFailure === undefined
-        ? this.#failures.push(failure) - 1
-        : this.#nameFailure(find, (writer) => writer.string(failure)))
-    );
+    const at = this.#failures.indexOf(failure);
+    return at < 0 ? this.#failures.push(failure) - 1 : at;
   }
 
   /** Numbers of sources: for each node first its own tables, then the channels into it; after all nodes the clients. */

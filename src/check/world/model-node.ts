@@ -2,7 +2,6 @@
 import { LoadedNode, type NodePorts } from "../node/loaded-node.ts";
 import { NodeStates } from "../node/node-states.ts";
 import { TurnTable, type TurnParts } from "../node/turn-table.ts";
-import type { Naming } from "../tables/naming.ts";
 import { ownEvents, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
 
@@ -19,21 +18,17 @@ export class ModelNode {
   readonly number: number;
   readonly states: NodeStates;
   readonly turns: TurnTable;
-  /**
-   * Nodes that have ever sent it anything, in order: the queues from other nodes are empty. All nodes if several cores
-   * search, because the messages may have been sent in the search of another core.
-   */
-  readonly senders: number[];
+  /** Nodes that have ever sent it anything, in order: the queues from other nodes are empty. */
+  readonly senders: number[] = [];
   readonly #parts: TurnParts;
   /** By state, the events that the node has by itself, such as timers. */
   readonly #own: (readonly number[])[] = [];
 
-  constructor(ports: NodePorts, parts: TurnParts, naming: Naming | undefined) {
+  constructor(ports: NodePorts, parts: TurnParts) {
     this.name = ports.name;
     this.number = parts.nodeNumber(ports.name);
-    this.states = new NodeStates(ports, naming);
-    this.turns = new TurnTable(this.states, parts, naming);
-    this.senders = naming === undefined ? [] : [...ports.nodes.keys()];
+    this.states = new NodeStates(ports);
+    this.turns = new TurnTable(this.states, parts);
     this.#parts = parts;
   }
 

@@ -130,13 +130,13 @@ function propertyList({ definition: { properties, mayWaitForever } }: ReportFact
 }
 
 function figures(result: CheckResult, { options }: ReportFacts): string {
-  const { states, transitions, depth, seconds, bytesPerState, turnsExecuted, nodeStates, cores } = result;
+  const { states, transitions, depth, seconds, bytesPerState, turnsExecuted, nodeStates } = result;
   const isWalk = options.walk !== undefined;
   const perSecond = (count: number): string => `${whole(count / seconds)} a second`;
   const rows: [name: string, value: string, remark: string][] = isWalk
     ? [["steps", whole(transitions), perSecond(transitions)]]
     : [
-        ["states", whole(states), `${perSecond(states)}${cores === 1 ? "" : `, on ${cores} cores`}`],
+        ["states", whole(states), perSecond(states)],
         ["transitions", whole(transitions), ""],
       ];
   const memory = readableBytes(process.memoryUsage.rss());

@@ -8,7 +8,6 @@ import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/c
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { chanceHidden, reportOf, inOneLine } from "./check-report.ts";
-import { coresFor, mostCores } from "./check-cores.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { demandFile } from "../command/load-app.ts";
@@ -66,7 +65,7 @@ export const command: CommandSpec = {
     cores: {
       type: "string",
       value: "N",
-      help: "worker threads for large searches (default: all cores)",
+      help: "has no effect: a search runs on one core",
     },
     explore: {
       type: "boolean",
@@ -88,9 +87,7 @@ async function run(input: CommandInput): Promise<number> {
   const file = input.arguments["FILE"]!;
   const json = input.flags["json"] === true;
   const options = optionsOf(input);
-  const cores = countOf(input, "cores");
-  if (cores === 0 || (cores ?? 1) > mostCores)
-    throw usage(command, `--cores must be a whole number from 1 to ${mostCores}`);
+  countOf(input, "cores");
   demandFile(file);
   demandWritable(input.values);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
@@ -108,15 +105,11 @@ async function run(input: CommandInput): Promise<number> {
   const exploring: CheckOptions = { ...options, from };
   if (input.flags["explore"] === true) return exploreByHand(definition, exploring);
   const progress = progressLine(process.stderr);
-  const found = await explore(
-    definition,
-    {
-      ...exploring,
-      signal: interrupted(),
-      onProgress: (figures) => progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss())),
-    },
-    coresFor(file, cores),
-  );
+  const found = await explore(definition, {
+    ...exploring,
+    signal: interrupted(),
+    onProgress: (figures) => progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss())),
+  });
   progress.clear();
   let result = found;
   if (found.violation !== undefined && found.violation.trace.length > 0) {
