@@ -89,7 +89,7 @@ export async function start<S>(options: CheckedOptions, opened: OpenedParts): Pr
   const { key, wire } = await openWire(storage, found?.directory, options.isPlain, !isAlone);
 
   // What the driver drives, still without state.
-  const tracer = Tracer.find();
+  const tracer = Tracer.find(name, isKeyed);
   const crashNote: CrashNote = storage.log === undefined ? new CrashNoteFile(directory) : storage.log.crashNote;
   const effectWatch = new EffectWatch(crashNote);
   opened.closeWith(

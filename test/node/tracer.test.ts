@@ -4,7 +4,10 @@
  * while its message is waiting for a node that has not started yet.
  */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -17,6 +20,7 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
 import { freePorts } from "../lib/free-ports.ts";
+import { Counter } from "../lib/services.ts";
 import { app, type Messages, ref, Service, startNode } from "#maceken/index.js";
 
 const exporter = new InMemorySpanExporter();
@@ -148,7 +152,19 @@ test("a trace follows an order over three nodes and a restart", async () => {
     `${reserved} > stock.reserve > stock.reserve`,
   ]);
   const booked = spans.find(({ name }) => name === "carrier.book")!;
-  assert.deepEqual(booked.attributes, { item: "a piano" });
+  assert.deepEqual(booked.attributes, {
+    item: "a piano",
+    "maceken.node": "carrier",
+    "maceken.service": "carrier",
+    "maceken.method": "book",
+    "rpc.system.name": "maceken",
+    "rpc.method": "carrier/book",
+  });
+  assert.deepEqual(spans.find(({ name }) => name === "mail")!.attributes, {
+    "maceken.node": "shop",
+    "maceken.effect": "mail",
+  });
+  assert.equal(failed.attributes["error.type"], "TypeError");
 });
 
 test("requests do not belong to the span in which the program has started the node", async () => {
@@ -175,4 +191,63 @@ test("a name that a caller has invented is no name of a span", async () => {
   const names = exporter.getFinishedSpans().map(({ name }) => name);
   assert.ok(names.includes("unknown message"));
   assert.ok(!names.some((name) => /fly|plane/.test(name)));
+});
+
+/** Calls `handle` as OpenTelemetry's instrumentation of HTTP does, and returns the route by which that would name the span. */
+async function routeOf(handle: () => unknown, known?: string): Promise<string | undefined> {
+  const metadata = { type: "http", route: known };
+  await context.with(
+    context.active().setValue(Symbol.for("OpenTelemetry SDK Context Key RPC_METADATA"), metadata),
+    handle,
+  );
+  return metadata.route;
+}
+
+const posted = (path: string, origin = "http://shop.example"): Request =>
+  new Request(origin + path, { method: "POST", headers: { "content-type": "application/json" }, body: '["a"]' });
+
+test("a request is named by its route, and a caller cannot invent routes", async () => {
+  const node = await startNode({
+    app: apps.carrier.http({ basePath: "/api" }),
+    name: "routes",
+    data: join(directory, "routes"),
+  });
+  const cut = createServer(async (request, response) => {
+    // As Express does for `use("/:tenant", …)`.
+    Object.assign(request, { originalUrl: request.url, url: request.url!.replace(/^\/[^/]*/, "") });
+    const handle = (): unknown => once((node.middleware(request, response), response), "finish");
+    routes.push(routeOf(handle, request.headers["x-route"] as string | undefined));
+  });
+  const routes: Promise<string | undefined>[] = [];
+  await once(cut.listen(0, "127.0.0.1"), "listening");
+  const origin = `http://${at((cut.address() as AddressInfo).port)}`;
+  try {
+    assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/b%6Fok?a=1"))), "/api/carrier/book");
+    assert.equal(await routeOf(() => node.fetch(posted("/carrier/book"))), "/carrier/book");
+    assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/fly"))), "/api/{service}/{message}");
+    assert.equal(await routeOf(() => node.fetch(posted("/a/b/c/d"))), undefined);
+    assert.equal(await routeOf(() => node.admin(new Request("http://shop.example/admin/metrics"))), "/admin/metrics");
+    await fetch(posted("/ann/carrier/book", origin), { headers: { "x-route": "/:tenant" } });
+    for (let i = 0; i < 20; i++) await fetch(posted(`/t${i}/carrier/book`, origin));
+    const prefixes = (await Promise.all(routes)).map((route) => route!.replace("/carrier/book", ""));
+    assert.deepEqual([...new Set(prefixes)], ["/:tenant", "/t0", "/t1", "/t2", "/t3", "/*"]);
+  } finally {
+    cut.closeAllConnections();
+    cut.close();
+    await node.stop();
+  }
+});
+
+test("a key is an attribute, and no part of a route or of the name of a span", async () => {
+  const keyed = app({ version: 1 }).keyed(() => new Counter());
+  const node = await startNode({ app: keyed, name: "keyed", data: join(directory, "keyed") });
+  await node.client("ann@example.org").addLater(1);
+  assert.equal(await routeOf(() => node.fetch(posted("/bob/add"))), "/{key}/add");
+  assert.equal(await routeOf(() => node.fetch(posted("/bob/fly"))), "/{key}/{message}");
+  await node.stop();
+  const spans = exporter.getFinishedSpans().filter(({ attributes }) => attributes["maceken.node"] === "keyed");
+  assert.deepEqual(
+    new Set(spans.map(({ name, attributes }) => `${name} ${attributes["maceken.key"]}`)),
+    new Set(["*.addLater ann@example.org", "*.add bob", "unknown message undefined"]),
+  );
 });

@@ -12,7 +12,7 @@ import { metricsOf, metricsText, programMetrics } from "#maceken/observe/state/m
 import type { AppDefinition } from "#maceken/service/app.js";
 import { Counter, Store } from "../lib/services.ts";
 
-const sample = /^maceken_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
+const sample = /^(?:maceken|process)_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
 
 test("every line is a comment or a sample, every metric is announced once", async () => {
   const kernel = newKernel();
@@ -33,6 +33,20 @@ test("every line is a comment or a sample, every metric is announced once", asyn
   assert.match(body, /^maceken_peer_connected\{peer="alice"\} 0$/m);
   assert.match(body, /^maceken_outbox_messages\{peer="alice"\} 0$/m);
   assert.ok([...types.keys()].filter((name) => name.endsWith("_total")).length >= 8);
+});
+
+test("the process has its usual metrics, also as a standby, unless the program has added them itself", () => {
+  const figures = { unanswered: 0, isHeldBack: false };
+  for (const text of [metricsText(newKernel(), figures), metricsText(newKernel(), { ...figures, standbyAgeMs: 1 })]) {
+    const valueOf = (name: string): number => Number(new RegExp(`^${name} (.*)$`, "m").exec(text)?.[1]);
+    assert.ok(Math.abs(valueOf("process_start_time_seconds") - (Date.now() / 1000 - process.uptime())) < 30);
+    const { user, system } = process.cpuUsage();
+    assert.ok(
+      valueOf("process_cpu_seconds_total") > 0 && valueOf("process_cpu_seconds_total") <= (user + system) / 1e6,
+    );
+  }
+  const own = metricsText(newKernel(), { ...figures, program: [["process_cpu_seconds_total", 7]] });
+  assert.deepEqual(own.match(/^process_cpu.*/gm), ["process_cpu_seconds_total 7"]);
 });
 
 test("times are histograms by handler and effect, and further handlers are counted together", () => {

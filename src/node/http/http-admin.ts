@@ -11,6 +11,7 @@ import { errorAnswer, textAnswer } from "./http-answer.ts";
 import { BodyMemory } from "./http-body.ts";
 import { ParsedBody, type HttpAnswer, type HttpExchange } from "./http-exchange.ts";
 import { bodyFormat, pathOf } from "./http-request.ts";
+import { RouteNames, type ActiveRoute } from "./route-names.ts";
 
 export interface AdminOptions {
   /** Of the node. */
@@ -22,6 +23,8 @@ export interface AdminOptions {
   metrics(): { readonly contentType: string; readonly body: string };
   /** Answers a question of the dashboard's page with JSON. Errors: those that the page shows. */
   ask(question: unknown): Promise<string>;
+  /** Absent unless the program is traced. */
+  readonly activeRoute?: ActiveRoute | undefined;
 }
 
 /** The page has a policy of its own; this is the part that a page cannot say of itself. */
@@ -38,10 +41,12 @@ const maxQuestionBytes = 64 * 1024;
 export class AdminPages {
   readonly #options: AdminOptions;
   readonly #memory = new BodyMemory(64 * maxQuestionBytes);
+  readonly #routes: RouteNames | undefined;
   #page: string | undefined;
 
   constructor(options: AdminOptions) {
     this.#options = options;
+    this.#routes = options.activeRoute && new RouteNames(options.activeRoute);
   }
 
   has(path: string): boolean {
@@ -55,7 +60,7 @@ export class AdminPages {
    */
   mounted(exchange: HttpExchange, pass?: () => void): void {
     const page = lastPart(pathOf(exchange.url));
-    if (page === "/" || page === "/ask" || page === "/find" || this.has(page)) return this.handle(exchange, "mounted");
+    if (this.#isPage(page)) return this.handle(exchange, "mounted");
     if (pass !== undefined) return pass();
     const isDashboard = page === "/admin" || exchange.headers.accept?.includes("text/html") === true;
     exchange.answer(isDashboard ? this.answer("/", exchange) : nothingAt(pathOf(exchange.url)));
@@ -65,11 +70,16 @@ export class AdminPages {
   handle(exchange: HttpExchange, access: AdminAccess = "mounted"): void {
     const path = pathOf(exchange.url);
     const page = lastPart(path);
+    if (this.#isPage(page)) this.#routes?.name(exchange, page);
     if (page === "/find") this.#find(exchange, access);
     else if (page === "/ask" && exchange.method === "POST")
       this.#ask(exchange, access, (answer) => exchange.answer(answer));
     else if (page === "/ask") exchange.answer(wrongMethod(exchange, "POST"));
     else exchange.answer(page === "/" || this.has(page) ? this.answer(page, exchange) : nothingAt(path));
+  }
+
+  #isPage(page: string): boolean {
+    return page === "/" || page === "/ask" || page === "/find" || this.has(page);
   }
 
   answer(page: string, { method, url }: Pick<HttpExchange, "method" | "url">): HttpAnswer {

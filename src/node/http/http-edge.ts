@@ -44,6 +44,7 @@ import {
   type Target,
   noKey,
 } from "./http-request.ts";
+import { RouteNames, type ActiveRoute } from "./route-names.ts";
 
 export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
 
@@ -62,6 +63,10 @@ export interface EdgeOptions {
   missing?(target: Target): MaceKenError | undefined;
   /** The trace of what asks. Absent unless the program is traced. */
   readonly traceOf?: ((headers: MessageHeaders) => string | undefined) | undefined;
+  /** Absent unless the program is traced. */
+  readonly activeRoute?: ActiveRoute | undefined;
+  /** Whether a service certainly has such a message. */
+  isKnown?(target: Target): boolean;
   /** Whether the app has a service for each key, so that paths have keys in the place of services. */
   readonly isKeyed?: boolean | undefined;
   /** What the app says about HTTP. */
@@ -106,6 +111,7 @@ export class HttpEdge implements HttpHandler {
   /** Report failures of the app's hooks. Strangers can cause as many as they like. */
   readonly #notes: Readonly<Record<"authenticate", (note: Note) => void>>;
   readonly #statusOf: StatusChooser;
+  readonly #routes: RouteNames | undefined;
 
   constructor(options: EdgeOptions) {
     this.#options = options;
@@ -113,6 +119,7 @@ export class HttpEdge implements HttpHandler {
     this.#notes = { authenticate: rareNotes(onNote) };
     this.#statusOf = statusChooser(options.http, onNote);
     this.#http = options.http ?? {};
+    this.#routes = options.activeRoute && new RouteNames(options.activeRoute, this.#http.basePath);
     this.limits = { ...defaultHttpLimits, ...options.limits };
     this.#shortText = Math.min(this.limits.maxDepth, this.limits.maxParsedBytes / worstFactor);
     this.memory = new BodyMemory(this.limits.maxBodiesBytes);
@@ -123,7 +130,7 @@ export class HttpEdge implements HttpHandler {
     const path = pathOf(exchange.url);
     const target = this.#targetOf(path);
     if (target === undefined && mount === undefined && admin?.has(path) === true)
-      return exchange.answer(admin.answer(path, exchange));
+      return admin.handle(exchange, "closed");
     const format = answerFormat(exchange.headers);
     if (exchange.method !== "POST" || mount?.pass !== undefined) {
       const kind = target === undefined ? "unknown" : this.#kindOf(target);
@@ -137,6 +144,7 @@ export class HttpEdge implements HttpHandler {
         return exchange.answer(errorAnswer(error, { ...this.#answerOptions("json"), allow: methods.join(", ") }));
       }
     }
+    if (this.#routes !== undefined && target !== undefined) this.#routes.name(exchange, this.#routeOf(target));
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
     const why = this.#options.notReady();
@@ -171,6 +179,12 @@ export class HttpEdge implements HttpHandler {
     const { basePath } = this.#http;
     const below = basePath === undefined ? undefined : withoutBase(path, basePath);
     return (below === undefined ? undefined : targetOf(below)) ?? targetOf(path);
+  }
+
+  #routeOf(target: Target): string {
+    const isKnown = this.#options.isKnown?.(target) === true;
+    const service = this.#options.isKeyed === true ? "{key}" : isKnown ? target.service : "{service}";
+    return `/${service}/${isKnown ? encodeURIComponent(target.method) : "{message}"}`;
   }
 
   #kindOf(target: Target): MessageKind {

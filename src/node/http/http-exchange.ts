@@ -69,6 +69,8 @@ export interface HttpExchange {
   readonly method: string;
   /** With the query; without the part that a framework has removed. */
   readonly url: string;
+  /** With that part, if the framework tells it. */
+  readonly originalUrl?: string | undefined;
   readonly headers: MessageHeaders;
   /** The client sends the body only when it is read. */
   readonly awaitsContinue?: boolean;

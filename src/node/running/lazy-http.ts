@@ -18,7 +18,7 @@ import { loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
 export interface LazyHttpOptions
-  extends Omit<NodeHttpOptions, "name" | "metrics" | "ask" | "kindOf" | "missing" | "http" | "isKeyed"> {
+  extends Omit<NodeHttpOptions, "name" | "metrics" | "ask" | "kindOf" | "missing" | "isKnown" | "http" | "isKeyed"> {
   readonly app: AppDefinition;
   readonly kernel: Kernel;
   figures(): DriverFigures;
@@ -67,6 +67,10 @@ export class LazyHttp {
       http: app.httpOptions,
       isKeyed: app.perKey !== undefined,
       kindOf: (target) => kindOf(kernel, target),
+      isKnown: ({ service, method }) => {
+        const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
+        return found !== undefined && entryOf(classOfService(found), method) !== undefined;
+      },
       missing: (target) => missing(kernel, target),
       metrics: () => metricsOf(kernel, { ...figures(), answers, program: program() }),
       ask: async (question) => {

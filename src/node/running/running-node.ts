@@ -82,6 +82,7 @@ export class RunningNode {
       kernel,
       submit: (request, answered) => this.#ask(request, answered, true),
       traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"])),
+      activeRoute: tracer && (() => tracer.activeRoute()),
       isKeyKnown: (key) => this.#isKeyQuoted?.(key) === true,
       notReady: () => {
         if (this.#phase === "moved") return hasMoved;

@@ -62,6 +62,10 @@ export class NodeExchange implements HttpExchange {
     return this.#request.url!;
   }
 
+  get originalUrl(): string | undefined {
+    return this.#request.originalUrl;
+  }
+
   get headers(): IncomingHttpHeaders {
     return this.#request.headers;
   }

@@ -6,15 +6,20 @@
  */
 import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
-import { messageOf } from "../../base/error.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { keyOfName } from "../../base/service-key.ts";
 import type { TurnTracer } from "../../turn/running/turn-ports.ts";
+import { anyKey } from "./turn-stopwatch.ts";
 
 /** Every copy of the package keeps here what the program has registered. */
 const registry = Symbol.for("opentelemetry.js.api.1");
 
+/** Where the instrumentation of HTTP keeps the request in a context. It names the span by its `route` when the answer is sent. */
+const rpcMetadata = Symbol.for("OpenTelemetry SDK Context Key RPC_METADATA");
+
 /** Of the enumerations SpanKind and SpanStatusCode. */
-const internal: Otel.SpanOptions = { kind: 0 };
-const consumer: Otel.SpanOptions = { kind: 4 };
+const internal = 0;
+const consumer = 4;
 const failed = 2;
 
 const traceparent = /^00-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})$/;
@@ -50,29 +55,33 @@ export class Tracer implements TurnTracer {
   readonly #context: Otel.ContextAPI;
   readonly #trace: Otel.TraceAPI;
   readonly #tracer: Otel.Tracer;
+  readonly #node: string;
+  readonly #isKeyed: boolean;
   /** Of the turn that runs. */
   #turn: Otel.Span | undefined;
 
-  private constructor({ context, trace }: typeof Otel) {
+  private constructor({ context, trace }: typeof Otel, node: string, isKeyed: boolean) {
+    this.#node = node;
+    this.#isKeyed = isKeyed;
     this.#context = context;
     this.#trace = trace;
     this.#tracer = trace.getTracer("maceken");
   }
 
   /** Undefined if the program is not traced. */
-  static find(): Tracer | undefined {
+  static find(node: string, isKeyed: boolean): Tracer | undefined {
     const registered = (globalThis as { [registry]?: { readonly trace?: unknown } })[registry];
     if (registered?.trace === undefined) return undefined;
     const require = createRequire(import.meta.url);
     try {
-      return new Tracer(require("@opentelemetry/api") as typeof Otel);
+      return new Tracer(require("@opentelemetry/api") as typeof Otel, node, isKeyed);
     } catch {
       return undefined;
     }
   }
 
   run<T extends object>(handler: string, cause: string | undefined, turn: () => T): T {
-    const span = this.#begin(handler, consumer, cause);
+    const span = this.#beginTurn(handler, cause);
     this.#turn = span;
     try {
       const result = this.#context.with(this.#trace.setSpan(root, span), turn);
@@ -90,7 +99,8 @@ export class Tracer implements TurnTracer {
 
   /** Calls an effect. `cause`: the trace of the turn that asked for it. */
   async effect<T>(name: string, cause: string | undefined, call: () => Promise<T>): Promise<T> {
-    const span = this.#begin(name, internal, cause);
+    const attributes = { "maceken.node": this.#node, "maceken.effect": name };
+    const span = this.#begin(name, { kind: internal, attributes }, cause);
     try {
       return await this.#context.with(this.#trace.setSpan(root, span), call);
     } catch (error) {
@@ -106,6 +116,28 @@ export class Tracer implements TurnTracer {
     const active = this.#trace.getActiveSpan();
     if (active !== undefined) return nameOf(active);
     return typeof header === "string" && traceparent.test(header) ? header : undefined;
+  }
+
+  /** The HTTP request that is being handled, if it has a span. */
+  activeRoute(): { route?: string | undefined } | undefined {
+    const found = this.#context.active().getValue(rpcMetadata) as { type?: string; route?: string } | undefined;
+    return found?.type === "http" ? found : undefined;
+  }
+
+  /** `handler`: `service.method`, or words for a turn that has none. Viewers list all names of spans, so keys are not in them. */
+  #beginTurn(handler: string, cause: string | undefined): Otel.Span {
+    const attributes: Otel.Attributes = { "maceken.node": this.#node };
+    const dot = handler.lastIndexOf(".");
+    if (dot < 0) return this.#begin(handler, { kind: consumer, attributes }, cause);
+    const name = handler.slice(0, dot);
+    const service = this.#isKeyed ? anyKey : name;
+    const method = handler.slice(dot + 1);
+    attributes["maceken.service"] = service;
+    attributes["maceken.method"] = method;
+    if (this.#isKeyed) attributes["maceken.key"] = keyOfName(name);
+    attributes["rpc.system.name"] = "maceken";
+    attributes["rpc.method"] = `${service}/${method}`;
+    return this.#begin(this.#isKeyed ? `${service}.${method}` : handler, { kind: consumer, attributes }, cause);
   }
 
   #begin(name: string, options: Otel.SpanOptions, cause: string | undefined): Otel.Span {
@@ -124,8 +156,14 @@ export class Tracer implements TurnTracer {
 
   #fail(span: Otel.Span, error: unknown): void {
     span.recordException(error instanceof Error ? error : messageOf(error));
+    span.setAttribute("error.type", typeOf(error));
     span.setStatus({ code: failed, message: messageOf(error) });
   }
+}
+
+function typeOf(error: unknown): string {
+  if (error instanceof MaceKenError) return error.code;
+  return error instanceof Error ? String(error.name) : "_OTHER";
 }
 
 function nameOf(span: Otel.Span): string {

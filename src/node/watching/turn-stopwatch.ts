@@ -17,7 +17,7 @@ const pauseMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */
 const stepMs = 10;
 /** Stands for all keys where handlers are counted. */
-const anyKey = "*";
+export const anyKey = "*";
 /** The turns for messages that do not exist. */
 const unknown = "others";
 

@@ -2,6 +2,7 @@
  * The node's metrics in Prometheus' text format (version 0.0.4). Written without a library: it takes a dozen lines, and
  * the format has not changed in ten years. Changes nothing, and nothing depends on it.
  */
+import { performance } from "node:perf_hooks";
 import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
@@ -71,7 +72,7 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
   gauge("info", "The node, by name.", [[`{name=${quoted(kernel.options.name)}}`, 1]]);
   if (driver.standbyAgeMs !== undefined) {
     gauge("standby_age_seconds", "How old the state is that this standby knows.", driver.standbyAgeMs / 1000);
-    return text;
+    return text + processText([]);
   }
   gauge("turn_executed", "The last turn executed.", kernel.executed);
   gauge(
@@ -165,7 +166,31 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
     gauge("js_heap_bytes", "JavaScript heap in use.", memory.heapUsed);
     gauge("resident_bytes", "Memory of the process.", memory.rss);
   }
-  return text + (driver.program ?? []).map(programText).join("");
+  const program = driver.program ?? [];
+  return text + processText(program) + program.map(programText).join("");
+}
+
+/** Under the names that all of Prometheus' libraries use. A program may have a metric of such a name, and none may appear twice. */
+function processText(program: readonly ProgramMetric[]): string {
+  const { user, system } = process.cpuUsage();
+  const all = [
+    [
+      "process_start_time_seconds",
+      "gauge",
+      "When the process started, in seconds since 1970.",
+      performance.timeOrigin / 1000,
+    ],
+    [
+      "process_cpu_seconds_total",
+      "counter",
+      "Processor time that the process has used, in all its threads.",
+      (user + system) / 1e6,
+    ],
+  ] as const;
+  return all
+    .filter(([name]) => !program.some(([own]) => own === name))
+    .map(([name, type, help, value]) => `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${value}\n`)
+    .join("");
 }
 
 function byOutcome(counts: Readonly<Record<string, number>>, labels = ""): Sample[] {
