@@ -4,6 +4,7 @@ import { register } from "node:module";
 
 const entries = {
   maceken: "../dist/index.js",
+  "maceken/browser": "../dist/browser/browser.js",
   "maceken/check": "../dist/check/check.js",
   "maceken/postgres": "../dist/postgres/postgres.js",
   "maceken/runtime": "../dist/node/runtime.js",

@@ -27,6 +27,7 @@ export function metricsPage(): string {
   const { progress: archive } = new KeptForArchive();
   const log = { counters: noCounts(), liveBytes: 0, reserved: true, syncTimes: new Histogram(), archive } as never;
   return metricsText(kernel, {
+    live: { listeners: 0, questions: 0, runs: 0, slowRuns: 0, turnedAway: 0, spentMs: 0, bytes: 0 },
     unanswered: 0,
     isHeldBack: false,
     log,

@@ -149,6 +149,7 @@ const order = [
   "/sim",
   "/check",
   "/services",
+  "/browser",
   "/postgres",
   "/register",
   "/runtime",

@@ -46,6 +46,8 @@ export class Driver {
   #isSuspended = false;
   /** Set it while another process reads the log: a snapshot would free segments. One that is being written is given up. */
   keepsSegments = false;
+  /** Called after inputs, if turns may have become durable, and when their answers have left. */
+  onDurable: (() => void) | undefined;
   #stepping = false;
   /** Why the node cannot go on; undefined while it can. */
   failure: Failure | undefined;
@@ -177,6 +179,7 @@ export class Driver {
     if (this.#inputs.length === 1) this.#inputs.pop();
     else this.#inputs.length = 0;
     this.#stepping = false;
+    if (!this.#failed) this.onDurable?.();
   }
 
   #takeGathered(): void {

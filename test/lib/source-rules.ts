@@ -48,6 +48,7 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   testing: [...nodeAndBelow, "node", "sim"],
   library: [],
   postgres: ["base", "codec", "service", "node", "library"],
+  browser: ["service"],
   dashboard: ["base", "observe", "node"],
   cli: [...nodeAndBelow, "node", "sim", "testing", "check", "library", "index"],
   index: ["base", "heap", "async", "service", "node"],

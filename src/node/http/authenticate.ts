@@ -8,7 +8,7 @@ import { callerOf } from "./user.ts";
 import { pathOf, withoutOrigin, type Target } from "./http-request.ts";
 import { challenge } from "./http-answer.ts";
 
-type Identified =
+export type Identified =
   | { readonly caller: Caller }
   /** With the answer that the app has made, or else with this error. */
   | { readonly refusal: HttpAnswer }

@@ -10,7 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { nameOfKey } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller, ExternalRequest } from "../../kernel/contract/kernel-input.ts";
-import type { AnswerCounts } from "../../observe/state/metrics.ts";
+import type { AnswerCounts, LiveFigures } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
 import { effectsHeader, effectsIn } from "../effects/asking-effects.ts";
@@ -18,7 +18,7 @@ import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions
 import { nothingAt, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
 import { BodyMemory } from "./http-body.ts";
-import { identify, webRequest } from "./authenticate.ts";
+import { identify, webRequest, type Identified } from "./authenticate.ts";
 import {
   ParsedBody,
   type HttpAnswer,
@@ -26,10 +26,20 @@ import {
   type HttpHandler,
   type MessageHeaders,
   type RefusedBody,
+  type RequestHead,
 } from "./http-exchange.ts";
 import { parseArguments, parsedArguments, parseText, isTooHeavy, worstFactor } from "./json-arguments.ts";
 import { defaultHttpLimits, type HttpLimits } from "./http-limits.ts";
-import { ageHeader, decodeArgumentValues } from "./http-protocol.ts";
+import {
+  isLivePage,
+  isLiveQuestion,
+  orComeAgain,
+  type Identify,
+  type LiveEdge,
+  type LiveHandler,
+  type LiveNode,
+} from "./http-live.ts";
+import { ageHeader, decodeArgumentValues, turnHeader } from "./http-protocol.ts";
 import {
   answerFormat,
   bodyFormat,
@@ -73,6 +83,9 @@ export interface EdgeOptions {
   readonly http?: HttpOptions<unknown> | undefined;
   /** The pages for operators, if they are on the port of the services. */
   readonly admin?: AdminPages | undefined;
+  /** Without it there are no live answers. */
+  readonly live?: LiveNode | undefined;
+  readonly loadLive?: (edge: LiveEdge) => Promise<LiveHandler>;
   /** Where answers to messages are counted. */
   readonly answers?: AnswerCounts;
   onNote?(note: Note): void;
@@ -100,6 +113,9 @@ interface Head {
   readonly effects: string | undefined;
 }
 
+/** A standby whose state is older gives no live answers: a page would take them for fresh. */
+const oldestLiveMs = 10_000;
+
 export class HttpEdge implements HttpHandler {
   readonly limits: HttpLimits;
   /** Of all bodies that are being read or handled, and of long answers. */
@@ -112,6 +128,9 @@ export class HttpEdge implements HttpHandler {
   readonly #notes: Readonly<Record<"authenticate", (note: Note) => void>>;
   readonly #statusOf: StatusChooser;
   readonly #routes: RouteNames | undefined;
+  /** Undefined until somebody has asked for live answers. */
+  #live: LiveHandler | undefined;
+  #loadingLive: Promise<LiveHandler> | undefined;
 
   constructor(options: EdgeOptions) {
     this.#options = options;
@@ -132,7 +151,8 @@ export class HttpEdge implements HttpHandler {
     if (target === undefined && mount === undefined && admin?.has(path) === true)
       return admin.handle(exchange, "closed");
     const format = answerFormat(exchange.headers);
-    if (exchange.method !== "POST" || mount?.pass !== undefined) {
+    const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
+    if (!isPage && (exchange.method !== "POST" || mount?.pass !== undefined)) {
       const kind = target === undefined ? "unknown" : this.#kindOf(target);
       const methods = kind === "reads" ? ["GET", "HEAD", "POST"] : ["POST"];
       const isSupported = methods.includes(exchange.method);
@@ -144,12 +164,20 @@ export class HttpEdge implements HttpHandler {
         return exchange.answer(errorAnswer(error, { ...this.#answerOptions("json"), allow: methods.join(", ") }));
       }
     }
-    if (this.#routes !== undefined && target !== undefined) this.#routes.name(exchange, this.#routeOf(target));
+    if (this.#routes !== undefined && target !== undefined)
+      this.#routes.name(exchange, isPage ? "/-/live" : this.#routeOf(target));
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
+    if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));
     const why = this.#options.notReady();
     const isBeside = why !== undefined && this.#options.ageMs?.() !== undefined;
-    if (why !== undefined && !isBeside) return this.#refuse(exchange, new MaceKenError("MK_HELD_BACK", why), format);
+    if (why !== undefined && !isBeside)
+      return exchange.answer(
+        orComeAgain(
+          exchange,
+          this.#refusal(new MaceKenError("MK_HELD_BACK", why), format, mayRepeat(exchange.headers)),
+        ),
+      );
     if (target === undefined)
       return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
     const isStrict = format === "json" && (mount !== undefined || this.#options.http !== undefined);
@@ -158,18 +186,97 @@ export class HttpEdge implements HttpHandler {
     const effects = asking === undefined ? undefined : effectsIn(asking);
     const head: Head = { target, format, caller: undefined, isStrict, isBeside, trace, effects };
     if (this.#http.authenticate === undefined) return this.#message(exchange, head);
-    const asked = askedMessage(target, this.#options.isKeyed);
-    if (asked === undefined)
-      return this.#refuse(exchange, new MaceKenError("MK_ADDRESS_INVALID", "the key of a service is too long"), format);
-    // Not enumerable: programs log `asked`, and keep it with the user.
-    if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
-    const makeRequest = (): Request => webRequest(exchange.head, target, this.#http.basePath);
-    void identify(makeRequest, asked, this.#http.authenticate, this.#notes.authenticate).then((found) => {
+    void this.#identify(exchange, mount, target, () => exchange.head).then((found) => {
       if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
       else if (found.refusal !== undefined) exchange.answer(this.#counted(found.refusal));
       else this.#refuse(exchange, found.error, format);
     });
   }
+
+  #identify(
+    exchange: HttpExchange,
+    mount: Mount | undefined,
+    target: Target,
+    head: () => RequestHead,
+  ): Promise<Identified> {
+    const asked = askedMessage(target, this.#options.isKeyed);
+    if (asked === undefined) {
+      const error = new MaceKenError("MK_ADDRESS_INVALID", "the key of a service is too long");
+      return Promise.resolve({ refusal: undefined, error });
+    }
+    // Not enumerable: programs log `asked`, and keep it with the user.
+    if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
+    const makeRequest = (): Request => webRequest(head(), target, this.#http.basePath);
+    return identify(makeRequest, asked, this.#http.authenticate!, this.#notes.authenticate);
+  }
+
+  // ---- live answers
+
+  get liveFigures(): LiveFigures | undefined {
+    return this.#live?.figures;
+  }
+
+  /** All who listen ask again, and so find the node wherever it is then. */
+  endListeners(): void {
+    this.#live?.endAll();
+  }
+
+  #withLive(exchange: HttpExchange, use: (live: LiveHandler) => void): void {
+    if (this.#live !== undefined) return use(this.#live);
+    this.#loadingLive ??= this.#options.loadLive!(this.#liveEdge());
+    void this.#loadingLive.then(
+      (live) => use((this.#live = live)),
+      (error: unknown) => {
+        this.#loadingLive = undefined;
+        this.#refuse(exchange, error, "json");
+      },
+    );
+  }
+
+  #liveEdge(): LiveEdge {
+    const { live, notReady, ageMs, isKeyed = false, onNote = () => {} } = this.#options;
+    return {
+      node: live!,
+      limits: this.limits,
+      memory: this.memory,
+      isKeyed,
+      lack: () => ((ageMs?.() ?? Infinity) < oldestLiveMs ? undefined : notReady()),
+      isStandby: () => ageMs?.() !== undefined,
+      readList: (exchange, maxBytes, done) => this.#readList(exchange, maxBytes, done),
+      answerOf: (outcome) => outcomeAnswer(outcome, this.#optionsFor(outcome, "json")),
+      refusal: (error) => this.#refusal(error, "json", false),
+      onNote,
+    };
+  }
+
+  #identifier(exchange: HttpExchange, mount: Mount | undefined): Identify | undefined {
+    if (this.#http.authenticate === undefined) return undefined;
+    // It is gone when the body has been read.
+    const { head } = exchange;
+    const path = head.url.split("?", 1)[0]!;
+    return (target, query) =>
+      this.#identify(exchange, mount, target, () => ({ ...head, method: "GET", url: path + query }));
+  }
+
+  #readList(exchange: HttpExchange, maxBytes: number, done: (list: readonly unknown[]) => void): void {
+    const attempt = (action: () => void): void => {
+      try {
+        action();
+      } catch (error) {
+        this.#refuse(exchange, error, "json", false);
+      }
+    };
+    attempt(() => {
+      bodyFormat(exchange.headers);
+      exchange.readBody(
+        { maxBytes, memory: this.memory },
+        boundTo(exchange.context, (body) => attempt(() => done(this.#argumentsIn(body, "json")))),
+        (why) => exchange.answer(this.#refusal(bodyError(why, maxBytes), "json", false), true),
+      );
+    });
+  }
+
+  // ---- messages
 
   isOwn(url: string): boolean {
     return this.#options.admin?.has(pathOf(url)) === true;
@@ -193,6 +300,8 @@ export class HttpEdge implements HttpHandler {
 
   #message(exchange: HttpExchange, head: Head): void {
     const { format } = head;
+    if (isLiveQuestion(exchange) && this.#options.live !== undefined)
+      return this.#withLive(exchange, (live) => live.question(exchange, head.target, head.caller));
     try {
       if (exchange.method !== "POST")
         return this.#submit(exchange, head, noKey, queriedArguments(exchange.url, this.limits.maxDepth));
@@ -261,7 +370,7 @@ export class HttpEdge implements HttpHandler {
     const answered = (outcome: Outcome<unknown>): void => {
       const answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
       if (isBeside) return exchange.answer(withAge(answer, this.#options.ageMs!()));
-      exchange.answer(mustRead ? notKept(answer) : answer);
+      exchange.answer(mustRead ? notKept(answer) : key === undefined ? answer : withTurn(answer, this.#options.live));
     };
     this.#options.submit(request, boundTo(context, answered));
   }
@@ -313,6 +422,11 @@ function askedMessage({ service: asked, method: message }: Target, isKeyed = fal
 function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {
   const headers = ageMs === undefined ? [] : [ageHeader, String(ageMs)];
   return notKept({ ...answer, headers: [...answer.headers, ...headers] });
+}
+
+function withTurn(answer: HttpAnswer, node: LiveNode | undefined): HttpAnswer {
+  if (node === undefined) return answer;
+  return { status: answer.status, headers: [...answer.headers, turnHeader, String(node.turn())], body: answer.body };
 }
 
 /** The answer to a GET. Caches may otherwise keep it for as long as they like. */

@@ -16,6 +16,20 @@ export interface HttpAnswer {
   readonly body: string | Buffer;
 }
 
+/** An answer that goes on until it is ended. */
+export interface AnswerStream {
+  /** False if the client does not keep up: then the text is in memory until `drained` is called. */
+  write(text: string): boolean;
+  /** If the client does not keep up, it loses what it has not read. */
+  end(): void;
+}
+
+export interface StreamEvents {
+  drained(): void;
+  /** The client has gone. Never called before `stream` has returned. */
+  closed(): void;
+}
+
 /** A body that a framework has read and parsed before. */
 export class ParsedBody {
   readonly value: unknown;
@@ -83,6 +97,8 @@ export interface HttpExchange {
   ): void;
   /** To be called once. `isEarly`: the client may still be sending a body that nobody will read. */
   answer(answer: HttpAnswer, isEarly?: boolean): void;
+  /** Instead of `answer`, with status 200. */
+  stream(headers: readonly string[], events: StreamEvents): AnswerStream;
   /** Why nobody should understand this request, if a framework has passed it on: nobody has checked its head before. */
   readonly fault?: HeadFault | undefined;
   /** For the program. Only of a request without faults. */

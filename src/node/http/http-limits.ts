@@ -37,6 +37,10 @@ export interface HttpLimits {
   readonly keepAliveMs: number;
   /** Further connections are closed immediately. */
   readonly maxConnections: number;
+  /** Requests that listen to live questions. Further ones get 503, so that connections are left for calls. */
+  readonly maxListeners: number;
+  /** Different live questions, counted for each user. A request that would add more gets 503. */
+  readonly maxLiveQuestions: number;
 }
 
 export const defaultHttpLimits: HttpLimits = {
@@ -50,4 +54,6 @@ export const defaultHttpLimits: HttpLimits = {
   requestTimeoutMs: 30_000,
   keepAliveMs: 620_000,
   maxConnections: connectionBounds().http,
+  maxListeners: Math.floor(connectionBounds().http / 2),
+  maxLiveQuestions: 20_000,
 };

@@ -25,6 +25,8 @@ export const didNotRunHeader = "maceken-certainly-did-not-run";
 export const statusHeader = "maceken-status";
 /** In answers of a standby: how old the state is that it has read, in ms. */
 export const ageHeader = "maceken-age-ms";
+/** In answers to requests with an Idempotency-Key: the request had run by this turn. Live answers name their turn too. */
+export const turnHeader = "maceken-turn";
 /**
  * The maximum length of a session's id. It is short, because the node keeps the id of every client session, and there
  * may be many.

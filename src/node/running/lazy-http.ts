@@ -14,7 +14,7 @@ import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
 import type { MessageKind } from "../http/http-edge.ts";
 import { isDev } from "../http/admin-access.ts";
 import type { Target } from "../http/http-request.ts";
-import { loadedSoon } from "./loaded-soon.ts";
+import { filesAreGone, loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
 export interface LazyHttpOptions
@@ -60,7 +60,7 @@ export class LazyHttp {
       );
     const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel.state, note));
     const answers = { ok: 0, refused: 0, unavailable: 0, failed: 0 };
-    return new NodeHttp({
+    const http: NodeHttp = new NodeHttp({
       ...options,
       answers,
       name: kernel.options.name,
@@ -72,12 +72,18 @@ export class LazyHttp {
         return found !== undefined && entryOf(classOfService(found), method) !== undefined;
       },
       missing: (target) => missing(kernel, target),
-      metrics: () => metricsOf(kernel, { ...figures(), answers, program: program() }),
+      metrics: () => metricsOf(kernel, { ...figures(), answers, live: http.liveFigures, program: program() }),
+      loadLive: (edge) =>
+        import("../live/live-requests.ts").then(
+          ({ LiveRequests }) => new LiveRequests(edge),
+          (cause: unknown) => Promise.reject(filesAreGone(cause)),
+        ),
       ask: async (question) => {
         if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
         return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);
       },
     });
+    return http;
   }
 
   /** Errors: those of the option `dashboard`, MK_HELD_BACK if its files are gone. */

@@ -13,12 +13,16 @@ export function loadedSoon<T>(load: () => Promise<T>, isWanted: () => boolean): 
   const get = (): Promise<T> =>
     (loaded ??= load().catch((cause: unknown) => {
       loaded = undefined;
-      throw new MaceKenError("MK_HELD_BACK", "files of maceken are gone since this process started", {
-        cause,
-        remedy: "If maceken was upgraded or installed again, start the node again.",
-      });
+      throw filesAreGone(cause);
     }));
   // Whoever needs it later gets the error.
   setTimeout(() => void (isWanted() && get().catch(() => {})), soonMs).unref();
   return get;
+}
+
+export function filesAreGone(cause: unknown): MaceKenError {
+  return new MaceKenError("MK_HELD_BACK", "files of maceken are gone since this process started", {
+    cause,
+    remedy: "If maceken was upgraded or installed again, start the node again.",
+  });
 }

@@ -2,6 +2,7 @@
  * The node in this process, from its start to its end. Another process may have it before (new-process.ts) and after (old-process.ts): here is decided
  * who answers requests meanwhile, and why some are refused.
  */
+import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -11,6 +12,7 @@ import { heldBackOutcome, quotedKeys } from "../../kernel/requests/client-reques
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
+import { identityName } from "../../transport/identity-node.ts";
 import type { TcpTransport } from "../../transport/tcp-transport.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CheckedOptions } from "./checked-options.ts";
@@ -81,6 +83,13 @@ export class RunningNode {
       app: kernel.options.app,
       kernel,
       submit: (request, answered) => this.#ask(request, answered, true),
+      live: {
+        read: (request, answered) => this.#ask(request, answered, false),
+        turn: () => (this.#phase === "starting" ? kernel.executed : kernel.durable),
+        executed: () => kernel.executed,
+        watch: (changed) => void (driver.onDurable = changed),
+        keyFile: join(storage.directory, identityName),
+      },
       traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"])),
       activeRoute: tracer && (() => tracer.activeRoute()),
       isKeyKnown: (key) => this.#isKeyQuoted?.(key) === true,

@@ -4,11 +4,17 @@ import { presentContext } from "../../base/async-context-node.ts";
 import type { BodyLimits } from "../http/http-body.ts";
 import {
   ParsedBody,
+  type AnswerStream,
+  type StreamEvents,
   type HttpAnswer,
   type HttpExchange,
   type RefusedBody,
   type RequestHead,
 } from "../http/http-exchange.ts";
+
+/** With more in its stream, a client does not keep up. */
+const unreadBytes = 16 * 1024;
+const encoder = new TextEncoder();
 
 export class FetchExchange implements HttpExchange {
   readonly context = presentContext();
@@ -65,10 +71,40 @@ export class FetchExchange implements HttpExchange {
 
   answer({ status, headers, body }: HttpAnswer): void {
     this.#free();
-    const pairs: [string, string][] = [];
-    for (let i = 0; i < headers.length; i += 2) pairs.push([headers[i]!, headers[i + 1]!]);
     const isEmpty = status === 204 || status === 304 || this.method === "HEAD";
-    this.#resolve(new Response(isEmpty ? null : body, { status, headers: pairs }));
+    this.#resolve(new Response(isEmpty ? null : body, { status, headers: inPairs(headers) }));
+  }
+
+  stream(headers: readonly string[], { drained, closed }: StreamEvents): AnswerStream {
+    this.#free();
+    let events!: ReadableStreamDefaultController<Uint8Array>;
+    let isOpen = true;
+    const cancel = (): void => {
+      isOpen = false;
+      closed();
+    };
+    const body = new ReadableStream<Uint8Array>(
+      { start: (given) => void (events = given), pull: drained, cancel },
+      new ByteLengthQueuingStrategy({ highWaterMark: unreadBytes }),
+    );
+    // Not every framework cancels the body when its client has gone.
+    const { signal } = this.#request;
+    if (signal.aborted) queueMicrotask(closed);
+    else signal.addEventListener("abort", closed);
+    this.#resolve(new Response(body, { headers: inPairs(headers) }));
+    return {
+      write: (text) => {
+        if (isOpen) events.enqueue(encoder.encode(text));
+        return !isOpen || events.desiredSize! > 0;
+      },
+      end: () => {
+        signal.removeEventListener("abort", closed);
+        if (!isOpen) return;
+        isOpen = false;
+        if (events.desiredSize! > 0) events.close();
+        else events.error(new Error("the client does not read its live answers"));
+      },
+    };
   }
 
   get head(): RequestHead {
@@ -76,4 +112,10 @@ export class FetchExchange implements HttpExchange {
     const { protocol, host } = new URL(this.url);
     return { method, origin: `${protocol}//${host}`, url: this.url, isCut: true, headers };
   }
+}
+
+function inPairs(headers: readonly string[]): [string, string][] {
+  const pairs: [string, string][] = [];
+  for (let i = 0; i < headers.length; i += 2) pairs.push([headers[i]!, headers[i + 1]!]);
+  return pairs;
 }

@@ -338,6 +338,9 @@ export function relay(request: IncomingMessage, response: ServerResponse, { host
     .request({ host, port, method, path, headers, setHost: false, agent: false }, (answer) => {
       response.writeHead(answer.statusCode!, [...withoutConnection(answer.rawHeaders), "connection", "close"]);
       answer.pipe(response);
+      // Live answers go on until one side leaves.
+      answer.on("error", () => response.destroy());
+      response.once("close", () => answer.destroy());
     });
   asked.on("error", () => response.destroy());
   request.pipe(asked);

@@ -8,6 +8,8 @@ import { presentContext } from "../../base/async-context-node.ts";
 import { discardBody, readBody, type BodyLimits, type BodyMemory, type ConnectionShare } from "../http/http-body.ts";
 import {
   ParsedBody,
+  type AnswerStream,
+  type StreamEvents,
   type HttpAnswer,
   type HttpExchange,
   type RefusedBody,
@@ -118,6 +120,25 @@ export class NodeExchange implements HttpExchange {
     }
     response.end(body);
     this.#watchFetching();
+  }
+
+  /** The connection ends with the answer, so that a node that stops or moves need not wait for it. */
+  stream(headers: readonly string[], { drained, closed }: StreamEvents): AnswerStream {
+    const response = this.#response;
+    this.#share?.give(this.#bodyBytes);
+    this.writeHead(200, this.#request.httpVersionMajor < 2 ? [...headers, "connection", "close"] : headers);
+    response.on("drain", drained).once("close", closed);
+    if (this.#request.socket.destroyed) queueMicrotask(closed);
+    return {
+      write: (text) => {
+        // Otherwise Node sends it later, and nobody knows how long that took.
+        response.cork();
+        const isTaken = response.write(text);
+        response.uncork();
+        return isTaken;
+      },
+      end: () => void (response.writableLength > longBodyBytes ? response.destroy() : response.end()),
+    };
   }
 
   /** A long answer stays in memory until its client has read it. */

@@ -4,6 +4,7 @@
  * first of them is needed.
  */
 import type { MaceKenError } from "../../base/error.ts";
+import type { LiveFigures } from "../../observe/state/metrics.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { FetchExchange } from "./fetch-exchange.ts";
 import { isDev, type AdminAccess } from "../http/admin-access.ts";
@@ -76,6 +77,7 @@ export class NodeHttp {
 
   /** Requests wait, until `resume` or `give`. Call it again when more may have been answered. */
   pause(): void {
+    this.#edge.endListeners();
     for (const server of this.#servers.values()) server.pause();
   }
 
@@ -85,6 +87,7 @@ export class NodeHttp {
 
   /** Gives the ports that the other process has as well. Resolves when nobody is connected to them here any more. */
   async give(successor: HttpAddresses, send: SendToPort): Promise<void> {
+    this.#edge.endListeners();
     await Promise.all(
       Array.from(this.#servers, ([port, server]) => {
         const at = successor[port];
@@ -95,12 +98,18 @@ export class NodeHttp {
 
   /** The node goes on at `successor`, on another machine: passes requests on. Pages about this process stay here. */
   forward({ services }: HttpAddresses): void {
+    this.#edge.endListeners();
     for (const [port, server] of this.#servers)
       if (port === "services" && services !== undefined) server.forward(services);
       else server.resume();
   }
 
+  get liveFigures(): LiveFigures | undefined {
+    return this.#edge.liveFigures;
+  }
+
   async close(graceMs: number): Promise<void> {
+    this.#edge.endListeners();
     await Promise.all(Array.from(this.#servers.values(), (server) => server.close(graceMs)));
   }
 

@@ -10,12 +10,14 @@ import type { Socket } from "node:net";
 import { clearInterval, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
 import type { BodyLimits, ConnectionShare } from "../http/http-body.ts";
 import type {
+  AnswerStream,
   HttpAnswer,
   HttpExchange,
   HttpHandler,
   MessageHeaders,
   RefusedBody,
   RequestHead,
+  StreamEvents,
 } from "../http/http-exchange.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { longBodyBytes, NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
@@ -248,6 +250,16 @@ class PlainConnection implements HttpExchange {
     if (!socket.writable) return;
     const length = Buffer.byteLength(answer.body);
     socket.write(this.#all.textOf(answer, length), length === answer.body.length ? "latin1" : "utf8");
+  }
+
+  stream(headers: readonly string[], events: StreamEvents): AnswerStream {
+    this.#share.give(this.#bodyBytes);
+    this.#bodyBytes = 0;
+    if (this.#moved === undefined && !this.#socket.destroyed) this.leave();
+    this.isBusy = false;
+    if (this.#moved !== undefined) return this.#moved.stream(headers, events);
+    queueMicrotask(events.closed);
+    return { write: () => true, end: ignore };
   }
 }
 

@@ -21,6 +21,11 @@ export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", n
 /** Tries of one effect: with a result or a Rejection, failed and followed by another, failed for good. */
 export type TryCounts = Record<"ok" | "retried" | "failed", number>;
 
+/** Of live questions. */
+export type LiveFigures = Readonly<
+  Record<"listeners" | "questions" | "runs" | "slowRuns" | "turnedAway" | "spentMs" | "bytes", number>
+>;
+
 /** Figures that the driver has and the kernel does not. */
 export interface DriverFigures {
   /** On a standby: how old the state is that it knows. It has no other figures, because they are the node's. */
@@ -37,6 +42,8 @@ export interface DriverFigures {
   readonly effectTimes?: { readonly ok: Histograms; readonly failed: Histograms };
   readonly effectTries?: ReadonlyMap<string, TryCounts>;
   readonly answers?: AnswerCounts;
+  /** Undefined until somebody has listened. */
+  readonly live?: LiveFigures | undefined;
   /** Those that the program adds. */
   readonly program?: readonly ProgramMetric[];
 }
@@ -70,6 +77,7 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
   const gauge: Metric = (...all) => metric("gauge", ...all);
   const { counters } = kernel;
   gauge("info", "The node, by name.", [[`{name=${quoted(kernel.options.name)}}`, 1]]);
+  if (driver.live !== undefined) liveMetrics(counter, gauge, driver.live);
   if (driver.standbyAgeMs !== undefined) {
     gauge("standby_age_seconds", "How old the state is that this standby knows.", driver.standbyAgeMs / 1000);
     return text + processText([]);
@@ -191,6 +199,20 @@ function processText(program: readonly ProgramMetric[]): string {
     .filter(([name]) => !program.some(([own]) => own === name))
     .map(([name, type, help, value]) => `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${value}\n`)
     .join("");
+}
+
+function liveMetrics(counter: Metric, gauge: Metric, live: LiveFigures): void {
+  gauge(
+    "live_listeners",
+    "Requests that listen to live questions. All maceken_live_ metrics appear with the first.",
+    live.listeners,
+  );
+  gauge("live_questions", "Different live questions, counted for each user.", live.questions);
+  gauge("live_bytes", "Memory of live questions, their answers, and events that clients have not read.", live.bytes);
+  counter("live_runs", "How often live questions were asked.", live.runs);
+  counter("live_slow_runs", "Runs of live questions that took longer than 20 ms.", live.slowRuns);
+  counter("live_seconds", "Time spent on asking live questions and sending their answers.", live.spentMs / 1000);
+  counter("live_turned_away", "Listeners that were refused at a limit.", live.turnedAway);
 }
 
 function byOutcome(counts: Readonly<Record<string, number>>, labels = ""): Sample[] {

@@ -134,6 +134,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   accepts: AcceptsAnswer | undefined;
   /** The running request may only read. */
   mustRead = false;
+  /** The program has looked at who calls. */
+  sawSender = false;
   /** Why its caller cannot be given the answer: the turn has to be undone. */
   unacceptable: MaceKenError | undefined;
   /** The input keeps its place if the turn fails, and comes again. Not so for starts, commands and new requests. */
@@ -396,7 +398,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
         return;
       case "external": {
         const copy = copyOutcome(outcome, what);
-        if (copy.ok && origin === this.origin) this.unacceptable ??= this.accepts?.(copy.value);
+        if (copy.ok && origin === this.origin) this.unacceptable ??= this.accepts?.(copy.value, this.sawSender);
         const isLong = origin.key !== null && this.#bind(origin.key, copy, hasTraces);
         this.outputs.answers = appended(this.outputs.answers, {
           request: origin.request,

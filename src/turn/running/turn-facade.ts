@@ -78,6 +78,7 @@ export class TurnFacade {
   /** The sender of the call that runs now: several calls may continue in one turn. */
   get sender(): Sender {
     const turn = this.#live;
+    turn.sawSender = true;
     const frame = runningFrame();
     const call = frame === undefined ? undefined : waiterAbove(frame, isCall);
     return call?.caller ?? (frame !== undefined && turn.work.isResuming ? { kind: "self" } : turn.sender);

@@ -26,8 +26,8 @@ import { nameOfService } from "../state/service-table.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { classOfService } from "../../service/service-class.ts";
 
-/** Returns why the caller cannot be given this value; undefined if it can. */
-export type AcceptsAnswer = (value: unknown) => MaceKenError | undefined;
+/** Returns why the caller cannot be given this value; undefined if it can. `sawSender`: the handler has looked at who asks. */
+export type AcceptsAnswer = (value: unknown, sawSender: boolean) => MaceKenError | undefined;
 
 /** A system turn: `run` writes the system's own tables. */
 export interface SystemInput {

@@ -1,0 +1,125 @@
+/** The types with which a page sees an app. Nothing here runs. */
+import type { App } from "../service/app.ts";
+import type { Answer, MethodName } from "../service/messages.ts";
+import type { CallError } from "./call-error.ts";
+
+/**
+ * What JSON makes of a value: a Date becomes a string. `never` where the node refuses the answer, as for a Map.
+ * @group Supporting types
+ */
+export type Json<T> = unknown extends T
+  ? T
+  : T extends string | number | boolean | null | undefined
+    ? T
+    : T extends bigint | symbol | ReadonlyMap<any, any> | ReadonlySet<any> | ((...args: any[]) => any)
+      ? never
+      : T extends { toJSON(): infer J }
+        ? Json<J>
+        : { [K in keyof T]: Json<T[K]> };
+
+/** A handler that returns nothing answers with null. */
+type Sent<R> = R extends void ? null : Json<R>;
+
+type Called<F> = F extends (...args: infer A) => infer R ? (...args: A) => Promise<Sent<Answer<R>>> : never;
+
+type Listened<F> = F extends (...args: infer A) => infer R
+  ? {
+      /** The answer now, and again whenever it has changed. Only for messages with `readOnly: true`. */
+      live(...args: A): Live<Sent<Answer<R>>>;
+    }
+  : never;
+
+/** The type of `messages` in the one of the classes `C` whose instances are `T`. */
+type TableOf<T, C> = C extends { readonly prototype: infer P; readonly messages: infer M }
+  ? [P, T] extends [T, P]
+    ? M
+    : never
+  : never;
+
+/** True among others if the entry may say `readOnly`. */
+type MayRead<Entry> = Entry extends object ? ("readOnly" extends keyof Entry ? true : false) : false;
+
+/**
+ * A service as a page calls it. `M` is the type of its `messages`, or `never` if that is unknown.
+ * @group Supporting types
+ */
+export type BrowserService<T, M = never> = [M] extends [never]
+  ? { readonly [K in MethodName<T>]: Called<T[K]> & Listened<T[K]> }
+  : {
+      readonly [K in MethodName<T> & keyof M]: true extends MayRead<M[K]>
+        ? Called<T[K]> & Listened<T[K]>
+        : Called<T[K]>;
+    };
+
+/**
+ * The services of the app `A` as a page calls them, by name or by key. See `browserClient` for `C`.
+ * @example
+ * const shop = app({ version: 1 }).service("bank", () => new Bank());
+ * const api: BrowserClient<typeof shop> = browserClient<typeof shop>("/api");
+ */
+export type BrowserClient<A, C = never> =
+  A extends App<infer S, any, any, any> ? { readonly [K in keyof S]: BrowserService<S[K], TableOf<S[K], C>> } : never;
+
+/**
+ * What a page knows of a live question. It is another object after each change.
+ * @example
+ * const inWords = ({ value, error, isFresh }: LiveState<number>) => error?.message ?? (isFresh ? `${value}` : "connecting");
+ */
+export interface LiveState<R> {
+  /** The latest answer. Undefined before the first, and while there is an error. */
+  readonly value: R | undefined;
+  /** The service or the node refuses the question. It is asked again all the same. */
+  readonly error: CallError | undefined;
+  /** False while the node is out of reach, or nobody listens: `value` may be old. */
+  readonly isFresh: boolean;
+}
+
+/**
+ * A question whose answer is kept up to date while somebody listens. `for await` gives the latest answer whenever there is a new one, and throws
+ * a CallError if the question is refused. In React: `useSyncExternalStore(live.subscribe, live.now, live.now)`.
+ * @example
+ * const show = (balance: Live<number>) => balance.subscribe(() => console.log(balance.now().value));
+ */
+export interface Live<R> extends AsyncIterable<R> {
+  /** Returns the present state. */
+  readonly now: () => LiveState<R>;
+  /** Calls `changed` after each change of the state. Returns the function that ends this. */
+  readonly subscribe: (changed: () => void) => () => void;
+}
+
+/**
+ * A call that an earlier page has made, and that had no answer when that page was closed.
+ * @example
+ * const inWords = ({ service, method, at }: KeptCall) => `${service}.${method} of ${new Date(at).toISOString()}`;
+ */
+export interface KeptCall {
+  /** Its Idempotency-Key. */
+  readonly key: string;
+  /** The name of the service, or its key. */
+  readonly service: string;
+  /** The name of the message. */
+  readonly method: string;
+  /** Its arguments. */
+  readonly args: readonly unknown[];
+  /** When it was made, in ms since 1970. */
+  readonly at: number;
+}
+
+/**
+ * The second argument of `browserClient`.
+ * @example
+ * const options: BrowserOptions = { keep: "shop ann", onKept: ({ method }, error) => console.log(method, error ?? "done") };
+ */
+export interface BrowserOptions {
+  /** Returns headers, such as a token. Called for each request. Cookies of the page's own origin are sent anyway. */
+  readonly headers?: (() => Record<string, string> | Promise<Record<string, string>>) | undefined;
+  /** How long a call is repeated, in ms; then it throws MK_CLIENT_UNREACHABLE. Default 30,000, and with `keep` 20 hours, which is also the limit. */
+  readonly deadlineMs?: number | undefined;
+  /**
+   * Stores calls in `localStorage` under this name until they are answered. The next page that uses the name sends them again. Put the user into
+   * the name, or one user's calls are sent with the login of the next.
+   */
+  readonly keep?: string | undefined;
+  /** Gets the outcome of each call that an earlier page has stored. `error` is undefined if it has succeeded. */
+  readonly onKept?: ((call: KeptCall, error: CallError | undefined) => void) | undefined;
+}

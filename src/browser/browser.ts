@@ -1,0 +1,72 @@
+/** `maceken/browser`: the services of a node, called from a web page. Has the types of the app, and none of its code or of the node's. */
+import type { BrowserClient, BrowserOptions } from "./browser-types.ts";
+import { pageCalls } from "./calls.ts";
+import { listeningOf } from "./listening.ts";
+import { requestsTo } from "./requests.ts";
+
+export type {
+  BrowserClient,
+  BrowserOptions,
+  BrowserService,
+  Json,
+  KeptCall,
+  Live,
+  LiveState,
+} from "./browser-types.ts";
+export { CallError } from "./call-error.ts";
+
+const onLogin = new WeakMap<object, () => void>();
+
+/**
+ * A typed client for the services at `url`, such as "/api". `api.orders.place("tea")` is repeated until it is answered, and runs once. When it
+ * resolves, the page's live answers show what it has done. `api.orders.list.live()` listens to a message with `readOnly: true`.
+ *
+ * `A` is the type of the app: import it with `import type`. `C` may name classes of services, as `typeof Orders | typeof Stock`. If their `messages` are
+ * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError.
+ * @example
+ * const shop = app({ version: 1 }).service("bank", () => new Bank());
+ * const api = browserClient<typeof shop>("/api");
+ * const showBalance = async () => console.log(await api.bank.balance("ann"));
+ */
+export function browserClient<A, C = never>(url: string, options: BrowserOptions = {}): BrowserClient<A, C> {
+  const requests = requestsTo(url, options);
+  const listening = listeningOf(requests);
+  const calls = pageCalls(requests, options, listening.shown);
+  const api = byName((service) =>
+    byName((method) =>
+      Object.assign((...args: unknown[]) => calls.call(service, method, given(args)), {
+        live: (...args: unknown[]) => listening.question(service, method, given(args)),
+      }),
+    ),
+  );
+  onLogin.set(api, () => {
+    calls.giveUp();
+    listening.forget();
+  });
+  return api as BrowserClient<A, C>;
+}
+
+/**
+ * Call it when a user has logged in or out without a new page being loaded. The client drops its live answers and asks again, and does not repeat
+ * the calls of the user before.
+ * @example
+ * const shop = app({ version: 1 }).service("bank", () => new Bank());
+ * const api = browserClient<typeof shop>("/api");
+ * loginChanged(api);
+ */
+export function loginChanged(api: object): void {
+  onLogin.get(api)!();
+}
+
+/** An object that has every name, but is no promise. */
+function byName(make: (name: string) => object): object {
+  return new Proxy(Object.create(null), {
+    get: (made, name) =>
+      typeof name === "symbol" || name === "then" || name === "toJSON" ? undefined : (made[name] ??= make(name)),
+  });
+}
+
+/** JSON would turn an undefined at the end into null, and the parameter's default would not apply. */
+function given(args: unknown[]): unknown[] {
+  return args.slice(0, args.findLastIndex((each) => each !== undefined) + 1);
+}

@@ -1,0 +1,25 @@
+/** The error that a page gets. MaceKenError would bring the texts of all codes into the page. */
+
+/**
+ * A call or a live question has failed. After the code MK_CLIENT_UNREACHABLE, a call may or may not have run.
+ * @example
+ * const isRejection = (error: unknown) => error instanceof CallError && error.code === "REJECTED";
+ */
+export class CallError extends Error {
+  /** Always "CallError". */
+  override readonly name = "CallError";
+  /** For a Rejection, the `code` in its details or else "REJECTED"; otherwise one of MaceKen's codes. */
+  declare readonly code: string;
+  /** The HTTP status; 0 if no answer has come. */
+  declare readonly status: number;
+  /** What the handler has passed to its Rejection, as JSON. */
+  declare readonly details: unknown;
+  /** What to do about it, if the node has said so. */
+  declare readonly remedy: string | undefined;
+
+  constructor(status: number, told: { readonly code?: string; readonly message?: string } | null) {
+    super(`HTTP status ${status}`);
+    const code = status === 401 || status === 403 ? "MK_UNAUTHENTICATED" : "MK_CLIENT_UNREACHABLE";
+    Object.assign(this, { code }, told, { status });
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * The one request in which a page listens to all its live questions (node/http/http-live.ts). It is made again when the node
+ * ends it, when it fails or falls silent, and when the questions change. A page that cannot keep a request open polls.
+ */
+import { CallError } from "./call-error.ts";
+import { page } from "./page.ts";
+import { questionOf, type HeardQuestion } from "./question.ts";
+import { isFinal, messagePath, pauseMs, type Requests } from "./requests.ts";
+
+/** The node sends something every 10 s. */
+const silentMs = 25_000;
+/** The node begins its answer at once. If nothing comes for so long, something on the way may collect whole answers. */
+const collectedMs = 4_000;
+/** A browser has six connections to a server with HTTP/1.1, for all its windows. Two are left for calls. */
+const mostStreams = 4;
+
+export interface PageListening {
+  question(...asked: HeardQuestion["asked"]): HeardQuestion;
+  /** Resolves when all answers have seen this turn, at the latest after some seconds. */
+  shown(turn: number): unknown;
+  /** Drops all answers, and asks again. */
+  forget(): void;
+}
+
+type News = [place: number, version?: string, status?: number, answer?: never];
+
+export function listeningOf(requests: Requests): PageListening {
+  const known = new Map<string, HeardQuestion>();
+  const active = new Set<HeardQuestion>();
+  /** Calls whose turns the answers have not seen. */
+  const waiting = new Map<() => void, number>();
+  /** That of the present request. Undefined while no question is asked. */
+  let stop: AbortController | undefined;
+  /** The latest turn that the page has heard of. A standby that is behind it waits. */
+  let latest = 0;
+  /** The present request has brought an answer to each question. */
+  let isComplete = false;
+  let pollsUntilMs = 0;
+
+  const restart = (): void => {
+    // Questions that are added together are asked together.
+    if (!stop) queueMicrotask(run);
+    (stop ??= new AbortController()).abort(restart);
+    requests.wake();
+  };
+
+  // The node sends nothing if a call has changed no answer. A new request also gets its answers first.
+  const hurry = (): unknown => waiting.size && setTimeout(() => waiting.size && isComplete && restart(), 50);
+
+  const refuse = (question: HeardQuestion, error: CallError): void => {
+    const before = question.now().error;
+    question.version = undefined;
+    question.set({ value: undefined, error: before?.message === error.message ? before : error, isFresh: true });
+  };
+
+  /** Returns the questions that have a ticket. */
+  const admitted = async (signal: AbortSignal): Promise<HeardQuestion[]> => {
+    const ask = async (question: HeardQuestion): Promise<HeardQuestion[]> => {
+      const [service, method, args] = question.asked;
+      try {
+        if (Math.abs(Date.now() - question.ticketMs) > 30_000) {
+          const path = `${messagePath(service, method)}?args=${encodeURIComponent(JSON.stringify(args))}`;
+          const response = await requests.send(path, { accept: "application/vnd.maceken.ticket+json" }, signal);
+          question.ticket = (await response.json()) as string;
+          question.ticketMs = Date.now();
+        }
+        return [question];
+      } catch (error) {
+        if (!isFinal(error)) throw error;
+        refuse(question, error);
+        return [];
+      }
+    };
+    return (await Promise.all([...active].map(ask))).flat();
+  };
+
+  const hear = (asked: readonly HeardQuestion[], [turn, ...news]: [number, ...News[]]): void => {
+    for (const [place, version, status, answer] of news) {
+      const question = asked[place]!;
+      if (version) {
+        question.version = version;
+        question.set(
+          status === 200
+            ? { value: answer, error: undefined }
+            : { value: undefined, error: new CallError(status!, answer!) },
+        );
+      }
+      question.set({ isFresh: true });
+    }
+    isComplete = turn > 0;
+    if (isComplete) latest = turn;
+    // After the listeners have been called.
+    for (const [done, needed] of waiting) if (turn >= needed) done();
+    hurry();
+  };
+
+  /** One request. Returns how long to pause after it. */
+  const listen = async (mine: AbortController, isStream: boolean): Promise<number> => {
+    let heardMs = Date.now();
+    let patienceMs = silentMs;
+    let untilMs = Infinity;
+    // By the wall clock, which goes on while the machine sleeps.
+    const watch = setInterval(() => {
+      if (Math.abs(Date.now() - heardMs) > patienceMs) {
+        if (patienceMs === collectedMs) pollsUntilMs = Date.now() + 60_000;
+        mine.abort();
+      } else if (Date.now() > untilMs) mine.abort(restart);
+    }, 1_000);
+    try {
+      const asked = await admitted(mine.signal);
+      // Those that were refused are tried again: somebody may have logged in.
+      if (asked.length === 0) return 5_000;
+      heardMs = Date.now();
+      if (asked.length < active.size) untilMs = heardMs + 5_000;
+      if (isStream) patienceMs = collectedMs;
+      const response = await requests.send(
+        `-/live?turn=${Math.max(latest, ...waiting.values())}${isStream ? "" : "&poll"}`,
+        { accept: "text/event-stream" },
+        mine.signal,
+        asked.map((each) => [...each.asked, each.ticket, each.version]),
+      );
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+      for (let rest = "", piece; (piece = (await reader.read()).value) !== undefined && !mine.signal.aborted; ) {
+        heardMs = Date.now();
+        patienceMs = silentMs;
+        const lines = piece.split("\n");
+        lines[0] = rest + lines[0];
+        rest = lines.pop()!;
+        for (const line of lines) if (line.startsWith("data: ")) hear(asked, JSON.parse(line.slice(6)));
+      }
+      if (!isComplete) throw mine;
+      return isStream ? 20 : 700;
+    } finally {
+      clearInterval(watch);
+    }
+  };
+
+  /** Listens with one of the browser's places for an open request, or else polls. */
+  const inPlace = (mine: AbortController, place = 0): Promise<number> => {
+    const locks = page.document && page.navigator.locks;
+    const mayStream = Date.now() > pollsUntilMs && place < mostStreams;
+    if (!locks || !mayStream) return listen(mine, mayStream && page.document?.hasFocus() !== false);
+    return locks.request(`maceken ${place}`, { ifAvailable: true }, (lock) =>
+      lock ? listen(mine, true) : inPlace(mine, place + 1),
+    );
+  };
+
+  const run = async (): Promise<void> => {
+    for (let tries = 0; active.size > 0 && !page.document?.hidden; ) {
+      const mine = (stop = new AbortController());
+      isComplete = false;
+      let ms = 0;
+      try {
+        ms = await inPlace(mine);
+        tries = 0;
+      } catch (error) {
+        if (mine.signal.reason === restart) continue;
+        for (const question of active) {
+          question.ticketMs = 0;
+          // Status 400 is for a ticket that is too old.
+          if (isFinal(error) && (error.status !== 400 || tries > 1)) refuse(question, error);
+          else question.set({ isFresh: false });
+        }
+        if (isComplete) tries = 0;
+        ms = pauseMs(tries++);
+      }
+      if (mine.signal.reason !== restart) await requests.pause(ms);
+    }
+    stop = undefined;
+    for (const question of active) question.set({ isFresh: false });
+    for (const [done] of waiting) done();
+  };
+
+  for (const event of ["online", "pageshow", "visibilitychange"])
+    page.addEventListener?.(event, () => void setTimeout(restart, page.document?.hidden ? 10_000 : 0));
+
+  const listened = (question: HeardQuestion, isOn: boolean): void => {
+    if (isOn) active.add(question);
+    else if (active.delete(question)) question.set({ isFresh: false });
+    restart();
+  };
+
+  return {
+    question(...asked) {
+      const key = JSON.stringify(asked);
+      if (known.size > 1_000 + active.size)
+        for (const [each, question] of known) if (!active.has(question)) known.delete(each);
+      if (!known.has(key)) known.set(key, questionOf(JSON.parse(key), listened));
+      return known.get(key)!;
+    },
+    shown: (turn) =>
+      [...active].some((question) => question.ticketMs) &&
+      stop &&
+      new Promise<void>((resolve) => {
+        const done = (): void => {
+          waiting.delete(done);
+          clearTimeout(timer);
+          resolve();
+        };
+        const timer = setTimeout(done, 5_000);
+        waiting.set(done, turn);
+        if (isComplete && latest >= turn) done();
+        else if (isComplete) hurry();
+        else requests.wake();
+      }),
+    forget() {
+      for (const question of [...known.values(), ...active]) {
+        question.ticketMs = 0;
+        question.version = undefined;
+        question.set({ value: undefined, error: undefined, isFresh: false });
+      }
+      restart();
+    },
+  };
+}

@@ -1,0 +1,14 @@
+/** What this room uses of a browser. All of it is missing while a server renders the page, and in tests. */
+interface Page {
+  readonly document?: { readonly hidden: boolean; hasFocus(): boolean };
+  readonly localStorage: Record<string, string>;
+  readonly navigator: {
+    /** Only with HTTPS, and on localhost. */
+    readonly locks?: {
+      request<T>(name: string, options: { ifAvailable: true }, use: (lock: unknown) => T): Promise<Awaited<T>>;
+    };
+  };
+  addEventListener?(event: string, heard: () => void): void;
+}
+
+export const page = globalThis as unknown as Page;

@@ -1,0 +1,51 @@
+/** The requests of one client, and the pauses between their tries. */
+import type { BrowserOptions } from "./browser-types.ts";
+import { CallError } from "./call-error.ts";
+
+export interface Requests {
+  /** A POST if there is a body. Throws a CallError for any status but success, and what `fetch` throws. */
+  send(path: string, headers: object, signal: AbortSignal, body?: unknown): Promise<Response>;
+  /** Resolves after about this time, or with the next `wake`. */
+  pause(ms: number): Promise<void>;
+  wake(): void;
+}
+
+export function requestsTo(url: string, options: BrowserOptions): Requests {
+  const paused = new Set<() => void>();
+  return {
+    async send(path, headers, signal, body) {
+      const response = await fetch(`${url.replace(/\/$/, "")}/${path}`, {
+        signal,
+        // The page of a login is no answer.
+        redirect: "manual",
+        headers: { ...(await options.headers?.()), ...headers, "content-type": "application/json" },
+        ...(body ? { method: "POST", body: JSON.stringify(body) } : {}),
+      });
+      if (response.ok) return response;
+      throw new CallError(response.status || 401, (await response.json().catch(() => null)) as null);
+    },
+    pause: (ms) =>
+      new Promise((resolve) => {
+        const end = (): void => {
+          paused.delete(end);
+          clearTimeout(timer);
+          resolve();
+        };
+        // Not all pages at the same time.
+        const timer = setTimeout(end, ms * (0.5 + Math.random()));
+        paused.add(end);
+      }),
+    wake() {
+      for (const end of paused) end();
+    },
+  };
+}
+
+export const messagePath = (service: string, method: string): string =>
+  [service, method].map(encodeURIComponent).join("/");
+
+export const pauseMs = (tries: number): number => Math.min(3_000, 100 * 1.5 ** tries);
+
+/** Whether the same request would fail again. */
+export const isFinal = (error: unknown): error is CallError =>
+  error instanceof CallError && (![408, 429, 502, 503, 504].includes(error.status) || error.code === "REJECTED");

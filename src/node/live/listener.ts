@@ -1,0 +1,187 @@
+/**
+ * One request that listens: its questions, which answers it has, and how they are written as events. Each answer is whole,
+ * so a client that does not keep up gets nothing until it has read, and then only the latest.
+ */
+import { performance } from "node:perf_hooks";
+import type { AnswerStream, HttpExchange } from "../http/http-exchange.ts";
+import { eventHeaders, retryField } from "../http/http-live.ts";
+import type { LiveAnswer } from "./live-answer.ts";
+import type { LiveMemory } from "./live-memory.ts";
+import type { UserQuestion, Asking, LiveQuestions, QuestionListener } from "./live-questions.ts";
+
+/** Then the client asks again, and is authenticated again. Not all at the same time. */
+const lifeMs = (): number => 48_000 + 12_000 * Math.random();
+/** A client that hears nothing for much longer knows that the connection is dead. */
+const beatMs = 10_000;
+/** How long a poll waits for all its answers. */
+const pollMs = 10_000;
+/** How long a standby waits for a turn that the client knows. After a restore it may never come. */
+const catchUpMs = 5_000;
+
+export interface ListenRequest {
+  /** "single": one question, for EventSource and curl. "page": events with the places of their questions. "poll": one such event. */
+  readonly kind: "single" | "page" | "poll";
+  /** With the version of the answer that the client has. A question that `authenticate` has refused has its answer instead. */
+  readonly questions: readonly { readonly asking: Asking | LiveAnswer; readonly version: string | undefined }[];
+  /** Answers from before this turn are not sent. */
+  readonly turn: number;
+}
+
+export interface ListenerPorts {
+  readonly questions: LiveQuestions;
+  readonly memory: LiveMemory;
+  /** There is no memory for its event now. */
+  onShortage(): void;
+  onEnd(listener: LiveListener): void;
+}
+
+interface Place {
+  readonly asked: Pick<UserQuestion, "answer" | "run" | "turn">;
+  version: string | undefined;
+  /** The client has heard of this question in this request. */
+  isTold: boolean;
+}
+
+export class LiveListener implements QuestionListener {
+  readonly #ports: ListenerPorts;
+  readonly #kind: ListenRequest["kind"];
+  readonly #exchange: HttpExchange;
+  readonly #stream: AnswerStream | undefined;
+  readonly #asked: UserQuestion[] = [];
+  readonly #places: Place[];
+  /** Runs up to this one began before the request came. */
+  readonly #lastRun: number;
+  readonly #sinceMs = performance.now();
+  readonly #untilMs: number;
+  #leastTurn: number;
+  #untold: number;
+  #sentMs = this.#sinceMs;
+  #unreadBytes = 0;
+  #waitsForMemory = false;
+  #isOver = false;
+
+  constructor(exchange: HttpExchange, { kind, questions, turn }: ListenRequest, ports: ListenerPorts) {
+    this.#ports = ports;
+    this.#kind = kind;
+    this.#exchange = exchange;
+    this.#lastRun = ports.questions.runs;
+    this.#leastTurn = turn;
+    this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
+    this.#untold = questions.length;
+    this.#places = questions.map(({ asking, version }) => {
+      if ("text" in asking) return { asked: { answer: asking, run: Infinity, turn: Infinity }, version, isTold: false };
+      const asked = ports.questions.add(asking, this);
+      this.#asked.push(asked);
+      return { asked, version, isTold: false };
+    });
+    if (this.#asked.length < questions.length) this.#sendSoon();
+    if (kind === "poll") return;
+    this.#stream = exchange.stream(eventHeaders, { drained: () => this.#drained(), closed: () => this.end() });
+    this.#write(kind === "single" ? `${retryField}\n` : ":\n\n");
+  }
+
+  heard(_: UserQuestion, isChanged: boolean): void {
+    if (isChanged || this.#untold > 0) this.#sendSoon();
+  }
+
+  #sendSoon(): void {
+    if (!this.#isOver && this.#unreadBytes === 0) this.#ports.questions.quick.add(this.#send, this.#untold > 0);
+  }
+
+  #isCurrent({ asked }: Place): boolean {
+    return asked.run > this.#lastRun && asked.turn >= this.#leastTurn;
+  }
+
+  readonly #send = (): void => {
+    if (this.#unreadBytes > 0) return;
+    if (this.#kind === "poll" && !this.#places.every((place) => this.#isCurrent(place))) return;
+    const news = this.#news();
+    if (news.length === 0 && this.#kind !== "poll") return;
+    const bytes = news.reduce((sum, { asked, version }) => sum + lengthOf(asked.answer!, version), 0);
+    this.#waitsForMemory = !this.#ports.memory.hasRoom(bytes);
+    if (this.#waitsForMemory) return this.#ports.onShortage();
+    if (this.#kind === "poll") return this.end();
+    this.#write(this.#kind === "single" ? singleEvent(news[0]!) : this.#pageEvent(news));
+    for (const place of news) {
+      place.version = place.asked.answer!.version;
+      if (!place.isTold) this.#untold--;
+      place.isTold = true;
+    }
+  };
+
+  #news(): Place[] {
+    return this.#places.filter(
+      (place) => this.#isCurrent(place) && (!place.isTold || place.version !== place.asked.answer!.version),
+    );
+  }
+
+  /**
+   * `[turn, [place, version, status, value or error], …]`, with the place alone if the client has the answer. All answers
+   * that the client has now have seen this turn; it is 0 while some are missing.
+   */
+  #pageEvent(news: readonly Place[]): string {
+    let turn = Number.MAX_SAFE_INTEGER;
+    for (const place of this.#places) turn = Math.min(turn, this.#isCurrent(place) ? place.asked.turn : 0);
+    let event = `data: [${this.#asked.length === 0 ? 0 : turn}`;
+    for (const place of news) {
+      const { version, status, text } = place.asked.answer!;
+      event += `,[${this.#places.indexOf(place)}${version === place.version ? "" : `,"${version}",${status},${text}`}]`;
+    }
+    return `${event}]\n\n`;
+  }
+
+  #write(text: string): void {
+    this.#sentMs = performance.now();
+    if (this.#stream!.write(text)) return;
+    this.#unreadBytes = Buffer.byteLength(text);
+    this.#ports.memory.count(this.#unreadBytes);
+  }
+
+  #drained(): void {
+    if (this.#unreadBytes === 0) return;
+    this.#ports.memory.count(-this.#unreadBytes);
+    this.#unreadBytes = 0;
+    this.#sendSoon();
+  }
+
+  /** Call it about once a second. `isShort`: others wait for memory. */
+  check(nowMs: number, isShort: boolean): void {
+    const isBehind = this.#unreadBytes > 0;
+    if (nowMs > this.#untilMs || (isShort && isBehind && nowMs - this.#sentMs > 2_000)) return this.end();
+    if (!isBehind && this.#stream !== undefined && nowMs - this.#sentMs > beatMs)
+      this.#ports.questions.quick.add(this.#beat, true);
+    const givesUp = this.#leastTurn > 0 && nowMs - this.#sinceMs > catchUpMs;
+    if (givesUp) this.#leastTurn = 0;
+    if (givesUp || this.#waitsForMemory) this.#sendSoon();
+  }
+
+  readonly #beat = (): void => void (this.#unreadBytes === 0 && this.#write(":\n\n"));
+
+  /** The client asks again. */
+  end(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    const { questions, onEnd } = this.#ports;
+    if (this.#stream !== undefined) this.#stream.end();
+    else {
+      const body = this.#waitsForMemory ? "" : this.#pageEvent(this.#news());
+      this.#exchange.answer({ status: 200, headers: eventHeaders, body });
+    }
+    this.#drained();
+    questions.quick.delete(this.#send);
+    questions.quick.delete(this.#beat);
+    for (const asked of this.#asked) questions.remove(asked, this);
+    onEnd(this);
+  }
+}
+
+function lengthOf({ version, text }: LiveAnswer, known: string | undefined): number {
+  return version === known ? 0 : text.length;
+}
+
+/** The id is the turn and the version. An EventSource sends it when it asks again. */
+function singleEvent({ asked, version: known }: Place): string {
+  const { version, status, text } = asked.answer!;
+  if (version === known) return ":\n\n";
+  return `id: ${asked.turn} ${version}\n${status === 200 ? "" : "event: refused\n"}data: ${text}\n\n`;
+}

@@ -1,0 +1,145 @@
+/** All who listen to a node: how many there may be, when their questions are asked again, and when their requests end. */
+import { performance } from "node:perf_hooks";
+import { enterEmptyContext } from "../../base/async-context.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { clearInterval, setInterval, setTimeout } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { LiveFigures } from "../../observe/state/metrics.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { HttpExchange } from "../http/http-exchange.ts";
+import type { LiveEdge } from "../http/http-live.ts";
+import { LiveListener, type ListenRequest, type ListenerPorts } from "./listener.ts";
+import { LiveMemory } from "./live-memory.ts";
+import { LiveQuestions, type Asking } from "./live-questions.ts";
+
+/** Changes that follow each other faster are one. */
+const betweenRoundsMs = 10;
+/** Nobody tells of a standby's new turns. */
+const tickMs = 50;
+const checkMs = 1_000;
+/** A node that cannot answer for so long ends the requests, so that pages know that they are out of date. */
+const patienceMs = 2_000;
+/** The share of the time for quick questions and for sending. It shrinks from 100 turns a second on: writes come first. */
+const shareAt = (turnsPerSecond: number): number => Math.max(0.03, Math.min(0.2, 20 / turnsPerSecond));
+
+export class Listeners {
+  readonly #edge: LiveEdge;
+  readonly #open = new Set<LiveListener>();
+  readonly #questions: LiveQuestions;
+  /** Of questions with their latest answers; the ports have that of unread events. */
+  readonly #kept: LiveMemory;
+  readonly #ports: ListenerPorts;
+  readonly #noteFull: (note: Note) => void;
+  #timer: NodeJS.Timeout | undefined;
+  /** The durable turn when all questions were last asked. */
+  #round = { turn: 0, atMs: 0 };
+  #checked = { turn: 0, atMs: 0 };
+  #answeredMs = 0;
+  #isLookDue = false;
+  #isShort = false;
+  #turnedAway = 0;
+
+  constructor(edge: LiveEdge) {
+    const { node, memory, limits, answerOf, isKeyed, onNote } = edge;
+    this.#edge = edge;
+    this.#noteFull = rareNotes(onNote, { longestPauseMs: 600_000 });
+    this.#kept = new LiveMemory(memory, limits.maxBodiesBytes / 5);
+    this.#questions = new LiveQuestions({ node, answerOf, memory: this.#kept, isKeyed, onNote });
+    this.#ports = {
+      questions: this.#questions,
+      memory: new LiveMemory(memory, limits.maxBodiesBytes / 4),
+      onShortage: () => void (this.#isShort = true),
+      onEnd: (listener) => void (this.#open.delete(listener) && this.#open.size === 0 && this.#rest()),
+    };
+  }
+
+  get figures(): LiveFigures {
+    const { size, runs, slowRuns, quick, slow } = this.#questions;
+    return {
+      listeners: this.#open.size,
+      questions: size,
+      runs,
+      slowRuns,
+      turnedAway: this.#turnedAway,
+      spentMs: quick.spentMs + slow.spentMs,
+      bytes: this.#kept.usedBytes + this.#ports.memory.usedBytes,
+    };
+  }
+
+  /** Errors: MK_HELD_BACK at a limit. */
+  add(exchange: HttpExchange, listening: ListenRequest): void {
+    this.#demandRoom(listening.questions.flatMap(({ asking }) => ("text" in asking ? [] : [asking])));
+    // What begins here serves all listeners, and must not keep the context of the first.
+    enterEmptyContext(() => {
+      if (this.#open.size === 0) this.#wake();
+      this.#open.add(new LiveListener(exchange, listening, this.#ports));
+    });
+  }
+
+  #demandRoom(askings: readonly Asking[]): void {
+    const { maxListeners, maxLiveQuestions } = this.#edge.limits;
+    const added = this.#questions.countNew(askings);
+    let why: string;
+    if (this.#open.size >= maxListeners) why = `${maxListeners} clients listen to live questions, which is the limit`;
+    else if (this.#questions.size + added > maxLiveQuestions)
+      why = `clients would listen to more than ${maxLiveQuestions} different live questions, which is the limit`;
+    else if (added > 0 && !this.#kept.hasRoom(0)) why = "live questions use all the memory that is reserved for them";
+    else return;
+    this.#turnedAway++;
+    this.#noteFull({ level: "warn", code: "MK_HELD_BACK", message: `a listener was turned away: ${why}` });
+    throw new MaceKenError("MK_HELD_BACK", why);
+  }
+
+  endAll(): void {
+    for (const listener of this.#open) listener.end();
+  }
+
+  #wake(): void {
+    const { node } = this.#edge;
+    this.#answeredMs = performance.now();
+    this.#round = { turn: node.turn(), atMs: 0 };
+    this.#checked = { turn: node.turn(), atMs: this.#answeredMs };
+    this.#timer = setInterval(() => this.#tick(), tickMs).unref();
+    node.watch(() => this.#isLookDue || this.#look());
+  }
+
+  #rest(): void {
+    clearInterval(this.#timer);
+    this.#edge.node.watch(undefined);
+  }
+
+  /** Asks all questions again if the node has changed, unless the last round still goes on. */
+  #look(): void {
+    const turn = this.#edge.node.turn();
+    if (turn === this.#round.turn) return;
+    const nowMs = performance.now();
+    if (this.#questions.quick.isIdle && nowMs - this.#round.atMs >= betweenRoundsMs) {
+      this.#round = { turn, atMs: nowMs };
+      this.#questions.quick.add(this.#askAll);
+      return;
+    }
+    this.#isLookDue = true;
+    setTimeout(() => {
+      this.#isLookDue = false;
+      this.#look();
+    }, betweenRoundsMs).unref();
+  }
+
+  readonly #askAll = (): void => this.#questions.askAll();
+
+  #tick(): void {
+    const nowMs = performance.now();
+    if (!this.#isLookDue) this.#look();
+    if (this.#edge.lack() === undefined) {
+      this.#answeredMs = nowMs;
+      this.#questions.askRefused();
+    } else if (nowMs - this.#answeredMs > patienceMs) this.endAll();
+    if (nowMs - this.#checked.atMs < checkMs) return;
+    const turn = this.#edge.node.turn();
+    this.#questions.quick.share = shareAt((1000 * Math.abs(turn - this.#checked.turn)) / (nowMs - this.#checked.atMs));
+    this.#checked = { turn, atMs: nowMs };
+    const isShort = this.#isShort;
+    this.#isShort = false;
+    for (const listener of this.#open) listener.check(nowMs, isShort);
+  }
+}

@@ -1,0 +1,22 @@
+/** An outcome as listeners get it: JSON, with a version that is the same in every process. */
+import { createHash } from "node:crypto";
+import type { Outcome } from "../../base/rejection.ts";
+import type { HttpAnswer } from "../http/http-exchange.ts";
+
+export interface LiveAnswer {
+  /** The status that a GET would have got. */
+  readonly status: number;
+  /** The value if the status is 200, and otherwise the error. */
+  readonly text: string;
+  readonly version: string;
+}
+
+/** What a GET would get for this outcome. */
+export type AnswerOf = (outcome: Outcome<unknown>) => HttpAnswer;
+
+/** Returns `before` if that is the same. */
+export function liveAnswer({ status, body }: HttpAnswer, before?: LiveAnswer): LiveAnswer {
+  const text = body as string;
+  if (before?.status === status && before.text === text) return before;
+  return { status, text, version: createHash("sha256").update(`${status}${text}`).digest("base64url").slice(0, 16) };
+}

@@ -1,0 +1,305 @@
+/**
+ * Questions that are asked again whenever the node has changed: messages that only read. The kernel keeps an answer until
+ * what it has read is durable (K2). One run serves all who ask the same, unless the handler looks at who asks. Slow questions
+ * have a share of the time of their own, so they delay neither turns nor the quick ones for long. Sends nothing.
+ */
+import { performance } from "node:perf_hooks";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Caller } from "../../kernel/contract/kernel-input.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { LiveNode } from "../http/http-live.ts";
+import { statusOf } from "../http/http-errors.ts";
+import { decodeArgumentValues, encodeArgumentValues } from "../http/http-protocol.ts";
+import type { Target } from "../http/http-request.ts";
+import { liveAnswer, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
+import type { LiveMemory } from "./live-memory.ts";
+import { PacedWork, type PacedJob } from "./paced-work.ts";
+
+const slowMs = 20;
+/** For so long after a slow run, new questions for the same message count as slow. */
+const suspectMs = 60_000;
+/** A handler that throws is noted each time. It pauses as if it had run for this long. */
+const failureMs = 100;
+
+export interface Asking extends Target {
+  /** As JSON. Each run gets a copy of them and of the user, because a handler may change both. */
+  readonly args: string;
+  readonly caller: Caller | undefined;
+}
+
+export interface QuestionListener {
+  /** The question has been asked again. */
+  heard(asked: UserQuestion, isChanged: boolean): void;
+}
+
+/** A message with its arguments. */
+interface Question {
+  readonly key: string;
+  readonly asking: Asking;
+  /** For people, such as `orders.list`. */
+  readonly name: string;
+  readonly users: Map<string, UserQuestion>;
+  /** In its last run, the handler may have looked at who asks. */
+  isPersonal: boolean;
+  /** How many of its last runs were slow; undefined before the first. */
+  slowRuns: number | undefined;
+}
+
+/** A question of one user. */
+export interface UserQuestion {
+  readonly question: Question;
+  /** The caller, encoded: two with the same id may have different rights. */
+  readonly user: string;
+  readonly listeners: Set<QuestionListener>;
+  readonly job: PacedJob;
+  answer: KeptAnswer | undefined;
+  /** The number of the run that has given the answer, and a turn that it has seen with all before. */
+  run: number;
+  turn: number;
+  isRunning: boolean;
+  /** It has to run again when this run is over. */
+  isWanted: boolean;
+}
+
+type KeptAnswer = LiveAnswer & { holders?: number };
+
+interface Run {
+  readonly number: number;
+  readonly turn: number;
+  isPersonal: boolean;
+  tookMs: number;
+}
+
+export interface QuestionsOptions {
+  readonly node: LiveNode;
+  readonly answerOf: AnswerOf;
+  readonly memory: LiveMemory;
+  readonly isKeyed: boolean;
+  onNote(note: Note): void;
+}
+
+export class LiveQuestions {
+  readonly quick = new PacedWork(0.2, 50);
+  readonly slow = new PacedWork(0.1, slowMs);
+  /** Different questions, counted for each user. */
+  size = 0;
+  runs = 0;
+  slowRuns = 0;
+  readonly #options: QuestionsOptions;
+  readonly #questions = new Map<string, Question>();
+  /** By the message's name. Only handlers are slow, so there are as many as the program has. */
+  readonly #slowMessages = new Map<string, { atMs: number; readonly note: (note: Note) => void }>();
+  /** The node has not taken them. */
+  readonly #refused = new Set<UserQuestion>();
+
+  constructor(options: QuestionsOptions) {
+    this.#options = options;
+  }
+
+  /** How many of these nobody asks yet. */
+  countNew(askings: readonly Asking[]): number {
+    return askings.filter((each) => this.#questions.get(keyOf(each))?.users.has(userOf(each)) !== true).length;
+  }
+
+  /** The question is asked soon, also if it has an answer: that may be from before the listener's last write. */
+  add(asking: Asking, listener: QuestionListener): UserQuestion {
+    const key = keyOf(asking);
+    let question = this.#questions.get(key);
+    if (question === undefined) {
+      const name = `${this.#options.isKeyed ? "*" : asking.service}.${asking.method}`;
+      question = { key, asking, name, users: new Map(), isPersonal: false, slowRuns: undefined };
+      this.#questions.set(key, question);
+    }
+    const user = userOf(asking);
+    const asked = question.users.get(user) ?? this.#addUser(question, user);
+    asked.listeners.add(listener);
+    this.ask(asked, true);
+    return asked;
+  }
+
+  #addUser(question: Question, user: string): UserQuestion {
+    const asked: UserQuestion = {
+      question,
+      user,
+      listeners: new Set(),
+      job: (work) => this.#run(asked, work),
+      answer: undefined,
+      run: 0,
+      turn: 0,
+      isRunning: false,
+      isWanted: false,
+    };
+    question.users.set(user, asked);
+    this.size++;
+    this.#options.memory.count(bytesOf(asked));
+    return asked;
+  }
+
+  remove(asked: UserQuestion, listener: QuestionListener): void {
+    if (!asked.listeners.delete(listener) || asked.listeners.size > 0) return;
+    const { question } = asked;
+    const [first] = question.users.values();
+    this.#cancel(asked);
+    this.#keep(asked, undefined);
+    this.size--;
+    this.#options.memory.count(-bytesOf(asked));
+    question.users.delete(asked.user);
+    const [other] = question.users.values();
+    if (other === undefined) this.#questions.delete(question.key);
+    // Its run may have been meant for all.
+    else if (!question.isPersonal && asked === first) this.ask(other, true);
+  }
+
+  askAll(): void {
+    for (const { users, isPersonal } of this.#questions.values())
+      for (const asked of users.values()) {
+        this.ask(asked);
+        if (!isPersonal) break;
+      }
+  }
+
+  askRefused(): void {
+    for (const asked of this.#refused) this.ask(asked);
+    this.#refused.clear();
+  }
+
+  /** If the answer is the same for all users, it is asked for the first. */
+  ask(wanted: UserQuestion, isUrgent = false): void {
+    const { question } = wanted;
+    const asked = question.isPersonal ? wanted : question.users.values().next().value!;
+    if (asked.isRunning) asked.isWanted = true;
+    else this.#workFor(question).add(asked.job, isUrgent);
+  }
+
+  #cancel(asked: UserQuestion): void {
+    this.quick.delete(asked.job);
+    this.slow.delete(asked.job);
+    this.#refused.delete(asked);
+  }
+
+  #workFor({ slowRuns, name }: Question): PacedWork {
+    const isSlow =
+      slowRuns === undefined
+        ? performance.now() - (this.#slowMessages.get(name)?.atMs ?? -Infinity) < suspectMs
+        : slowRuns > 0;
+    return isSlow ? this.slow : this.quick;
+  }
+
+  #run(asked: UserQuestion, work: PacedWork): void {
+    const { question } = asked;
+    // Its message has turned out to be slow while it waited.
+    if (work === this.quick && this.#workFor(question) === this.slow) return this.ask(asked, asked.run === 0);
+    this.#cancel(asked);
+    asked.isRunning = true;
+    const { node } = this.#options;
+    const { service, method, args } = question.asking;
+    const run: Run = { number: ++this.runs, turn: node.executed(), isPersonal: true, tookMs: 0 };
+    const beginMs = performance.now();
+    node.read(
+      {
+        service,
+        method,
+        args: JSON.parse(args) as unknown[],
+        caller: asked.user === "" ? undefined : (decodeArgumentValues(Buffer.from(asked.user, "latin1"))[0] as Caller),
+        via: "http",
+        mustRead: true,
+        accepts: (_, sawSender) => void (run.isPersonal = sawSender),
+      },
+      // Not at once: the answers to writes may be next.
+      (outcome) => work.add(() => this.#finish(asked, run, outcome, work), true),
+    );
+    run.tookMs = performance.now() - beginMs;
+    // Before the next slow question can begin.
+    if (run.tookMs > slowMs) this.#suspect(question.name, run.tookMs, work);
+  }
+
+  #finish(asked: UserQuestion, run: Run, outcome: Outcome<unknown>, work: PacedWork): void {
+    const { question, isWanted } = asked;
+    asked.isRunning = asked.isWanted = false;
+    if (asked.listeners.size === 0) return;
+    // The node is short of something, or moves: the listeners keep what they have.
+    if (!outcome.ok && statusOf(outcome.error) === 503) return void this.#refused.add(asked);
+    const beginMs = performance.now();
+    const answer = this.#answerTo(asked, outcome);
+    const textMs = performance.now() - beginMs;
+    if (textMs > slowMs) this.#suspect(question.name, textMs, work);
+    this.#judge(question, run.tookMs + textMs, answer.status === 500);
+    const wasPersonal = question.isPersonal;
+    question.isPersonal = run.isPersonal || !outcome.ok;
+    for (const each of question.isPersonal ? [asked] : question.users.values()) this.#give(each, answer, run);
+    if (question.isPersonal && !wasPersonal)
+      for (const other of question.users.values()) if (other !== asked) this.ask(other, other.run === 0);
+    if (isWanted) this.ask(asked, true);
+  }
+
+  #answerTo({ answer: before, question }: UserQuestion, outcome: Outcome<unknown>): LiveAnswer {
+    const { answerOf, memory } = this.#options;
+    const answer = liveAnswer(answerOf(outcome), before);
+    if (memory.hasRoom(answer.text.length - (before?.text.length ?? 0))) return answer;
+    const error = new MaceKenError(
+      "MK_TOO_LARGE",
+      `the answer of ${question.name} does not fit into the memory that is left for live answers`,
+      { remedy: "Let live questions answer with less, such as one page of a list." },
+    );
+    return liveAnswer(answerOf({ ok: false, error }), before);
+  }
+
+  #give(asked: UserQuestion, answer: LiveAnswer, { number, turn }: Run): void {
+    if (number < asked.run) return;
+    const isChanged = asked.answer?.version !== answer.version;
+    if (isChanged) this.#keep(asked, answer);
+    asked.run = number;
+    asked.turn = turn;
+    for (const listener of asked.listeners) listener.heard(asked, isChanged);
+  }
+
+  /** An answer that many users share counts once. */
+  #keep(asked: UserQuestion, answer: KeptAnswer | undefined): void {
+    const { memory } = this.#options;
+    const before = asked.answer;
+    if (before !== undefined && --before.holders! === 0) memory.count(-before.text.length);
+    if (answer !== undefined && (answer.holders = (answer.holders ?? 0) + 1) === 1) memory.count(answer.text.length);
+    asked.answer = answer;
+  }
+
+  /** The time counts as that of slow questions, wherever it was spent. */
+  #suspect(name: string, tookMs: number, work: PacedWork): void {
+    work.charge(-tookMs);
+    this.slow.charge(tookMs);
+    const known = this.#slowMessages.get(name);
+    const note = known?.note ?? rareNotes(this.#options.onNote, { longestPauseMs: 3_600_000 });
+    this.#slowMessages.set(name, { atMs: performance.now(), note });
+  }
+
+  #judge(question: Question, tookMs: number, hasFailed: boolean): void {
+    if (hasFailed) this.slow.charge(failureMs);
+    if (tookMs <= slowMs) return void (question.slowRuns = hasFailed ? 1 : 0);
+    const { name } = question;
+    this.slowRuns++;
+    question.slowRuns = (question.slowRuns ?? 0) + 1;
+    // Once, it may have been the garbage collector.
+    if (question.slowRuns < 2) return;
+    if (!this.#slowMessages.has(name)) this.#suspect(name, 0, this.slow);
+    const ms = Math.round(tookMs);
+    this.#slowMessages.get(name)!.note({
+      level: "warn",
+      code: "MK_TURN_SLOW",
+      message: `the live question ${name} ran for ${ms} ms and blocked everything else, so it is asked less often`,
+      fields: { handler: name, ms, remedy: "Let it answer with less, or keep its result in a field." },
+    });
+  }
+}
+
+function keyOf({ service, method, args }: Asking): string {
+  return `${JSON.stringify([service, method])}${args}`;
+}
+
+function userOf({ caller }: Asking): string {
+  return caller === undefined ? "" : encodeArgumentValues([caller], "the user").toString("latin1");
+}
+
+function bytesOf({ question, user }: UserQuestion): number {
+  return 2 * question.key.length + user.length;
+}

@@ -1,0 +1,136 @@
+/**
+ * What the requests for live answers mean (http-live.ts lists them). Each question of a page is authenticated as the GET
+ * that would ask it. Loaded with the first such request.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { LiveFigures } from "../../observe/state/metrics.ts";
+import type { Caller } from "../../kernel/contract/kernel-input.ts";
+import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
+import {
+  lastEventId,
+  orComeAgain,
+  ticketType,
+  type Identify,
+  type LiveEdge,
+  type LiveHandler,
+} from "../http/http-live.ts";
+import { queriedArguments, type Target } from "../http/http-request.ts";
+import type { ListenRequest } from "./listener.ts";
+import { Listeners } from "./listeners.ts";
+import { liveAnswer, type LiveAnswer } from "./live-answer.ts";
+import { Tickets } from "./tickets.ts";
+
+const mostQuestions = 100;
+/** The body is read before anybody is authenticated. */
+const mostBodyBytes = 64 * 1024;
+
+interface PageQuestion extends Target {
+  readonly args: string;
+  readonly version: string | undefined;
+}
+
+export class LiveRequests implements LiveHandler {
+  readonly #edge: LiveEdge;
+  readonly #listeners: Listeners;
+  readonly #tickets: Tickets;
+
+  constructor(edge: LiveEdge) {
+    this.#edge = edge;
+    this.#listeners = new Listeners(edge);
+    this.#tickets = new Tickets(edge.node.keyFile);
+  }
+
+  get figures(): LiveFigures {
+    return this.#listeners.figures;
+  }
+
+  endAll(): void {
+    this.#listeners.endAll();
+  }
+
+  question(exchange: HttpExchange, target: Target, caller: Caller | undefined): void {
+    const { limits } = this.#edge;
+    try {
+      const question = { ...target, args: JSON.stringify(queriedArguments(exchange.url, limits.maxDepth)) };
+      this.#demandReady();
+      if (exchange.headers.accept === ticketType) {
+        const headers = ["content-type", "application/json", "cache-control", "no-store"];
+        return exchange.answer({ status: 200, headers, body: JSON.stringify(this.#tickets.for(question)) });
+      }
+      const [turn, version] = (lastEventId(exchange) ?? "").split(" ");
+      this.#begin(exchange, "single", [{ asking: { ...question, caller }, version }], Number(turn));
+    } catch (error) {
+      exchange.answer(orComeAgain(exchange, this.#edge.refusal(error)));
+    }
+  }
+
+  page(exchange: HttpExchange, identify: Identify | undefined): void {
+    const edge = this.#edge;
+    const query = new URLSearchParams(exchange.url.split("?")[1]);
+    const listen = async (list: readonly unknown[]): Promise<void> => {
+      this.#demandReady();
+      if (list.length === 0) throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the list of live questions is empty");
+      if (list.length > mostQuestions)
+        throw new MaceKenError("MK_TOO_LARGE", `a page listens to at most ${mostQuestions} questions`, {
+          remedy: "Let one question answer for many things.",
+        });
+      const checked = list.map((each) => this.#checked(each));
+      const questions = await Promise.all(checked.map((each) => this.#identified(each, identify)));
+      this.#demandReady();
+      this.#begin(exchange, query.has("poll") ? "poll" : "page", questions, Number(query.get("turn")));
+    };
+    edge.readList(exchange, mostBodyBytes, (list) => {
+      listen(list).catch((error: unknown) => exchange.answer(edge.refusal(error)));
+    });
+  }
+
+  #demandReady(): void {
+    const why = this.#edge.lack();
+    if (why !== undefined) throw new MaceKenError("MK_HELD_BACK", why);
+  }
+
+  /** Errors: MK_HTTP_BAD_REQUEST. */
+  #checked(given: unknown): PageQuestion {
+    const [service, method, args, ticket, version] = Array.isArray(given) ? (given as unknown[]) : [];
+    if (typeof service !== "string" || typeof method !== "string" || !Array.isArray(args) || typeof ticket !== "string")
+      throw new MaceKenError(
+        "MK_HTTP_BAD_REQUEST",
+        "a live question is [service, message, arguments, ticket, version]",
+      );
+    const question = { service, method, args: JSON.stringify(args) };
+    if (!this.#tickets.isFor(question, ticket))
+      throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the ticket of a live question is too old, or is for another one");
+    return { ...question, version: typeof version === "string" ? version : undefined };
+  }
+
+  async #identified(
+    { version, ...question }: PageQuestion,
+    identify: Identify | undefined,
+  ): Promise<ListenRequest["questions"][number]> {
+    const found = await identify?.(question, `?args=${encodeURIComponent(question.args)}`);
+    if (found === undefined || "caller" in found) return { asking: { ...question, caller: found?.caller }, version };
+    return {
+      asking: found.refusal ? refusedWith(found.refusal) : liveAnswer(this.#edge.refusal(found.error)),
+      version,
+    };
+  }
+
+  /** `turn`: the latest that the client knows. Only a standby can be behind it. */
+  #begin(
+    exchange: HttpExchange,
+    kind: ListenRequest["kind"],
+    questions: ListenRequest["questions"],
+    turn: number,
+  ): void {
+    this.#listeners.add(exchange, { kind, questions, turn: this.#edge.isStandby() && turn > 0 ? turn : 0 });
+  }
+}
+
+/** The Response of `authenticate` may be anything, and an event needs JSON. */
+function refusedWith({ status }: HttpAnswer): LiveAnswer {
+  const body = JSON.stringify({
+    code: "MK_UNAUTHENTICATED",
+    message: `\`authenticate\` answered with status ${status}`,
+  });
+  return liveAnswer({ status: status < 400 ? 401 : status, headers: [], body });
+}
