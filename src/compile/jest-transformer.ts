@@ -14,6 +14,7 @@ import { compileModule } from "./module/compile-module.ts";
 import { detectFormat } from "./module/detect-format.ts";
 import { classPathOf } from "./text/class-path.ts";
 import { earlierMapOf } from "./text/earlier-map.ts";
+import { withoutGaps } from "./text/map-gaps.ts";
 import { isCompilable } from "./text/module-format.ts";
 
 interface TransformOptions {
@@ -115,7 +116,7 @@ function compile(
   if (compiled.map === null) return { code: compiled.code, map };
   const maps = [compiled.map, ...(before === undefined || before === null ? [] : [before])];
   const whole = remapping(maps as SourceMapInput[], () => null);
-  return { code: compiled.code, map: JSON.stringify(whole) };
+  return { code: compiled.code, map: JSON.stringify(withoutGaps(whole, compiled.code)) };
 }
 
 const commonJs = "maceken/commonjs";

@@ -7,6 +7,7 @@ import { join, resolve } from "node:path";
 import { parseSync } from "oxc-parser";
 import { compileForBundler, ownPackage, runtimeModule } from "./compile-for-bundler.ts";
 import type { CompiledModule } from "./module/compile-module.ts";
+import { avoidingGaps } from "./text/map-gaps.ts";
 import { isTypeScript } from "./text/module-format.ts";
 
 interface ProcessSettings {
@@ -69,9 +70,21 @@ export function maceken(): VitePlugin {
       if (/\.d\.[cm]?ts$/.test(filename)) return undefined;
       const typesGone = isInVite || !isTypeScript(filename) || isJavaScript(code);
       const compiled = compileForBundler(filename, code, { typesGone, runtimeModule });
-      return compiled && { ...compiled, moduleType: "js" };
+      if (compiled === undefined) return undefined;
+      const earlier = process.env["VITEST"] !== undefined && usingHelper.test(code) ? earlierMapIn(this) : undefined;
+      const map = compiled.map && earlier ? avoidingGaps(compiled.map, compiled.code, earlier, code) : compiled.map;
+      return { ...compiled, map, moduleType: "js" };
     },
   };
+}
+
+/** What Oxc and esbuild make of `using`. */
+const usingHelper = /_usingCtx|__using/;
+
+/** The map of the plugins before this one. `context`: what Vite passes to a hook as `this`. */
+function earlierMapIn(context: unknown): object | undefined {
+  const map = (context as { getCombinedSourcemap?(): { mappings: string } | null }).getCombinedSourcemap?.();
+  return map?.mappings ? map : undefined;
 }
 
 /** Whether an earlier plugin has removed the types from a file that had some. */

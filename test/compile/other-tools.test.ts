@@ -172,3 +172,32 @@ for (const [name, entry] of Object.entries(entries)) {
     }
   });
 }
+
+for (const name of ["a.test.ts", "a.test.js"])
+  test(`node:test reports the lines that tests have in ${name}`, () => {
+    const text = `import { test } from "node:test"
+import { Service } from "maceken"
+class Waits extends Service { n = 0
+  async go() { await this.turn.sleep(1)
+    // without semicolons
+    this.n++
+    await this.turn.sleep(1) }
+}
+const text = \`two
+lines\`; const object = { a() { return 1 }, b() { for (const x of [1]) if (x) return 2; else return 3 } }
+test("HERE", () => { /* a
+  comment */ throw new Error(text + object.b()) })
+
+
+
+await test("HERE", () => { throw new Error(Waits.name) })
+`;
+    const folder = program({ "package.json": '{ "name": "shop", "type": "module" }', [name]: text });
+    const output = run(folder, "--import", register, "--test-reporter=spec", name);
+    const found = (pattern: RegExp): string[] => [
+      ...new Set(Array.from(output.matchAll(pattern), ([, line]) => line!)),
+    ];
+    assert.deepEqual(found(/test at .*a\.test\.[jt]s:(\d+)/g), ["11", "16"], output);
+    assert.deepEqual(found(/at TestContext.*a\.test\.[jt]s:(\d+)/g), ["12", "16"], output);
+    assert.match(output, /Error: two\n\s*lines2/);
+  });

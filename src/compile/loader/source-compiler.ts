@@ -70,7 +70,7 @@ export class SourceCompiler {
     }
     if (known !== undefined && (format === undefined || format === known.format)) return known;
     this.#compiler ??= loadCompiler();
-    const { compileModule, detectFormat, explainFormat, inlineMap } = this.#compiler;
+    const { compileModule, detectFormat, explainFormat, inlineMap, withCallsInPlace } = this.#compiler;
     const decided = format ?? detectFormat(filename, source);
     let compiled: CompiledModule;
     try {
@@ -87,6 +87,7 @@ export class SourceCompiler {
     } catch (error) {
       throw decided === "commonjs" && isOwn ? explainFormat(error, filename, source) : error;
     }
+    if (isOwn && /["']node:test["']/.test(source)) compiled = withCallsInPlace(compiled, decided);
     const { code, map } = compiled;
     const earlier = followsMap ? earlierMapOf(filename, source) : undefined;
     // Without a change, the link to the earlier map still fits.

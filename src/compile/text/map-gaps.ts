@@ -1,0 +1,49 @@
+/**
+ * Closes the gaps of source maps. Compilers leave the lines that they add unmapped, such as the end of a block with
+ * `await using`, and Vitest and Jest then show the number of the compiled line as if it were one of the source.
+ */
+import remapping, { type SourceMapInput } from "@jridgewell/remapping";
+import type { SourceMapV3 } from "./strip-types.ts";
+
+/** Column, source, and line and column in the source; only the column if there is no source. */
+type Segment = readonly number[];
+
+/** The segments of each line. */
+export function segmentsOf(map: object): readonly (readonly Segment[])[] {
+  return remapping(map as SourceMapInput, () => null, { decodedMappings: true }).mappings as number[][][];
+}
+
+/** Maps each unmapped line of `code` to the place where the last mapped one has ended. */
+export function withoutGaps(map: object, code: string): SourceMapV3 {
+  return encoded(map, filled(segmentsOf(map), code));
+}
+
+/**
+ * For a map that somebody else joins with `earlier`, which is the map of `input`: it leads only to places that `earlier`
+ * knows.
+ */
+export function avoidingGaps(map: SourceMapV3, code: string, earlier: object, input: string): SourceMapV3 {
+  const known = segmentsOf(earlier).map((segments, line) =>
+    segments.flatMap(([column, source]) => (source === undefined ? [] : [[column!, 0, line, column!]])),
+  );
+  const toKnown = { ...map, names: [], mappings: filled(known, input) };
+  return withoutGaps(
+    remapping([map, toKnown] as SourceMapInput[], () => null),
+    code,
+  );
+}
+
+function filled(lines: readonly (readonly Segment[])[], code: string): Segment[][] {
+  const mapped = lines.map((segments) => segments.filter(({ length }) => length > 1));
+  let last = mapped.find(({ length }) => length > 0)?.[0];
+  return code.split("\n").map((_, line) => {
+    const segments = mapped[line] ?? [];
+    const first = segments[0] ?? last;
+    last = segments.at(-1) ?? last;
+    return first === undefined || segments[0]?.[0] === 0 ? segments : [[0, ...first.slice(1, 4)], ...segments];
+  });
+}
+
+function encoded(map: object, mappings: Segment[][]): SourceMapV3 {
+  return { ...remapping({ ...map, mappings } as SourceMapInput, () => null) } as SourceMapV3;
+}
