@@ -2,7 +2,7 @@
  * Everything a program needs to declare services, name each other's, and run a node.
  */
 export { MaceKenError } from "./base/error.ts";
-export { Rejection, type Outcome } from "./base/rejection.ts";
+export { isRejection, Rejection, type Outcome } from "./base/rejection.ts";
 export type { Address } from "./base/address.ts";
 export type { Duration } from "./base/duration.ts";
 export { Service } from "./service/service.ts";

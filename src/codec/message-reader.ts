@@ -5,7 +5,7 @@
  * announced, and filled in that order. Those that can only be made with their content (RegExp, errors, views of
  * buffers) are made later, and then put into their places.
  */
-import { Rejection } from "../base/rejection.ts";
+import { giveCode, Rejection } from "../base/rejection.ts";
 import { appended, none } from "../base/short-list.ts";
 import { elementBytes, errors, makeView, setSparseLength, typedArrays } from "./built-in.ts";
 import { readCodedError } from "./coded-error.ts";
@@ -36,6 +36,8 @@ const extent = new MessageExtent(1000);
 let errorCount = 0;
 /** The containers that hold the content of an encoded value (value-codec.ts). */
 let encoded: object[] | undefined;
+/** They get their codes last, when their details are complete. */
+let rejections: Rejection[] | undefined;
 
 /**
  * Reads the list that writeArguments wrote. Anything else is a DecodeError: every call would have to walk over a list
@@ -65,6 +67,7 @@ export function readMessageValue(reader: Reader): unknown {
   if (primitive !== notPrimitive) return primitive;
   let value: unknown;
   let contents: object[] | undefined;
+  let uncoded: Rejection[] | undefined;
   try {
     const root = readSlot(reader, first);
     for (let i = 0; i < made.length; i++) {
@@ -77,14 +80,17 @@ export function readMessageValue(reader: Reader): unknown {
     // places.
     value = isLate(root) ? root.value : root;
     contents = encoded;
+    uncoded = rejections;
   } finally {
-    encoded = undefined;
+    encoded = rejections = undefined;
     while (fills.pop() !== undefined) made.pop();
     extent.reset();
     errorCount = 0;
     anyLate = false;
   }
-  return contents === undefined ? value : withDecoded(value, contents, reader);
+  if (contents !== undefined) value = withDecoded(value, contents, reader);
+  uncoded?.forEach(giveCode);
+  return value;
 }
 
 /** Puts the decoded values where the message holds their contents. */
@@ -345,6 +351,7 @@ const containerReaders: Record<number, () => unknown> = {
       const message = reader.string();
       const rejection = withFewStacks(() => new Rejection<unknown>(message));
       value.settle(rejection);
+      (rejections ??= []).push(rejection);
       place(readSlot(reader), (details) =>
         Object.defineProperty(rejection, "details", {
           value: details,

@@ -3,6 +3,7 @@
  * not the program's: a database that cannot be reached, and a table of MaceKen's that is missing or wrong.
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
+import { Rejection } from "../base/rejection.ts";
 import type { EffectContext } from "../service/turn-context.ts";
 import { LostConnections } from "./lost-connections.ts";
 
@@ -112,7 +113,7 @@ export function sqlStateOf(error: unknown): string {
     at && depth < 5;
     at = at.cause as typeof at, depth++
   )
-    if (typeof at.code === "string" && /^[0-9A-Z]{5}$/.test(at.code)) return at.code;
+    if (typeof at.code === "string" && /^[0-9A-Z]{5}$/.test(at.code) && !(at instanceof Rejection)) return at.code;
   return "";
 }
 

@@ -299,5 +299,5 @@ export class EffectUser extends Service {
 
 function valueOrCode(outcome: Outcome<unknown>): unknown {
   if (outcome.ok) return outcome.value;
-  return "code" in outcome.error ? outcome.error.code : "rejection";
+  return outcome.error.name === "Rejection" ? "rejection" : outcome.error.code;
 }

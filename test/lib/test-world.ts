@@ -85,5 +85,5 @@ export class TestNode {
 
 export function codeOf(outcome: Outcome<unknown>): string {
   if (outcome.ok) return "ok";
-  return "code" in outcome.error ? outcome.error.code : "rejection";
+  return outcome.error.name === "Rejection" ? "rejection" : outcome.error.code;
 }

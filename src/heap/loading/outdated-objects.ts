@@ -6,6 +6,7 @@
  * and checks.
  */
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { giveCode, lacksCode, Rejection } from "../../base/rejection.ts";
 import { touch } from "../changes/barrier.ts";
 import { type ClassRecord, shortName } from "../classes/class-record.ts";
 import {
@@ -57,6 +58,8 @@ export class OutdatedObjects {
   readonly #missing = new Map<Shape, MissingFields>();
   readonly #keys = new Map<ClassRecord, ReadonlySet<string>>();
   readonly #table: ShapeTable;
+  /** Rejections that were stored before they had a `code`. */
+  readonly #uncoded: Rejection[] = [];
   #afterwards: () => void = () => {};
   /** New fields that many objects have already, and that are not written object by object. */
   grown: readonly Growth[] = [];
@@ -72,11 +75,12 @@ export class OutdatedObjects {
   }
 
   get count(): number {
-    return this.#objects.length;
+    return this.#objects.length + this.#uncoded.length;
   }
 
   /** Takes the object if its class has changed since it was stored. */
   see(object: object, shape: Shape): void {
+    if (isOfError(shape) && object instanceof Rejection && lacksCode(object)) this.#uncoded.push(object);
     if (shape.isCurrent && this.#missingIn(shape).added.length === 0) {
       if (this.#missingIn(shape).unset.length > 0) this.#lacking.set(shape, (this.#lacking.get(shape) ?? 0) + 1);
       return;
@@ -89,7 +93,7 @@ export class OutdatedObjects {
   concerns(shape: Shape): boolean {
     if (shape.record === undefined) return false;
     const { added, unset } = this.#missingIn(shape);
-    return added.length + unset.length > 0;
+    return added.length + unset.length > 0 || isOfError(shape);
   }
 
   /**
@@ -107,6 +111,7 @@ export class OutdatedObjects {
   bringUpToDate(): void {
     for (let i = this.#objects.length - 1; i >= 0; i--) touch(this.#objects[i]!);
     for (let i = this.#objects.length - 1; i >= 0; i--) this.#initialise(this.#objects[i]!, this.#shapes[i]!);
+    for (const rejection of this.#uncoded) giveCode(touch(rejection));
     this.#afterwards();
   }
 
@@ -161,6 +166,10 @@ export class OutdatedObjects {
     }
     return [...merged.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
+}
+
+function isOfError({ record }: Shape): boolean {
+  return record?.base.kind === "error";
 }
 
 /** `seen`: all fields that stored objects of the class ever had. */

@@ -4,7 +4,7 @@
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
-import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { bareRejection, type Rejection, type Outcome } from "../../base/rejection.ts";
 import { errorBody, statusOf } from "./http-errors.ts";
 import { withDoubt } from "../../turn/state/outcome-bytes.ts";
 import type { HttpAnswer, MessageHeaders, HeadFault } from "./http-exchange.ts";
@@ -116,7 +116,7 @@ function shortened(error: Rejection | MaceKenError): Rejection | MaceKenError {
         remedy: error.remedy,
         certainlyDidNotRun: error.certainlyDidNotRun,
       })
-    : new Rejection(message);
+    : bareRejection(error, message);
 }
 
 /**

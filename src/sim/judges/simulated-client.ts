@@ -3,6 +3,7 @@
  * with the same number if the node died or was not ready, or if the answer was lost. Now and then it asks again for an
  * answer that it has, which must be the same (K10).
  */
+import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { between, chance } from "../time/choices.ts";
 import { graphDifference } from "./graph-difference.ts";
@@ -154,7 +155,7 @@ export class SimulatedClient {
     // The answer belongs to an earlier try, which was given up.
     if (this.#asked !== process || number !== this.#number) return;
     const { timeline, lostPerMille } = this.#ports;
-    if (!outcome.ok && "code" in outcome.error && passing.has(String(outcome.error.code))) return this.#later();
+    if (outcome.error instanceof MaceKenError && passing.has(outcome.error.code)) return this.#later();
     if (chance(timeline.choices, lostPerMille(), "lost answer")) return this.#later();
     this.#asked = undefined;
     const copy = copyOfOutcome(outcome);

@@ -2,6 +2,7 @@
  * Formats values and outcomes for people, in the lines of a simulation or a trace. Long values are cut. Not an
  * encoding.
  */
+import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 
@@ -10,7 +11,7 @@ const mostLetters = 60;
 export function outcomeInWords(outcome: Outcome<unknown>): string {
   return outcome.ok
     ? valuesInWords([outcome.value])
-    : `${"code" in outcome.error ? String(outcome.error.code) : "an error"}: ${outcome.error.message}`;
+    : `${outcome.error instanceof MaceKenError ? outcome.error.code : "an error"}: ${outcome.error.message}`;
 }
 
 /** The turn that consumes a message, such as `bank.transfer("ann", 5) from shop`. */

@@ -4,7 +4,7 @@
  */
 import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
-import { Rejection, type Outcome } from "../../base/rejection.ts";
+import { bareRejection, Rejection, type Outcome } from "../../base/rejection.ts";
 import { KeptBytes } from "../../codec/kept-bytes.ts";
 import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
@@ -200,7 +200,7 @@ function reasonOf(error: unknown): string {
 
 /** The error as its caller may see it: code and message, never a stack. */
 export function publicError(error: unknown): Rejection | MaceKenError {
-  if (error instanceof Rejection) return isSendable(error.details) ? error : new Rejection(error.message);
+  if (error instanceof Rejection) return isSendable(error.details) ? error : bareRejection(error, error.message);
   if (error instanceof MaceKenError && Object.hasOwn(errorCodes, error.code)) {
     const { code, message, details, certainlyDidNotRun } = error;
     return isSendable(details) ? error : new MaceKenError(code as ErrorCode, message, { certainlyDidNotRun });
