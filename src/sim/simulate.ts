@@ -58,6 +58,11 @@ export interface SimulateOptions {
    * one seed in four.
    */
   readonly audit?: "full" | "off" | undefined;
+  /**
+   * A node that keeps itself busy for more turns, with messages to itself or timers without a delay, is reported as a
+   * livelock. Default 250,000.
+   */
+  readonly maxTurnsInARow?: number | undefined;
   /** Runs the surviving turns again without failures, and compares the results. Default true. */
   readonly reference?: boolean | undefined;
   /** Looks for fewer faults and calls that cause the same violation. Default true. */
@@ -127,7 +132,7 @@ export interface SimulationViolation extends Violation {
   readonly schedule: readonly PlannedFault[];
   /** The calls that were made, in order. */
   readonly made: readonly MadeCall[];
-  /** Everything that happened in the run, up to the violation. */
+  /** Everything that happened in the run, up to the violation; for a livelock, only the beginning. */
   readonly trace: readonly TraceLine[];
 }
 
@@ -184,6 +189,7 @@ export interface InternalOptions extends SimulateOptions {
 
 const settleMs = 130_000;
 const maxFaults = 12;
+const livelockLines = 300;
 
 /**
  * Runs a world on virtual time, with faults of every kind, once for each seed. Throws MK_START_FAILED if a constructor throws, and anything that a
@@ -208,7 +214,8 @@ export async function simulate(
     figures.add(world);
     sums = figures.figures();
     onProgress?.(sums);
-    if (world.violation !== undefined) violation = await explain(definition, seed, options, world.violation);
+    if (world.violation !== undefined)
+      violation = await explain(definition, seed, options, world.violation, world.isLivelock);
     if (violation !== undefined || signal?.aborted === true) break;
     await new Promise((resolve) => setImmediate(resolve));
   }
@@ -280,6 +287,7 @@ async function runSeed(
     faultyUntilMs: Math.max(0, ...(options.schedule ?? []).map(endOfFault)),
     calls: plan.calls,
     settleMs: options.settleMs ?? settleMs,
+    maxTurnsInARow: options.maxTurnsInARow,
     checksReference: options.reference ?? true,
     ...(trace === undefined ? {} : { trace }),
     ...(seen === undefined ? {} : { seen }),
@@ -296,15 +304,18 @@ async function explain(
   seed: number,
   options: InternalOptions,
   found: Violation,
+  isLivelock: boolean,
 ): Promise<SimulationViolation> {
   let plan = planOf(definition, seed, options);
-  if (options.shrink !== false)
+  if (options.shrink !== false && !isLivelock)
     plan = await shrink(
       plan,
       async (smaller) => (await runSeed(definition, seed, options, smaller)).violation?.property === found.property,
     );
   const trace: TraceLine[] = [];
-  const run = await runSeed(definition, seed, options, plan, (line) => void trace.push(line));
+  const run = await runSeed(definition, seed, options, plan, (line) => {
+    if (!isLivelock || trace.length < livelockLines) trace.push(line);
+  });
   return {
     ...(run.violation ?? found),
     seed,

@@ -18,6 +18,8 @@ import { LiveView } from "./judges/live-view.ts";
 import { copyOfOutcome } from "./world/message-copies.ts";
 import { SimulatedCrash } from "./machines/memory-disk.ts";
 import { hasPeriodicTimers, nextTimer, pendingWork, type Pending } from "./judges/pending-work.ts";
+import { turnsInARow } from "./judges/busy-handlers.ts";
+import { OwnWork } from "./judges/own-work.ts";
 import { PropertyWatch } from "./judges/property-watch.ts";
 import { referenceDifference } from "./judges/reference-run.ts";
 import type { ReplicatedLogs } from "./machines/replicated-logs.ts";
@@ -48,6 +50,7 @@ export interface WorldOptions {
   readonly calls?: ReadonlyMap<string, readonly ClientCall[]>;
   /** The longest duration of the phase without faults. */
   readonly settleMs: number;
+  readonly maxTurnsInARow?: number | undefined;
   /** Whether to run the surviving turns again and compare. */
   readonly checksReference: boolean;
   readonly trace?: (line: TraceLine) => void;
@@ -87,6 +90,8 @@ export class World {
   readonly network: SimulatedNetwork;
   readonly injection: FaultInjection;
   violation: Violation | undefined;
+  /** The violation is a livelock, which takes seconds to find again. */
+  isLivelock = false;
   readonly #definition: WorldDefinition;
   readonly #options: WorldOptions;
   readonly #properties: PropertyWatch;
@@ -138,6 +143,7 @@ export class World {
     const { settings, choices, tampering, logs } = this.#options;
     const { app, dials } = this.#definition.nodes.get(name)!;
     const { timeline } = this;
+    const ownWork = new OwnWork(name, turnsInARow(this.#options.maxTurnsInARow));
     return new SimulatedMachine({
       name,
       app,
@@ -166,6 +172,12 @@ export class World {
           history: this.history,
           machine: (node) => this.machines.get(node),
           violated: (property, what) => this.violated(property, what),
+          begins: (input, consumed, clock) => {
+            const livelock = ownWork.begins(input, consumed, clock, machine.kernel!.state);
+            if (livelock === undefined || this.#isOver) return;
+            this.isLivelock = true;
+            this.violated(everythingEnds, livelock);
+          },
           settled: () => this.#properties.look(),
           started: () => this.#properties.startedAgain(),
           ran: this.#options.seen?.ran,

@@ -19,6 +19,7 @@ import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-defini
 import { handlerOf } from "../turn/running/turn-input.ts";
 import { findService } from "../turn/state/service-table.ts";
 import { FakedEffects, type NodeFakes } from "./faked-effects.ts";
+import type { LivelockWatch } from "./livelock-watch.ts";
 import { OutsideCalls } from "./outside-calls.ts";
 import type { Progress } from "./progress.ts";
 import type { SentMessages } from "./sent-messages.ts";
@@ -42,6 +43,7 @@ export interface SystemPorts {
   readonly sent: SentMessages;
   isFakeBusy(): boolean;
   readonly thrown: ThrownErrors;
+  readonly livelocks: LivelockWatch;
   /** The world, if the test runs one. */
   readonly world: WorldDefinition | undefined;
   /** A turn has ended. */
@@ -115,7 +117,12 @@ export class NodeUnderTest {
       listener: (machine) => ({
         started: (kernel) => void (machine.kernel = kernel),
         recovered: (lastTurn) => sent.cut(name, lastTurn),
-        begins: (input, _, { turnNumber }) => sent.begins(name, turnNumber, input),
+        begins: (input, { kind }, { turnNumber }) => {
+          sent.begins(name, turnNumber, input);
+          const handler = handlerOf(input, machine.kernel!.state);
+          const livelock = system.livelocks.begins(name, handler, kind === "call", progress.nowMs);
+          if (livelock !== undefined) progress.fail(livelock);
+        },
         ran: ({ clock, outputs }) => sent.ran(name, clock.turnNumber, outputs, machine.kernel!.state),
         acknowledged() {},
         failed: (input, error) => {

@@ -25,6 +25,8 @@ export interface Surroundings {
   isAwaited(): boolean;
   /** Calls have waited for a second, and nothing more happens at this time; or the system has failed with this error. */
   giveUp(failure: Error | undefined): void;
+  /** The test has got what it waited for. */
+  testGoesOn(): void;
   /** What happens next, and when, for messages. */
   next(): Next;
 }
@@ -130,7 +132,10 @@ export class Progress {
         return;
       }
       // The test goes on with its answers before time does.
-      if (around.answer(false)) return this.wake();
+      if (around.answer(false)) {
+        around.testGoesOn();
+        return this.wake();
+      }
       if (task === undefined) return this.#waitForTest();
       const { goal } = task;
       if (goal.kind === "idle") return this.#done();
@@ -166,6 +171,7 @@ export class Progress {
   /** The first task has ended. */
   #done(failed?: { readonly error: unknown }): void {
     const task = this.#tasks.shift()!;
+    this.#around.testGoesOn();
     if (failed === undefined) task.resolve();
     else task.reject(failed.error);
     if (this.#tasks.length > 0 || this.#around.isAwaited()) this.wake();

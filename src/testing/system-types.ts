@@ -56,6 +56,11 @@ export interface SystemOptions<A> {
   readonly now?: Date | undefined;
   /** Decides chance in services, and which of two messages arrives first. Default 1. */
   readonly seed?: number | undefined;
+  /**
+   * The test fails with a livelock (MK_TIMED_OUT) after so many turns without a call from outside and without any time passing. Default 250,000. If it is
+   * given, the system does not print which handlers keep it busy when the test has waited for three seconds.
+   */
+  readonly maxTurnsInARow?: number | undefined;
 }
 
 /**

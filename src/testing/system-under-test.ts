@@ -22,6 +22,7 @@ import { Timeline } from "../sim/time/timeline.ts";
 import { WorldDefinition } from "../sim/world/world-definition.ts";
 import { AskedCalls, TestLine } from "./asked-calls.ts";
 import type { NodeFakes } from "./faked-effects.ts";
+import { LivelockWatch } from "./livelock-watch.ts";
 import { demandNewClasses } from "./module-copies.ts";
 import { moment, NodeUnderTest, type SystemPorts } from "./node-under-test.ts";
 import { productionData, type ProductionData } from "./production-data.ts";
@@ -38,6 +39,7 @@ export interface SystemSettings {
   readonly from?: Readonly<Record<string, string | undefined>>;
   readonly now?: Date;
   readonly seed?: number;
+  readonly maxTurnsInARow?: number;
 }
 
 interface GivenNodes {
@@ -62,6 +64,7 @@ export class SystemUnderTest {
   readonly #sent = new SentMessages();
   readonly #asked = new AskedCalls();
   readonly #startedAt: number;
+  readonly #startLine: TestLine;
   /** A node was restored. */
   #hasLost = false;
   #stopped: Promise<void> | undefined;
@@ -69,8 +72,11 @@ export class SystemUnderTest {
   constructor(
     { nodes: apps, definition }: GivenNodes,
     data: ReadonlyMap<string, ProductionData>,
-    { effects = {}, now, seed = 1 }: SystemSettings,
+    { effects = {}, now, seed = 1, maxTurnsInARow }: SystemSettings,
+    startLine: TestLine,
   ) {
+    this.#startLine = startLine;
+    const livelocks = new LivelockWatch(maxTurnsInARow);
     this.#startedAt = now === undefined ? usualStart : now.getTime();
     const timeline = new Timeline(new SeededChoices(seed));
     const nodes = this.#nodes;
@@ -83,6 +89,7 @@ export class SystemUnderTest {
       answer: (onlyAwaited) => each(({ calls }) => calls.answer(onlyAwaited)).includes(true),
       isAwaited,
       giveUp: (failure) => this.#giveUp(failure),
+      testGoesOn: () => livelocks.testGoesOn(),
       next: () => this.#next(),
     }));
     const network = (this.#network = new SimulatedNetwork(timeline, [...apps.keys()], {
@@ -101,6 +108,7 @@ export class SystemUnderTest {
       progress,
       sent: this.#sent,
       thrown: new ThrownErrors(),
+      livelocks,
       world: definition,
       isFakeBusy,
       settled() {
@@ -283,7 +291,7 @@ export class SystemUnderTest {
     const letters = Array.from(this.#nodes.values(), (node) => node.forgotten(this.#hasLost)).flat();
     if (letters.length === 0) return;
     const what = letters.length === 1 ? "a dead letter" : `${letters.length} dead letters`;
-    throw new MaceKenError(
+    const error = new MaceKenError(
       "MK_PARKED",
       `there ${letters.length === 1 ? "is" : "are"} ${what} that the test does not know of:\n${letters.map(({ text }) => `  ${text}`).join("\n")}`,
       {
@@ -291,6 +299,9 @@ export class SystemUnderTest {
         remedy: "Repair what failed; or, if the test expects it, look at it with `system.deadLetters(node)`.",
       },
     );
+    // The end of a block with `await using` has no line in the test's file.
+    this.#startLine.place(error);
+    throw error;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -349,6 +360,7 @@ function nodesIn(given: object): GivenNodes["nodes"] {
 
 /** `given`: apps by the names of their nodes, or a world. Errors: those of startNode. */
 export async function systemOf(given: object, settings: SystemSettings = {}): Promise<SystemUnderTest> {
+  const line = new TestLine();
   const system =
     given instanceof WorldDefinition ? { nodes: given.nodes, definition: given } : { nodes: nodesIn(given) };
   const { effects = {}, from = {}, now } = settings;
@@ -361,7 +373,7 @@ export async function systemOf(given: object, settings: SystemSettings = {}): Pr
   const data = new Map<string, ProductionData>();
   for (const [name, path] of Object.entries(from))
     if (path !== undefined) data.set(name, await productionData(path, `${name}-restored`));
-  const started = new SystemUnderTest(system, data, settings);
+  const started = new SystemUnderTest(system, data, settings, line);
   await started.begun();
   return started;
 }

@@ -28,7 +28,7 @@ export class WatchedWorld {
   look(): void {
     for (const property of this.#definition.properties) {
       if (property.kind !== "always") continue;
-      const answer = property.holds(this.#view);
+      const answer = this.#view.ask((view) => property.holds(view) ?? false) ?? true;
       if (answer !== true) throw new RuleBroken(property.name, answer === false ? "it does not hold" : answer);
     }
   }

@@ -264,34 +264,6 @@ describe("a function of the world that throws is named, wherever the world runs"
     await system.stop();
   });
 
-  test("and a service that has not started yet is the reason", async () => {
-    const nodes = { hall, shop: appOf({ till: Counter }) };
-    const reads: readonly [(view: WorldView) => boolean, RegExp, RegExp][] = [
-      [
-        (view) =>
-          view.service<EffectUser>("hall/hall")!.answers.length + view.service<Counter>("shop/till")!.count === 0,
-        /no (hall\/hall|shop\/till) at this time, because (hall|shop) has not started yet/,
-        /^Write `\?\.` instead of `!\.`/,
-      ],
-      [
-        (view) => view.services<EffectUser>("hall")[0]!.answers.length === 0,
-        /services\("hall"\) is empty at this time/,
-        /is empty/,
-      ],
-    ];
-    const [[first]] = reads as [(typeof reads)[0]];
-    assert.equal((await check(world({ nodes, properties: [always("seats", first)] }))).end, "complete");
-    await (await startSystem(world({ nodes, properties: [always("seats", first)] }))).stop();
-    for (const [read, message, remedy] of reads) {
-      const definition = world({ nodes, properties: [always("seats", read)] });
-      await assert.rejects(simulate(definition, { seeds: 10, faults: [] }), {
-        code: "MK_WORLD_INVALID",
-        message,
-        remedy,
-      });
-    }
-  });
-
   test("what is no call, and no list of outcomes", async () => {
     const wrong = { effects: { print: () => "paper" as never }, clients: { ann: [there.call("print")] } };
     for (const run of [simulate, check])

@@ -13,6 +13,7 @@ import { oneCopyRemedy } from "../../base/other-copy.ts";
 import { noteComputedName, noteIntendedPrototype } from "../../codec/turned-objects.ts";
 import { noteOddKey, notePrototype, unusualness } from "../classes/unusual-objects.ts";
 import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
+import { ofOtherHeap, ofOtherHeapRemedy } from "../objects/other-heap.ts";
 import { constantShape, type ReferencedConstants } from "../objects/referenced-constants.ts";
 import type { Shape, ShapeOwner } from "../objects/shapes.ts";
 import { noteSharedWrite, sharedShape } from "../objects/shared-prototypes.ts";
@@ -282,8 +283,11 @@ function demandTurn(object: object, shape: Shape): void {
     "MK_WRITE_OUTSIDE_TURN",
     current === undefined
       ? `a persistent object (${name}) was changed outside of a turn`
-      : `a persistent object (${name}) of another node was changed`,
-    { details: { class: name, keys: Object.keys(object).slice(0, 8) } },
+      : `a persistent object (${name}) of another node was changed. It is ${ofOtherHeap}`,
+    {
+      details: { class: name, keys: Object.keys(object).slice(0, 8) },
+      ...(current === undefined ? {} : { remedy: ofOtherHeapRemedy }),
+    },
   );
 }
 

@@ -16,6 +16,7 @@ import { forgetOrder } from "../changes/key-order.ts";
 import type { KeyedChanges } from "../changes/keyed-changes.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
 import { idOf, knownIdOf, mark, setId, setShape, unmark } from "../objects/mark.ts";
+import { ofOtherHeap, ofOtherHeapRemedy } from "../objects/other-heap.ts";
 import { firstPropertyShape, isFixed, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
@@ -222,7 +223,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       if (!this.heap.owns(object)) {
         // A turn of the other heap has changed a constant that this heap refers to.
         if (this.#writeConstant(object)) return;
-        throw foreignObject(object);
+        throw new Refused(object, ofOtherHeap, ofOtherHeapRemedy);
       }
       if (!this.#mayBeForgotten || this.heap.logged.isKnown(known)) {
         this.writeId(known);
@@ -308,13 +309,4 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       throw new Refused(object, `a closed or frozen ${trackedNames[kind]}, whose changes nobody would see`);
     if (isKeyed) forgetOrder(object);
   }
-}
-
-/** For an object of another heap, which would change whenever the other node changes it. */
-function foreignObject(object: object): Refused {
-  return new Refused(
-    object,
-    "an object of another node's heap",
-    "Several nodes run in this process. Make the object where the service is made, so that each node has its own.",
-  );
 }

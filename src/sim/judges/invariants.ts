@@ -23,6 +23,7 @@ export interface InvariantPorts {
   readonly history: TurnHistory;
   machine(node: string): SimulatedMachine | undefined;
   violated(property: string, what: string): void;
+  readonly begins: TapListener["begins"];
   /** The world is in a state on which its properties must be checked. */
   settled(): void;
   /** A process of the node has run its first turn. */
@@ -91,6 +92,7 @@ export class InvariantWatch implements TapListener {
 
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void {
     const { name } = this.#machine;
+    this.#ports.begins(input, consumed, clock);
     this.#ports.ran?.add(handlerOf(input, this.#machine.kernel!.state));
     if (this.#ports.timeline.trace !== undefined)
       this.#words = inputInWords(input, consumed, this.#machine.kernel!.state);

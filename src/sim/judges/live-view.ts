@@ -1,6 +1,7 @@
 /**
  * The state of a simulated world, as properties read it (WorldView): each node as it was after the last turn that it
- * ran.
+ * ran. Nodes are born one after the other here, and all at once in the model checker, so what a property says about a
+ * node before its birth does not count.
  */
 import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -22,6 +23,9 @@ export class LiveView implements WorldView {
   readonly #clients: readonly SimulatedClient[];
   readonly #isAwaited: () => boolean;
   readonly #names: WorldNames;
+  readonly #definition: WorldDefinition;
+  /** Something was read that a node may still add to by its birth. */
+  #isEarly = false;
 
   /** `isAwaited`: whether somebody other than these clients waits for an answer. */
   constructor(
@@ -31,25 +35,40 @@ export class LiveView implements WorldView {
     isAwaited = () => false,
   ) {
     this.#names = new WorldNames(definition);
+    this.#definition = definition;
     this.nodes = [...machines.keys()];
     this.#machines = machines;
     this.#clients = clients;
     this.#isAwaited = isAwaited;
   }
 
+  /** What `read` returns or throws; undefined if it has looked at a node that is not born yet. */
+  ask<T>(read: (view: WorldView) => T): T | undefined {
+    this.#isEarly = false;
+    try {
+      const answer = read(this);
+      return this.#isEarly ? undefined : answer;
+    } catch (error) {
+      if (this.#isEarly) return undefined;
+      throw error;
+    }
+  }
+
   service<T>(address: Address): T | undefined {
     this.#names.demandAddress(address);
     const machine = this.#machines.get(nodeOfAddress(address));
-    return machine === undefined || machine.hasDeparted
-      ? undefined
-      : machine.kernel && (findService(machine.kernel.state, serviceOfAddress(address)) as T | undefined);
+    if (machine === undefined || machine.hasDeparted) return undefined;
+    this.#isEarly ||= machine.kernel === undefined;
+    return machine.kernel && (findService(machine.kernel.state, serviceOfAddress(address)) as T | undefined);
   }
 
   services<T>(name: string): readonly T[] {
     this.#names.demandService(name);
     const found: T[] = [];
-    for (const { hasDeparted, kernel } of this.#machines.values()) {
-      const service = hasDeparted || kernel === undefined ? undefined : findService(kernel.state, name);
+    for (const [node, { hasDeparted, kernel }] of this.#machines) {
+      if (hasDeparted) continue;
+      if (kernel === undefined) this.#isEarly ||= this.#definition.nodes.get(node)!.app.factories.has(name);
+      const service = kernel && findService(kernel.state, name);
       if (service !== undefined) found.push(service as T);
     }
     return found;
@@ -57,7 +76,8 @@ export class LiveView implements WorldView {
 
   get messages(): readonly MessageView[] {
     const found: MessageView[] = [];
-    for (const [from, { kernel }] of this.#machines) {
+    for (const [from, { hasDeparted, kernel }] of this.#machines) {
+      this.#isEarly ||= kernel === undefined && !hasDeparted;
       for (const { peer, sent, acknowledged, outbox } of kernel?.channels.all() ?? []) {
         const consumed = this.#machines.get(peer)?.kernel?.channels.get(from)?.executed ?? 0;
         for (let number = Math.max(consumed, acknowledged) + 1; number <= sent; number++) {

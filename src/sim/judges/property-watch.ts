@@ -14,8 +14,8 @@ import {
   type StepProperty,
   type LivenessProperty,
   type AnyProperty,
-  type WorldView,
 } from "../world/world-definition.ts";
+import type { LiveView } from "./live-view.ts";
 
 interface Watched {
   readonly property: LivenessProperty;
@@ -43,7 +43,7 @@ export interface PropertyListener {
 }
 
 export class PropertyWatch {
-  readonly #view: WorldView;
+  readonly #view: LiveView;
   readonly #always: readonly StateProperty[];
   /** The `sometimes` properties that have not held yet. */
   #unreached: readonly StateProperty[];
@@ -52,7 +52,7 @@ export class PropertyWatch {
   readonly #liveness: Watched[];
   readonly #listener: PropertyListener;
 
-  constructor(properties: readonly AnyProperty[], view: WorldView, listener: PropertyListener) {
+  constructor(properties: readonly AnyProperty[], view: LiveView, listener: PropertyListener) {
     this.#view = view;
     this.#listener = listener;
     const ofStates = properties.filter(isOfStates);
@@ -70,7 +70,7 @@ export class PropertyWatch {
   /** Call it after each turn and each answer to a client. */
   look(): void {
     for (const { name, holds } of this.#always) {
-      const answer = this.#ask(holds);
+      const answer = this.#ask(holds) ?? true;
       if (answer !== true) this.#listener.violated(name, answer === false ? "it does not hold" : answer);
     }
     for (const step of this.#steps) this.#lookAtStep(step);
@@ -90,7 +90,9 @@ export class PropertyWatch {
 
   #lookAtStep(step: WatchedStep): void {
     const { name, read, holds } = step.property;
-    const after = this.#try(() => valuesOf(bytesOf([read(this.#view)], `what ${JSON.stringify(name)} reads`)));
+    const after = this.#try(() =>
+      this.#view.ask((view) => valuesOf(bytesOf([read(view)], `what ${JSON.stringify(name)} reads`))),
+    );
     const { before } = step;
     step.before = after;
     if (before === undefined || after === undefined) return;
@@ -117,7 +119,7 @@ export class PropertyWatch {
     for (const { name, model } of this.#linearizable) this.#judge(name, model);
     for (const { property, isMet } of this.#liveness) {
       if (property.kind === "eventuallyAlways") {
-        const answer = this.#ask(property.holds);
+        const answer = this.#ask(property.holds) ?? true;
         if (answer !== true)
           this.#listener.violated(property.name, `${answer === false ? "it does not hold in the end" : answer}${why}`);
       } else if (!isMet)
@@ -135,8 +137,9 @@ export class PropertyWatch {
     if (what !== undefined) this.#listener.violated(name, what);
   }
 
-  #ask(predicate: Predicate): boolean | string {
-    return this.#try(() => predicate(this.#view)) ?? true;
+  /** Undefined if it throws, or if it is too early to say. */
+  #ask(predicate: Predicate): boolean | string | undefined {
+    return this.#try(() => this.#view.ask((view) => predicate(view) ?? true));
   }
 
   /** Undefined if it throws. */

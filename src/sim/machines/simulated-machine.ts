@@ -51,6 +51,15 @@ const diskCodes: ReadonlySet<string> = new Set([
   "MK_DIRECTORY_UNUSABLE",
 ]);
 
+/** A start that fails with one of these shows a mistake in the program, whatever the faults are. */
+const programCodes: ReadonlySet<string> = new Set([
+  "MK_START_FAILED",
+  "MK_SERVICE_INVALID",
+  "MK_NOT_COMPILED",
+  "MK_VALUE_NOT_PERSISTENT",
+  "MK_WRITE_OUTSIDE_TURN",
+]);
+
 export class SimulatedMachine {
   readonly name: string;
   clock: SimulatedClock;
@@ -200,11 +209,7 @@ export class SimulatedMachine {
     } catch (error) {
       if (error instanceof SimulatedCrash || process.isDead) return;
       process.isDead = true;
-      if (
-        error instanceof MaceKenError &&
-        (error.code === "MK_START_FAILED" || error.code === "MK_SERVICE_INVALID" || error.code === "MK_NOT_COMPILED")
-      )
-        throw error;
+      if (error instanceof MaceKenError && programCodes.has(error.code)) throw error;
       this.#stopped(process, error);
     }
   }

@@ -1,4 +1,5 @@
 /** Copies values in the way messages do. The copies share nothing, so no two turns get the same objects. */
+import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -17,6 +18,9 @@ export function valuesOf(bytes: Uint8Array): unknown[] {
 export function copyOfOutcome(outcome: Outcome<unknown>): Outcome<unknown> {
   const [copy] = valuesOf(bytesOf([outcome.ok ? outcome.value : outcome.error], "an outcome"));
   // Dead letters quote it.
-  if (!outcome.ok) Object.defineProperty(copy, "stack", { value: outcome.error.stack });
+  if (!outcome.ok)
+    Object.defineProperty(copy, "stack", { value: outcome.error.stack, writable: true, configurable: true });
+  // Messages do not carry it, but callers in the same process get it.
+  if (outcome.error instanceof MaceKenError) Object.assign(copy as MaceKenError, { remedy: outcome.error.remedy });
   return outcomeFrom(byteOf(outcome), copy);
 }

@@ -59,7 +59,7 @@ function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason |
       absent =
         found === undefined
           ? {
-              because: `there is no ${address} at this time, because ${node} has not started yet or has departed`,
+              because: `there is no ${address} at this time, because ${node} has departed, or has no service for this key yet`,
               remedy: `Write \`?.\` instead of \`!.\` after service("${address}"), and say what holds without it.`,
             }
           : undefined;
@@ -70,7 +70,7 @@ function absentIn(view: WorldView, read: (view: WorldView) => unknown): Reason |
       absent =
         found.length === 0
           ? {
-              because: `services("${name}") is empty at this time, because no node that has one has started yet`,
+              because: `services("${name}") is empty at this time, because its nodes have departed, or have no service for this key yet`,
               remedy: `Say what holds while services("${name}") is empty.`,
             }
           : undefined;

@@ -1,0 +1,49 @@
+/**
+ * Finds a simulated node that keeps itself busy for ever, with messages to itself or timers without a delay. Virtual time
+ * hardly passes then, so the run would take minutes. Messages that circle between nodes take time, and may be intended.
+ */
+import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import type { TurnClock } from "../../turn/running/turn-ports.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Consumed } from "../machines/kernel-tap.ts";
+import { BusyHandlers, livelockRemedy } from "./busy-handlers.ts";
+
+/** How many turns of its own a node may take for each that has another cause, without being suspected. */
+const turnsPerCause = 100;
+
+export class OwnWork {
+  readonly #node: string;
+  readonly #mostTurns: number;
+  readonly #handlers = new BusyHandlers();
+  #turns = 0;
+  /** The first turns of the last two milliseconds that had any. Timers with larger numbers were set later. */
+  #latest: TurnClock | undefined;
+  #before: TurnClock | undefined;
+
+  constructor(node: string, mostTurns: number) {
+    this.#node = node;
+    this.#mostTurns = mostTurns;
+  }
+
+  /** Call it before each turn. Returns the words for a livelock, if this is one. */
+  begins(input: TurnInput, consumed: Consumed, clock: TurnClock, state: NodeState): string | undefined {
+    if (clock.now !== this.#latest?.now) {
+      this.#before = this.#latest;
+      this.#latest = { ...clock };
+    }
+    if (!this.#isOwn(consumed, state)) {
+      this.#turns = Math.max(0, this.#turns - turnsPerCause);
+      return undefined;
+    }
+    if (++this.#turns > this.#mostTurns - 1_000) this.#handlers.add(this.#node, handlerOf(input, state));
+    if (this.#turns <= this.#mostTurns) return undefined;
+    return `a livelock: ${this.#node} has kept itself busy for ${this.#mostTurns} turns, with ${this.#handlers.words}. ${livelockRemedy}`;
+  }
+
+  #isOwn(consumed: Consumed, state: NodeState): boolean {
+    if (consumed.kind !== "timer") return consumed.kind === "local" || consumed.kind === "deferred";
+    const dueAt = state.timers.get(consumed.id)?.dueAt;
+    const due = dueAt === this.#latest?.now ? this.#latest : this.#before;
+    return due !== undefined && due.now === dueAt && consumed.id > due.lastId;
+  }
+}

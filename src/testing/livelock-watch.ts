@@ -1,0 +1,61 @@
+/**
+ * Notices that a system under test does not come to rest. After some seconds it says which handlers keep it busy. It ends the
+ * test only after a number of turns, so that the result does not depend on the speed of the machine.
+ */
+import { MaceKenError } from "../base/error.ts";
+import { span } from "../base/span.ts";
+import { sharedClockNs } from "../base/timers-node.ts";
+import { BusyHandlers, livelockRemedy, turnsInARow } from "../sim/judges/busy-handlers.ts";
+
+/** Less than the five seconds after which Vitest and Jest give up. */
+const noticeAfterNs = 3_000_000_000n;
+/** With fewer turns, a slow fake or a large state has taken the time. */
+const leastTurns = 500;
+
+export class LivelockWatch {
+  readonly #mostTurns: number;
+  readonly #handlers = new BusyHandlers();
+  #maySpeak: boolean;
+  /** Since the test last went on. */
+  #wait: { turns: number; readonly sinceNs: bigint; readonly sinceMs: number } | undefined;
+  /** Turns at the time `#atMs`, since the last call from outside. */
+  #inARow = 0;
+  #atMs = 0;
+
+  /** A test that gives a limit expects long work, and gets no notice. Errors: MK_USAGE. */
+  constructor(maxTurnsInARow: number | undefined) {
+    this.#mostTurns = turnsInARow(maxTurnsInARow);
+    this.#maySpeak = maxTurnsInARow === undefined;
+  }
+
+  /** The test has got what it waited for. */
+  testGoesOn(): void {
+    this.#wait = undefined;
+    this.#inARow = 0;
+  }
+
+  /** Call it before each turn. Returns the error for a livelock, if this is one. `nowMs`: the system's time. */
+  begins(node: string, handler: string, isCall: boolean, nowMs: number): MaceKenError | undefined {
+    this.#handlers.add(node, handler);
+    if (isCall || nowMs !== this.#atMs) this.#inARow = 0;
+    this.#atMs = nowMs;
+    if (this.#maySpeak) this.#noticeLongWait(nowMs);
+    if (++this.#inARow <= this.#mostTurns) return undefined;
+    return new MaceKenError(
+      "MK_TIMED_OUT",
+      `a livelock: the system has not come to rest after ${this.#mostTurns} turns in which no time has passed. These handlers go round: ${this.#handlers.words}`,
+      { remedy: livelockRemedy },
+    );
+  }
+
+  #noticeLongWait(nowMs: number): void {
+    const wait = (this.#wait ??= { turns: 0, sinceNs: sharedClockNs(), sinceMs: nowMs });
+    if (++wait.turns < leastTurns || sharedClockNs() - wait.sinceNs < noticeAfterNs) return;
+    this.#maySpeak = false;
+    const time = nowMs === wait.sinceMs ? "no time has" : `${span(nowMs - wait.sinceMs)} of its time have`;
+    // Test runners keep what `console` prints until the test has ended.
+    process.stderr.write(
+      `maceken: a livelock? The system has run ${wait.turns} turns while the test waits, and ${time} passed. These handlers go round: ${this.#handlers.words}. If this work ends, give startSystem \`maxTurnsInARow\`.\n`,
+    );
+  }
+}

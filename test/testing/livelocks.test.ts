@@ -1,0 +1,91 @@
+/**
+ * Goal: work that never ends is reported with its handlers, and work that ends is not. Method: a service that goes round in
+ * several ways, a given number of times or for ever, under a low limit.
+ */
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { ref, Service, type Messages } from "maceken";
+import { call, simulate, world } from "maceken/sim";
+import { startSystem } from "maceken/testing";
+import { appOf } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
+
+/** With a negative count, each goes on for ever. */
+class Wheel extends Service {
+  static readonly messages: Messages<Wheel> = { ping: true, spin: true, tick: true, poll: true };
+
+  ping(left: number): void {
+    if (left !== 0) ref<Wheel>(this.turn.self.node === "a" ? "b/wheel" : "a/wheel").ping(left - 1);
+  }
+  spin(left: number): void {
+    if (left !== 0) ref<Wheel>("a/wheel").spin(left - 1);
+  }
+  tick(left: number, ms = 0): void {
+    if (left !== 0) this.turn.schedule(this.tick, ms, left - 1, ms);
+  }
+  async poll(left: number): Promise<void> {
+    for (let i = left; i !== 0; i--) await ref<Wheel>("a/wheel").spin(0);
+  }
+}
+const wheels = appOf({ wheel: Wheel });
+const nodes = { a: wheels, b: wheels };
+const maxTurnsInARow = 400;
+const handlers = {
+  spin: /a\/wheel\.spin/,
+  tick: /a\/wheel\.tick/,
+  poll: /wheel\.poll.*wheel\.spin|wheel\.spin.*wheel\.poll/,
+};
+
+describe("startSystem", () => {
+  for (const [method, message] of Object.entries({ ...handlers, ping: /a\/wheel\.ping, b\/wheel\.ping$/ }))
+    test(`names the handlers of an endless ${method}`, async () => {
+      await using system = await startSystem(nodes, { maxTurnsInARow });
+      await assert.rejects(system.client("a/wheel")[method as "spin"](-1), {
+        code: "MK_TIMED_OUT",
+        message,
+        remedy: /maxTurnsInARow/,
+      });
+    });
+
+  test("counts neither the calls of the test nor turns between which time passes", async () => {
+    await using system = await startSystem(nodes, { maxTurnsInARow });
+    const wheel = system.client("a/wheel");
+    for (const _ of [1, 2]) await wheel.ping(300);
+    await Promise.all(Array.from({ length: 500 }, () => wheel.spin(0)));
+    await wheel.tick(1_000, 1);
+    await system.advance("2 s");
+  });
+
+  test("says after some seconds what keeps it busy, and goes on", async ({ mock }) => {
+    const write = mock.method(process.stderr, "write", () => true);
+    await using system = await startSystem(nodes);
+    const spinning = system.client("a/wheel").ping(-1);
+    await until("the notice", () => write.mock.callCount() > 0);
+    assert.match(
+      String(write.mock.calls[0]!.arguments[0]),
+      /livelock\?.*no time has passed.*a\/wheel\.ping, b\/wheel\.ping/,
+    );
+    system.partition("a", "b");
+    await spinning;
+  });
+
+  test("refuses a limit that is none", async () => {
+    for (const limit of [0, Number.NaN, "5"])
+      await assert.rejects(startSystem(nodes, { maxTurnsInARow: limit as number }), { code: "MK_USAGE" });
+  });
+});
+
+describe("simulate", () => {
+  const run = (made: ReturnType<ReturnType<typeof call<Wheel>>["spin"]>) =>
+    simulate(world({ nodes, clients: { ann: [made] } }), { seeds: 3, maxTurnsInARow });
+  const wheel = call<Wheel>("a/wheel");
+
+  for (const [method, message] of Object.entries(handlers))
+    test(`names the handlers of an endless ${method}`, async () => {
+      assert.match((await run(wheel[method as "spin"](-1))).violation?.what ?? "", message);
+    });
+
+  test("accepts long work that takes time", async () => {
+    for (const made of [wheel.tick(600, 1), wheel.ping(600)]) assert.equal((await run(made)).violation, undefined);
+  });
+});
