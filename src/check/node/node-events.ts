@@ -64,7 +64,7 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
     case "message":
       return messageInput(event.from, readPayload(event.payload), state.histories?.get(event.from)?.begun);
     case "call": {
-      const { service, method, args } = event.call;
+      const { service, method, args, user } = event.call;
       return {
         kind: "request",
         request: {
@@ -72,7 +72,7 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
           method,
           args: copyOf(args) as unknown[],
           origin: { kind: "external", request: event.request, key: null },
-          sender: { kind: "client" },
+          sender: user === undefined ? { kind: "client" } : { kind: "client", user: copyOf(user) },
         },
       };
     }

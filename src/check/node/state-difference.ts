@@ -25,6 +25,8 @@ export function stateDifference(before: NodeState, after: NodeState): string[] {
   const lines: string[] = [];
   const seen = new Map<object, Set<object>>();
   for (const [name, service] of after.services) compare(name, before.services.get(name), service, lines, seen);
+  for (const name of new Set([...(before.keyed?.keys() ?? []), ...(after.keyed?.keys() ?? [])]))
+    compare(name, before.keyed?.get(name), after.keyed?.get(name), lines, seen);
   compareLists(pendingOf(before), pendingOf(after), lines);
   return lines.length <= mostLines ? lines : [...lines.slice(0, mostLines), `and ${lines.length - mostLines} more`];
 }

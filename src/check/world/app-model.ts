@@ -11,7 +11,7 @@ import { handlersOf } from "../../sim/world/handlers.ts";
 import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
 import { MessageTable } from "../node/messages.ts";
-import { eventInWords, EventTable } from "../node/node-events.ts";
+import { eventInWords, EventTable, type NodeEvent } from "../node/node-events.ts";
 import { unfair, type Choose, type Model, type Successors } from "../tables/model.ts";
 import { SearchNotes } from "../node/search-notes.ts";
 import type { StoredNode } from "../node/stored-node.ts";
@@ -48,6 +48,8 @@ export interface Action {
   readonly node: string;
   readonly words: string;
   readonly effect: TurnEffect;
+  /** What starts the turn; undefined for a fault. */
+  readonly kind?: NodeEvent["kind"];
   /** The sender, if the turn consumes a message. */
   readonly from?: string;
   /** The client, if the turn is its call. */
@@ -416,7 +418,8 @@ export class AppModel implements Model {
       const words = eventInWords(event, states.view(state[number]!));
       const source =
         event.kind === "message" ? { from: event.from } : event.kind === "call" ? { client: event.client } : {};
-      for (const effect of this.#effectsOf(state, open, at)) yield { node: name, words, effect, ...source };
+      for (const effect of this.#effectsOf(state, open, at))
+        yield { node: name, words, effect, kind: event.kind, ...source };
     }
     for (const { node, birth, words } of this.#lossesIn(state))
       yield {

@@ -77,7 +77,7 @@ export class ModelClients {
     const what = `${call.node}/${call.service}.${call.method}`;
     // A backup may hold a request that its client has given up. So the number says which of the client's calls it is.
     const request = 1 + client + (this.#layout.hasBackup ? answers.length * this.names.length : 0);
-    const key = `c ${request} ${what} ${bytesKey(bytesOf(call.args, what))}`;
+    const key = `c ${request} ${what} ${bytesKey(bytesOf([call.user, ...call.args], what))}`;
     const event = this.#parts.events.numberOf({ kind: "call", client: name, request, call }, key);
     return (this.#calls[client]![at] = { call, node: this.#parts.nodeNumber(call.node), event, request });
   }

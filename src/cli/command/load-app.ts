@@ -3,13 +3,15 @@
  * the module are reported with the line in the user's file. Runs only the top level of the app.
  */
 import { existsSync, realpathSync, statSync } from "node:fs";
-import { relative, resolve } from "node:path";
+import { basename, extname, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { AppDefinition, notAnApp } from "../../service/app.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { buildUrl } from "../../base/package-place-node.ts";
 import { missingModule } from "./missing-module.ts";
+import { usage } from "./parse.ts";
 
 /** The folder of this package's own code. The loader's errors are thrown there, but their cause is elsewhere. */
 const ownFiles = buildUrl.href;
@@ -20,6 +22,29 @@ export function demandFile(file: string): string {
   if (!existsSync(path)) throw new MaceKenError("MK_FILE_NOT_FOUND", `there is no file ${file}`);
   if (!statSync(path).isFile()) throw new MaceKenError("MK_FILE_NOT_FOUND", `${file} is not a file`);
   return realpathSync(path);
+}
+
+export interface NamedApp {
+  readonly name: string;
+  /** As it was given. */
+  readonly path: string;
+  /** The real path. */
+  readonly file: string;
+}
+
+/** Reads arguments of the form APP or NAME=APP. A node is named after its file. Errors: MK_FILE_NOT_FOUND, MK_USAGE. */
+export function namedApps(command: { readonly name: string }, texts: readonly string[]): NamedApp[] {
+  const apps: NamedApp[] = [];
+  for (const text of texts) {
+    const [, given, path = text] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
+    const file = demandFile(path);
+    const name = given ?? basename(path, extname(path));
+    const remedy = `name the node yourself: NAME=${path}`;
+    if (!isName(name)) throw usage(command, `${JSON.stringify(name)} is not a name for a node; ${remedy}`);
+    if (apps.some((other) => other.name === name)) throw usage(command, `two nodes are called ${name}; ${remedy}`);
+    apps.push({ name, path, file });
+  }
+  return apps;
 }
 
 /** Errors: MK_FILE_NOT_FOUND, MK_FILE_FAILED, MK_COMPILE_FAILED, MK_APP_INVALID. */

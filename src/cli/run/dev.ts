@@ -4,15 +4,14 @@
  */
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { basename, dirname, extname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { styleText } from "node:util";
-import { isName } from "../../base/address.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName } from "../command/dashboards-file.ts";
 import { DevProcess } from "./dev-process.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { nodeKey } from "./key.ts";
-import { demandFile } from "../command/load-app.ts";
+import { namedApps } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { stopRequested } from "./stop-request.ts";
@@ -73,17 +72,7 @@ async function run(input: CommandInput): Promise<number> {
 }
 
 function nodesOf(apps: readonly string[], parent: string): DevNode[] {
-  const nodes: DevNode[] = [];
-  for (const text of apps) {
-    const [, given, path = text] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
-    const file = demandFile(path);
-    const name = given ?? basename(path, extname(path));
-    const remedy = `name the node yourself: NAME=${path}`;
-    if (!isName(name)) throw usage(command, `${JSON.stringify(name)} is not a name for a node; ${remedy}`);
-    if (nodes.some((other) => other.name === name)) throw usage(command, `two nodes are called ${name}; ${remedy}`);
-    nodes.push({ name, file, data: join(parent, name) });
-  }
-  return nodes;
+  return namedApps(command, apps).map(({ name, file }) => ({ name, file, data: join(parent, name) }));
 }
 
 /** `onPortTaken`: another process took one of the ports before the node did. All nodes then need new addresses. */

@@ -5,6 +5,7 @@ import { isTypeScript } from "./module-format.ts";
 
 export class Declarations {
   readonly #found = new Map<string, { readonly node: Node; readonly source: string }>();
+  readonly #values = new Map<string, Node>();
 
   /** Of two declarations with the same name, the first one counts. */
   add(filename: string, source: string): void {
@@ -16,7 +17,20 @@ export class Declarations {
       if (name !== undefined && !this.#found.has(name)) this.#found.set(name, { node, source });
       forEachChild(node, visit);
     };
-    visit(parseSync(filename, source, { lang }).program as unknown as Node);
+    const program = parseSync(filename, source, { lang }).program as unknown as Node;
+    visit(program);
+    for (const statement of program["body"] as Node[]) {
+      const declared: Node = statement["declaration"] ?? statement;
+      for (const each of (declared["declarations"] ?? [declared]) as Node[]) {
+        const name = each["id"]?.name as string | undefined;
+        if (name !== undefined && !this.#values.has(name)) this.#values.set(name, each["init"] ?? each);
+      }
+    }
+  }
+
+  /** What the top level of a module declares under this name: a function, an enum, the initialiser of a variable. */
+  topLevel(name: string): Node | undefined {
+    return this.#values.get(name);
   }
 
   get(name: string): Node | undefined {

@@ -40,6 +40,7 @@ export interface EncodedCall {
   readonly service: string;
   readonly method: string;
   readonly args: Uint8Array;
+  readonly user?: Uint8Array | undefined;
 }
 
 const retryMs = 50;
@@ -131,6 +132,7 @@ export class SimulatedClient {
           method: call.method,
           args: valuesOf(call.args),
           via: "client",
+          caller: call.user && callerOf(valuesOf(call.user)[0]),
           session: { id: this.id, number, acknowledged: number - 1 },
         },
         (outcome) => {
@@ -179,6 +181,11 @@ export class SimulatedClient {
   }
 }
 
-function encoded({ node, service, method, args }: ClientCall): EncodedCall {
-  return { node, service, method, args: bytesOf(args, `${service}.${method}`) };
+function callerOf(user: unknown): { readonly user: unknown; readonly id: string } {
+  return { user, id: String((user as { id?: unknown } | null)?.id ?? user) };
+}
+
+function encoded({ node, service, method, args, user }: ClientCall): EncodedCall {
+  const call = { node, service, method, args: bytesOf(args, `${service}.${method}`) };
+  return user === undefined ? call : { ...call, user: bytesOf([user], "a user") };
 }

@@ -31,6 +31,8 @@ export interface ClientCall {
   readonly method: string;
   /** Its arguments. */
   readonly args: readonly unknown[];
+  /** What the handler gets as `this.turn.sender.user`: `{ ...call<Shop>("shop/shop").buy(), user: "ann" }`. */
+  readonly user?: unknown;
 }
 
 /**
