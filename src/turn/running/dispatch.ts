@@ -139,9 +139,10 @@ function isThenable(result: object): result is PromiseLike<unknown> {
 }
 
 function invalid(what: string, index: number, issues: readonly StandardSchemaV1.Issue[]): MaceKenError {
-  const found = issues.map((issue) => ({
+  // Not with `map`: ArkType has its own classes of arrays, which a message cannot carry.
+  const found = Array.from(issues, (issue) => ({
     argument: index,
-    path: (issue.path ?? []).map((part) => String(typeof part === "object" ? part.key : part)),
+    path: Array.from(issue.path ?? [], (part) => String(typeof part === "object" ? part.key : part)),
     message: issue.message,
   }));
   return new MaceKenError(
