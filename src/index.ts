@@ -10,7 +10,7 @@ export { nodeOf, peer, ref, serviceOf } from "./service/ref.ts";
 export { app, type App, type AppOptions } from "./service/app.ts";
 export { effect, type EffectOptions } from "./service/effect.ts";
 export { cron, duration } from "./service/settings.ts";
-export type { AskedMessage, HttpOptions } from "./service/http-options.ts";
+export type { AskedMessage, HttpOptions, OpenApiOptions } from "./service/http-options.ts";
 export { watch, type Watch } from "./service/aspect.ts";
 export { persistent } from "./heap/classes/persistent.ts";
 export { volatile } from "./heap/classes/volatile.ts";

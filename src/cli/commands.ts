@@ -25,5 +25,6 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   check: () => import("./check/check.ts"),
   replay: () => import("./check/replay.ts"),
   compile: () => import("./run/compile.ts"),
+  openapi: () => import("./run/openapi.ts"),
   explain: () => import("./operate/explain.ts"),
 };

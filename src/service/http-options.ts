@@ -68,17 +68,57 @@ export interface HttpOptions<U> {
   status?: { method(rejection: Rejection): number }["method"] | undefined;
   /** A path in front of `/SERVICE/METHOD`, where a framework mounts the node without removing it: "/api". */
   readonly basePath?: `/${string}` | undefined;
+  /** Serves a description of all messages at `/openapi.json`. Default false. */
+  readonly openapi?: boolean | OpenApiOptions | undefined;
+}
+
+/**
+ * What an app adds to its OpenAPI document, and who may read that.
+ * @example
+ * app({ version: 1 }).http({ openapi: { title: "Shop", public: true } });
+ */
+export interface OpenApiOptions {
+  /** Default: the name of the node. */
+  readonly title?: string | undefined;
+  /** Markdown for the top of the document. */
+  readonly description?: string | undefined;
+  /** Everybody may read the document. By default `authenticate` decides, which is asked about the message "openapi.json" of the service "". */
+  readonly public?: boolean | undefined;
+  /** The ways to log in, as OpenAPI writes them: `{ key: { type: "apiKey", in: "header", name: "x-key" } }`. Default with `authenticate`: a bearer token. */
+  readonly securitySchemes?: Readonly<Record<string, object>> | undefined;
+  /** A valid key, if the app has a service for each key. While there is no such service, one is made in memory to find its messages. Default "1". */
+  readonly exampleKey?: string | undefined;
+}
+
+const openApiTypes: Readonly<Record<string, string>> = {
+  title: "string",
+  description: "string",
+  public: "boolean",
+  securitySchemes: "object",
+  exampleKey: "string",
+};
+
+/** Undefined if the app serves no document. */
+export function openApiOptionsOf(http: HttpOptions<unknown> | undefined): OpenApiOptions | undefined {
+  return http?.openapi === true ? {} : http?.openapi || undefined;
 }
 
 /** Errors: MK_APP_INVALID. */
 export function checkedHttpOptions<U>(options: HttpOptions<U>): HttpOptions<U> {
-  const { authenticate, status, basePath, ...others } = options;
+  const { authenticate, status, basePath, openapi = false, ...others } = options;
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(`has no option ${JSON.stringify(other)}`);
   for (const [name, hook] of Object.entries({ authenticate, status }))
     if (hook !== undefined && typeof hook !== "function") throw invalid(`needs a function as \`${name}\``);
   if (basePath !== undefined && !/^(?:\/[^/?#]+)+$/.test(basePath))
     throw invalid(`needs a path such as "/api" as \`basePath\`, not ${JSON.stringify(basePath)}`);
+  if (typeof openapi !== "boolean" && (typeof openapi !== "object" || openapi === null))
+    throw invalid("needs true or an object as `openapi`");
+  for (const [name, value] of Object.entries(openapi)) {
+    if (!Object.hasOwn(openApiTypes, name)) throw invalid(`has no option ${JSON.stringify(name)} in \`openapi\``);
+    if (value !== undefined && typeof value !== openApiTypes[name])
+      throw invalid(`needs the type ${openApiTypes[name]} as \`openapi.${name}\``);
+  }
   return options;
 }
 

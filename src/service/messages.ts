@@ -105,9 +105,11 @@ export type Serves<T> = {
 
 type Schemas<A extends readonly unknown[]> = { readonly [I in keyof A]: StandardSchemaV1<unknown, A[I]> };
 
-interface Entry<T, A extends readonly unknown[]> {
+interface Entry<T, A extends readonly unknown[], F> {
   /** One Standard Schema for each parameter. They run before the guard and the handler, which gets their output. */
   readonly args?: Schemas<A> | undefined;
+  /** A Standard Schema that accepts the handler's answers: their type in the OpenAPI document. It changes no answer. */
+  readonly answer?: StandardSchemaV1<ReturnOf<F>, unknown> | undefined;
   /** The message is handled only if this returns true. It may only read. */
   guard?(service: T): boolean;
   /** What happens when the guard does not hold: default "reject". Deferred messages are kept, durable and in order, and tried again when the state changes. */
@@ -128,7 +130,7 @@ interface Entry<T, A extends readonly unknown[]> {
 
 export type FailureRule = "answer" | "hold";
 
-type EntryOf<T, F> = F extends (...args: infer A) => unknown ? true | Entry<T, A> : never;
+type EntryOf<T, F> = F extends (...args: infer A) => unknown ? true | Entry<T, A, F> : never;
 
 /**
  * The tuple of a handler's parameters, taken from its schemas: `transfer(...[from, to, amount]: ArgsOf<typeof transferArgs>)`.
@@ -174,6 +176,7 @@ export type Exclusive<T> = Group<T> | { readonly messages: Group<T>; readonly ma
 /** An entry as the dispatcher reads it. */
 export interface MessageEntry {
   readonly args?: readonly StandardSchemaV1[];
+  readonly answer?: StandardSchemaV1;
   guard?(service: object): boolean;
   readonly otherwise?: "drop" | "reject" | "defer";
   readonly from?: "peers" | "http" | "any";

@@ -48,6 +48,16 @@ const groups = {
     rxjs: "7",
     typescript: "5.9",
   },
+  openapi: {
+    "@types/node": "20",
+    "@valibot/to-json-schema": "1",
+    arktype: "2",
+    "openapi-fetch": "0",
+    "openapi-typescript": "7",
+    typescript: "5.9",
+    valibot: "1",
+    zod: "4",
+  },
   next: { "@types/node": "20", "@types/react": "19", next: "16", react: "19", "react-dom": "19", typescript: "5.9" },
 } as const;
 

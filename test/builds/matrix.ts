@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { allBuilds, builds } from "../lib/builds.ts";
 import { campaignOptions } from "../lib/campaign-command.ts";
 import { runThroughReleases, simulateReleases } from "./releases.ts";
+import { generatedClient } from "./generated-client.ts";
 import { type Group, install } from "./matrix-packages.ts";
 import { allBundles } from "./more-bundlers.ts";
 import { jest, jestSettings, runtime, vitest } from "./runners.ts";
@@ -41,6 +42,7 @@ for (const build of allBuilds)
 for (const build of allBundles) check(build.name, "builds", (folder) => runThroughReleases(folder, build));
 for (const server of servers) check(server.name, server.group, (folder) => countThroughKills(folder, server));
 check("Logins, errors and the dashboard in Express, Fastify, Hono and NestJS", "servers", logins);
+check("OpenAPI: a generated client", "openapi", generatedClient);
 for (const setting of Object.keys(jestSettings) as (keyof typeof jestSettings)[])
   check(`Jest, ${setting}`, "jest", (folder) => jest(folder, setting));
 for (const version of [3, 5] as const) check(`Vitest ${version}`, `vitest${version}`, vitest);

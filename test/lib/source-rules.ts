@@ -60,7 +60,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "@aws-sdk/client-s3": ["archive"],
   "@jridgewell/remapping": ["compile"],
   "@opentelemetry/api": ["node"],
-  "@standard-schema/spec": ["service", "turn"],
+  "@standard-schema/spec": ["service", "turn", "node"],
   asn1js: ["transport"],
   croner: ["turn"],
   // The public interface, by its name: the library is a program like any other.

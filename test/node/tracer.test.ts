@@ -194,8 +194,8 @@ test("a name that a caller has invented is no name of a span", async () => {
 });
 
 /** Calls `handle` as OpenTelemetry's instrumentation of HTTP does, and returns the route by which that would name the span. */
-async function routeOf(handle: () => unknown, known?: string): Promise<string | undefined> {
-  const metadata = { type: "http", route: known };
+async function routeOf(handle: () => unknown, known?: string, sent?: string): Promise<string | undefined> {
+  const metadata = { type: "http", route: known, span: { attributes: { "url.path": sent } } };
   await context.with(
     context.active().setValue(Symbol.for("OpenTelemetry SDK Context Key RPC_METADATA"), metadata),
     handle,
@@ -226,6 +226,10 @@ test("a request is named by its route, and a caller cannot invent routes", async
     assert.equal(await routeOf(() => node.fetch(posted("/carrier/book"))), "/carrier/book");
     assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/fly"))), "/api/{service}/{message}");
     assert.equal(await routeOf(() => node.fetch(posted("/a/b/c/d"))), undefined);
+    // Hono has removed the path of the mount; a route of the program makes a request of its own.
+    const book = (): Promise<Response> => node.fetch(posted("/carrier/book"));
+    assert.equal(await routeOf(book, undefined, "/api/carrier/book"), "/api/carrier/book");
+    assert.equal(await routeOf(book, "/hooks/:id", "/hooks/7"), "/hooks/:id");
     assert.equal(await routeOf(() => node.admin(new Request("http://shop.example/admin/metrics"))), "/admin/metrics");
     await fetch(posted("/ann/carrier/book", origin), { headers: { "x-route": "/:tenant" } });
     for (let i = 0; i < 20; i++) await fetch(posted(`/t${i}/carrier/book`, origin));

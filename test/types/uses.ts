@@ -518,3 +518,23 @@ export class Seller extends Service {
     void this.buyer?.leave();
   }
 }
+
+// ---------------------------------------------------------------------------------------- the schemas of answers
+
+export class Described extends Service {
+  static readonly messages: Messages<Described> = {
+    count: { answer: z.number() },
+    later: { answer: v.object({ name: v.string() }) },
+    // @ts-expect-error the handler returns no text
+    wrong: { answer: type("string") },
+  };
+  count() {
+    return 1;
+  }
+  async later() {
+    return { name: "ann" };
+  }
+  wrong() {
+    return 1;
+  }
+}

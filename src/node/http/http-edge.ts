@@ -40,6 +40,7 @@ import {
   type LiveNode,
 } from "./http-live.ts";
 import { ageHeader, decodeArgumentValues, turnHeader } from "./http-protocol.ts";
+import { documentAnswer, documentPath, isForDocument } from "./http-openapi.ts";
 import {
   answerFormat,
   bodyFormat,
@@ -81,6 +82,8 @@ export interface EdgeOptions {
   readonly isKeyed?: boolean | undefined;
   /** What the app says about HTTP. */
   readonly http?: HttpOptions<unknown> | undefined;
+  /** The OpenAPI document, with this URL in front of its paths. Absent unless the app serves one. */
+  readonly document?: ((server: string) => string) | undefined;
   /** The pages for operators, if they are on the port of the services. */
   readonly admin?: AdminPages | undefined;
   /** Without it there are no live answers. */
@@ -150,6 +153,7 @@ export class HttpEdge implements HttpHandler {
     const target = this.#targetOf(path);
     if (target === undefined && mount === undefined && admin?.has(path) === true)
       return admin.handle(exchange, "closed");
+    if (this.#options.document !== undefined && this.#servesDocument(exchange, mount)) return;
     const format = answerFormat(exchange.headers);
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
     if (!isPage && (exchange.method !== "POST" || mount?.pass !== undefined)) {
@@ -286,6 +290,17 @@ export class HttpEdge implements HttpHandler {
     const { basePath } = this.#http;
     const below = basePath === undefined ? undefined : withoutBase(path, basePath);
     return (below === undefined ? undefined : targetOf(below)) ?? targetOf(path);
+  }
+
+  /** Returns false if the request is for something else. */
+  #servesDocument(exchange: HttpExchange, mount: Mount | undefined): boolean {
+    const document = this.#options.document!;
+    if (!isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) return false;
+    this.#routes?.name(exchange, documentPath);
+    void documentAnswer(exchange, this.#http, document, this.#notes.authenticate).then((answer) =>
+      exchange.answer(answer),
+    );
+    return true;
   }
 
   #routeOf(target: Target): string {

@@ -5,8 +5,10 @@
 import type { HttpExchange } from "./http-exchange.ts";
 import { pathOf } from "./http-request.ts";
 
-/** Of the request that is being handled, where the program's tracer keeps it. Undefined if that has no span for it. */
-export type ActiveRoute = () => { route?: string | undefined } | undefined;
+/** The request that is being handled, as OpenTelemetry's instrumentation of HTTP keeps it. Undefined if it has no span. */
+export type ActiveRoute = () =>
+  | { route?: string | undefined; readonly span?: { readonly attributes?: Readonly<Record<string, unknown>> } }
+  | undefined;
 
 /** A framework may have parameters in the path of a mount. Further paths, and longer ones, share one name. */
 const mostPrefixes = 4;
@@ -26,20 +28,28 @@ export class RouteNames {
   /** `end`: the route below the mount. It has as many parts as that part of the path. */
   name(exchange: HttpExchange, end: string): void {
     const active = this.#active();
-    if (active !== undefined) active.route = this.#prefixOf(exchange, end, active.route) + end;
+    if (active === undefined) return;
+    const path = pathOf(exchange.url);
+    // Hono does not tell what it has removed from the path.
+    const attributes = active.span?.attributes;
+    const sent = pathOf(
+      String(exchange.originalUrl ?? attributes?.["url.path"] ?? attributes?.["http.target"] ?? path),
+    );
+    // Otherwise a route of the program has made a request of its own, and keeps its name.
+    if (sent.endsWith(path)) active.route = this.#prefixOf(sent, path, end, active.route) + end;
   }
 
   /** `known`: the route that the framework has found, with its parameters. */
-  #prefixOf({ url, originalUrl = url }: HttpExchange, end: string, known: string | undefined): string {
+  #prefixOf(sent: string, path: string, end: string, known: string | undefined): string {
     const before = (whole: string): string =>
-      pathOf(whole)
+      whole
         .split("/")
         .slice(0, 1 - end.split("/").length)
         .join("/");
-    const prefix = before(originalUrl);
+    const prefix = before(sent);
     if (prefix === "") return "";
     if (prefix.toLowerCase() === this.#basePath?.toLowerCase()) return this.#basePath;
-    if (known !== undefined && known !== "/" && before(url) === "") return known;
+    if (known !== undefined && known !== "/" && before(path) === "") return known;
     if (this.#prefixes.size < mostPrefixes && prefix.length <= longestPrefix) this.#prefixes.add(prefix);
     return this.#prefixes.has(prefix) ? prefix : anyPrefix;
   }

@@ -8,6 +8,8 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import type { DriverFigures, ProgramMetric } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { openApiOptionsOf } from "../../service/http-options.ts";
+import type { MessageEntry } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { demandEntry, entryOf } from "../../turn/running/dispatch.ts";
 import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
@@ -18,7 +20,10 @@ import { filesAreGone, loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
 export interface LazyHttpOptions
-  extends Omit<NodeHttpOptions, "name" | "metrics" | "ask" | "kindOf" | "missing" | "isKnown" | "http" | "isKeyed"> {
+  extends Omit<
+    NodeHttpOptions,
+    "name" | "metrics" | "ask" | "kindOf" | "missing" | "isKnown" | "document" | "http" | "isKeyed"
+  > {
   readonly app: AppDefinition;
   readonly kernel: Kernel;
   figures(): DriverFigures;
@@ -62,15 +67,13 @@ export class LazyHttp {
     const answers = { ok: 0, refused: 0, unavailable: 0, failed: 0 };
     const http: NodeHttp = new NodeHttp({
       ...options,
+      ...(openApiOptionsOf(app.httpOptions) && (await this.#withDocument())),
       answers,
       name: kernel.options.name,
       http: app.httpOptions,
       isKeyed: app.perKey !== undefined,
       kindOf: (target) => kindOf(kernel, target),
-      isKnown: ({ service, method }) => {
-        const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
-        return found !== undefined && entryOf(classOfService(found), method) !== undefined;
-      },
+      isKnown: (target) => knownEntry(kernel, target) !== undefined,
       missing: (target) => missing(kernel, target),
       metrics: () => metricsOf(kernel, { ...figures(), answers, live: http.liveFigures, program: program() }),
       loadLive: (edge) =>
@@ -84,6 +87,19 @@ export class LazyHttp {
       },
     });
     return http;
+  }
+
+  async #withDocument(): Promise<Pick<NodeHttpOptions, "document" | "submit">> {
+    const { kernel, submit, onNote = () => {} } = this.#options;
+    const served = new (await import("../openapi/served-document.ts")).ServedDocument(kernel, onNote);
+    return {
+      document: (server) => enterEmptyContext(() => served.text(server)),
+      submit: (request, answered) =>
+        submit(request, (outcome) => {
+          answered(outcome);
+          if (outcome.ok) served.check(request, knownEntry(kernel, request), outcome.value);
+        }),
+    };
   }
 
   /** Errors: those of the option `dashboard`, MK_HELD_BACK if its files are gone. */
@@ -115,6 +131,11 @@ function kindOf(kernel: Kernel, { service, method }: Target): MessageKind {
 /** The service, or another one of the same class. The class of keyed services is unknown until there is one. */
 function serviceLike({ state, options }: Kernel, name: string): object | undefined {
   return options.app.perKey === undefined ? state.services.get(name) : state.keyed!.values().next().value;
+}
+
+function knownEntry(kernel: Kernel, { service, method }: Target): MessageEntry | undefined {
+  const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
+  return found && entryOf(classOfService(found), method);
 }
 
 function missing(kernel: Kernel, { service, method }: Target): MaceKenError | undefined {

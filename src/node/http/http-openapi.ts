@@ -1,0 +1,54 @@
+/**
+ * GET /openapi.json, for an app that asks for it. No message has this path, because it has only one part. The document itself
+ * is made in node/openapi/.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { openApiOptionsOf, type HttpOptions } from "../../service/http-options.ts";
+import { identify } from "./authenticate.ts";
+import { errorAnswer, faultAnswer } from "./http-answer.ts";
+import type { HttpAnswer, HttpExchange } from "./http-exchange.ts";
+import { pathOf } from "./http-request.ts";
+
+const documentName = "openapi.json";
+export const documentPath = `/${documentName}`;
+
+const headers = ["content-type", "application/json", "cache-control", "no-store"];
+
+/** `isShared`: a framework has routes of its own beside those of the node, and may have its own document. */
+export function isForDocument(
+  { method, url, originalUrl = url }: HttpExchange,
+  basePath = "",
+  isShared = false,
+): boolean {
+  if (method !== "GET" && method !== "HEAD") return false;
+  const path = pathOf(url);
+  return path === basePath + documentPath || (path === documentPath && (!isShared || originalUrl !== url));
+}
+
+/** `text`: returns the document, or throws a MaceKenError. */
+export async function documentAnswer(
+  exchange: HttpExchange,
+  http: HttpOptions<unknown>,
+  text: (server: string) => string,
+  onNote: (note: Note) => void,
+): Promise<HttpAnswer> {
+  const format = { format: "json", maxDepth: 0 } as const;
+  if (exchange.fault !== undefined) return faultAnswer(exchange.fault, exchange.headers);
+  const { head, native } = exchange;
+  if (http.authenticate !== undefined && openApiOptionsOf(http)?.public !== true) {
+    const url = `${head.origin}${http.basePath ?? ""}${documentPath}`;
+    const makeRequest = (): Request => new Request(url, { method: head.method, headers: head.headers });
+    const asked = Object.defineProperty({ service: "", message: documentName }, "native", { value: native });
+    const found = await identify(makeRequest, asked, http.authenticate, onNote);
+    if (!("caller" in found)) return found.refusal ?? errorAnswer(found.error, format);
+  }
+  // A framework or a proxy may have removed the path of the mount. "." is the place of the document, wherever that is.
+  const prefix = pathOf(head.url).slice(0, -documentPath.length);
+  try {
+    return { status: 200, headers, body: text(/^(?:\/[\w.~%-]+)+$/.test(prefix) ? prefix : ".") };
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return errorAnswer(error, format);
+  }
+}

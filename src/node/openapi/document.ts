@@ -1,0 +1,192 @@
+/**
+ * The OpenAPI 3.1 document of an app: an operation for each message that callers over HTTP may send. It says only what the node
+ * does (http-edge.ts) and what the program's schemas say, so a value without a schema may be anything.
+ */
+import type { StandardSchemaV1 } from "@standard-schema/spec";
+import type { AppDefinition } from "../../service/app.ts";
+import { openApiOptionsOf } from "../../service/http-options.ts";
+import type { MessageEntry } from "../../service/messages.ts";
+import { entryOf } from "../../turn/running/dispatch.ts";
+import { didNotRunHeader } from "../http/http-protocol.ts";
+import { complaintOf, unusedName, Schemas, type JsonSchema } from "./json-schemas.ts";
+import type { ServiceClasses } from "./service-classes.ts";
+
+export interface Description {
+  /** `server`: the URL in front of the paths. */
+  at(server: string): object;
+  /** Which schemas are not described, and why. */
+  readonly warnings: readonly string[];
+}
+
+const json = "application/json";
+
+const errorSchema: JsonSchema = {
+  type: "object",
+  properties: {
+    code: { type: "string", description: "Begins with MK_, unless the service has rejected the request." },
+    message: { type: "string" },
+    remedy: { type: "string" },
+    details: { description: "What the service has given to its Rejection, or more about the error." },
+  },
+  required: ["code", "message", "remedy", "details"],
+};
+
+/** By status: the name of the response, and its meaning. */
+const errors = {
+  400: ["Invalid", "The request or one of its arguments is invalid."],
+  401: ["Unauthenticated", "The request has no user who may call."],
+  409: ["Rejected", "The service has rejected the request, or does not accept it in its present state."],
+  422: ["KeyReused", "This Idempotency-Key was used for another request."],
+  503: ["Unavailable", "Try again later, with the same Idempotency-Key."],
+  default: ["Failed", "Another error, such as a handler that has failed, or a Rejection with a status of its own."],
+} as const;
+
+type ErrorStatus = keyof typeof errors;
+
+function errorResponse(status: ErrorStatus): object {
+  const didNotRun = {
+    description: "If true, the request has changed nothing and never will.",
+    schema: { type: "boolean" },
+  };
+  const retryAfter = { description: "In seconds.", schema: { type: "integer" } };
+  return {
+    description: errors[status][1],
+    headers: { [didNotRunHeader]: didNotRun, ...(status === 503 && { "retry-after": retryAfter }) },
+    content: { [json]: { schema: { $ref: "#/components/schemas/MaceKenError" } } },
+  };
+}
+
+const idempotencyKey = {
+  name: "Idempotency-Key",
+  in: "header",
+  description: "A request with this key runs once, and each repetition gets the same answer.",
+  schema: { type: "string", minLength: 1, maxLength: 255 },
+};
+
+/** The document cannot know what `authenticate` reads. A token is offered because the node's 401 asks for one. */
+const usualSchemes = {
+  bearer: { type: "http", scheme: "bearer", description: "Or any other credentials that the app accepts." },
+};
+
+/** `name`: the title, unless the app has one. */
+export function describe(app: AppDefinition, classes: ServiceClasses, name: string): Description {
+  const { title = name, description, securitySchemes, exampleKey } = openApiOptionsOf(app.httpOptions) ?? {};
+  const hasUsers = app.httpOptions?.authenticate !== undefined;
+  const operations = new Operations(hasUsers);
+  const isKeyed = app.perKey !== undefined;
+  const key = {
+    name: "key",
+    in: "path",
+    required: true,
+    description: "Which of the services is meant.",
+    schema: { type: "string" },
+    example: exampleKey,
+  };
+  const paths: Record<string, object> = {};
+  // A node that was upgraded has its services in another order than a new one.
+  for (const [service, type] of [...classes].sort(([a], [b]) => (a < b ? -1 : 1)))
+    for (const method of Object.keys(type.messages ?? {})) {
+      const entry = entryOf(type, method);
+      if (entry === undefined || entry.from === "peers") continue;
+      paths[`/${isKeyed ? "{key}" : service}/${encodeURIComponent(method)}`] = isKeyed
+        ? { parameters: [key], ...operations.of(method, entry) }
+        : operations.of(`${service}.${method}`, entry, service);
+    }
+  const schemes = securitySchemes ?? (hasUsers ? usualSchemes : undefined);
+  const security = Object.keys(schemes ?? {}).map((scheme) => ({ [scheme]: [] }));
+  const rest = {
+    security: schemes === usualSchemes ? [...security, {}] : security,
+    paths,
+    components: {
+      schemas: Object.fromEntries(operations.schemas.named),
+      responses: Object.fromEntries(
+        Array.from(operations.errors, (status) => [errors[status][0], errorResponse(status)]),
+      ),
+      securitySchemes: schemes,
+    },
+  };
+  const info = { title, version: String(app.version), description };
+  return {
+    at: (url) => ({ openapi: "3.1.0", info, servers: [{ url }], ...rest }),
+    warnings: operations.schemas.warnings,
+  };
+}
+
+class Operations {
+  readonly schemas = new Schemas({ MaceKenError: errorSchema });
+  /** Those that an operation has. */
+  readonly errors = new Set<ErrorStatus>();
+  readonly #ids = new Set<string>();
+  readonly #hasUsers: boolean;
+
+  constructor(hasUsers: boolean) {
+    this.#hasUsers = hasUsers;
+  }
+
+  /** By HTTP method. `what`: such as `orders.place`. */
+  of(what: string, { args, answer, readOnly = false }: MessageEntry, service?: string): object {
+    const { schema, least } = this.#arguments(what, args);
+    const answered = { [json]: { schema: this.#answer(what, answer) } };
+    const head = (id: string, summary: string): object => {
+      const operationId = unusedName(id, this.#ids);
+      this.#ids.add(operationId);
+      return { operationId, summary, tags: service === undefined ? undefined : [service] };
+    };
+    const post = {
+      ...head(what, what),
+      parameters: readOnly ? undefined : [idempotencyKey],
+      requestBody: { description: "The arguments.", required: true, content: { [json]: { schema } } },
+      responses: this.#responses({ description: "The answer.", content: answered }, readOnly),
+    };
+    if (!readOnly) return { post };
+    // As a text: most generators would send an array as one parameter for each element.
+    const text = { type: "string", contentMediaType: json, contentSchema: schema };
+    const query = {
+      name: "args",
+      in: "query",
+      required: least > 0,
+      description: "The arguments, as a JSON array.",
+      schema: text,
+    };
+    const description =
+      "The answer. With `Accept: text/event-stream`: an event for each new answer, which is its `data`, or an event `refused` with an error.";
+    const content = { ...answered, "text/event-stream": { schema: { type: "string" } } };
+    const get = {
+      ...head(`${what}.get`, `${what}, once or live`),
+      parameters: args?.length === 0 ? undefined : [query],
+      responses: this.#responses({ description, content }, true),
+    };
+    return { post, get };
+  }
+
+  /** `least`: how many must be given. */
+  #arguments(what: string, args: MessageEntry["args"]): { readonly schema: JsonSchema; readonly least: number } {
+    if (args === undefined) return { schema: { type: "array", items: {} }, least: 0 };
+    const all = args.map((schema, i) => this.schemas.of(schema, "argument", `${what} argument ${i + 1}`));
+    const least = args.findLastIndex((schema) => complaintOf(schema, undefined) !== undefined) + 1;
+    // One tuple for each length, because generators take all elements of a tuple for required.
+    const tuples: JsonSchema[] = [];
+    for (let length = least; length <= all.length; length++) {
+      const items = length === 0 ? { items: {} } : { prefixItems: all.slice(0, length), minItems: length };
+      tuples.push({ type: "array", ...items, maxItems: length });
+    }
+    return { schema: tuples.length === 1 ? tuples[0]! : { anyOf: tuples }, least };
+  }
+
+  #answer(what: string, answer: StandardSchemaV1 | undefined): JsonSchema {
+    if (answer === undefined) return {};
+    const schema = this.schemas.of(answer, "answer", `${what} answer`);
+    // JSON has no undefined.
+    return complaintOf(answer, undefined) === undefined ? { anyOf: [schema, { type: "null" }] } : schema;
+  }
+
+  #responses(answered: object, isReadOnly: boolean): object {
+    const responses: Record<string, object> = { 200: answered };
+    for (const status of [400, 401, 409, 422, 503, "default"] as const) {
+      if ((status === 401 && !this.#hasUsers) || (status === 422 && isReadOnly)) continue;
+      this.errors.add(status);
+      responses[status] = { $ref: `#/components/responses/${errors[status][0]}` };
+    }
+    return responses;
+  }
+}

@@ -1,0 +1,59 @@
+/** The OpenAPI document of a running node, and whether its answers are what the document says. Loaded if the app has `openapi`. */
+import { MaceKenError } from "../../base/error.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { rareNotes } from "../../observe/words/rare-notes.ts";
+import type { MessageEntry } from "../../service/messages.ts";
+import type { Target } from "../http/http-request.ts";
+import { describe, type Description } from "./document.ts";
+import { complaintOf } from "./json-schemas.ts";
+import { classesOf, classesOfApp, type ServiceClasses } from "./service-classes.ts";
+
+export class ServedDocument {
+  readonly #kernel: Kernel;
+  readonly #onNote: (note: Note) => void;
+  readonly #noteRarely: (note: Note) => void;
+  #description: Description | undefined;
+  /** Why no keyed service could be made for the document. It is tried only once. */
+  #failure: MaceKenError | undefined;
+
+  constructor(kernel: Kernel, onNote: (note: Note) => void) {
+    this.#kernel = kernel;
+    this.#onNote = onNote;
+    this.#noteRarely = rareNotes(onNote);
+  }
+
+  /** Errors: MK_HELD_BACK while the node starts, and those of `classesOfApp`. */
+  text(server: string): string {
+    const { options, hasState } = this.#kernel;
+    if (!hasState) throw new MaceKenError("MK_HELD_BACK", "the node is not ready");
+    if (this.#description === undefined) {
+      this.#description = describe(options.app, this.#classes(), options.name);
+      for (const warning of this.#description.warnings)
+        this.#onNote({ level: "warn", message: `in openapi.json, ${warning}` });
+    }
+    return JSON.stringify(this.#description.at(server));
+  }
+
+  #classes(): ServiceClasses {
+    const { options, state } = this.#kernel;
+    if (state.keyed === undefined) return classesOf(state.services);
+    const [any] = state.keyed;
+    if (any !== undefined) return classesOf([any]);
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      return classesOfApp(options.app, options.name);
+    } catch (error) {
+      if (error instanceof MaceKenError) this.#failure = error;
+      throw error;
+    }
+  }
+
+  /** The turn is over, so the caller gets the answer in any case. */
+  check({ service, method }: Target, entry: MessageEntry | undefined, value: unknown): void {
+    const complaint = entry?.answer && complaintOf(entry.answer, value);
+    if (complaint === undefined) return;
+    const message = `an answer of ${service}.${method} is not what its schema \`answer\` says, so openapi.json is wrong: ${complaint}`;
+    this.#noteRarely({ level: "warn", message });
+  }
+}

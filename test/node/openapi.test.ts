@@ -1,0 +1,240 @@
+/**
+ * Goal: the OpenAPI document says what the node does, is served only to those who may read it, and takes no route from anybody. Method: apps with
+ * schemas of three libraries, on real nodes. `npm run matrix -- openapi` generates a client from such a document and calls a node with it.
+ */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test, type TestContext } from "node:test";
+import { type } from "arktype";
+import { z } from "zod";
+import * as mini from "zod/mini";
+import { app, Service, startNode, type HttpOptions, type MaceNode, type Messages } from "#maceken/index.js";
+import { describe } from "#maceken/node/openapi/document.js";
+import { classesOfApp } from "#maceken/node/openapi/service-classes.js";
+import type { AppDefinition } from "#maceken/service/app.js";
+import { Counter } from "../lib/services.ts";
+
+const item = z.object({ name: z.string() }).meta({ id: "Item" });
+const tree = z.object({
+  $ref: z.literal("#").default("#"),
+  get below() {
+    return z.array(tree);
+  },
+});
+const nameSchema = {
+  "~standard": {
+    version: 1,
+    vendor: "examples",
+    validate: (value: unknown) => (typeof value === "string" ? { value } : { issues: [{ message: "no name" }] }),
+  },
+} as const;
+const otherItem = z.object({ weight: z.number() }).meta({ id: "Item" });
+const parts = type.module({ Item: { weight: "number", "parts?": "Item[]" } }).Item;
+
+class Orders extends Service {
+  static readonly messages: Messages<Orders> = {
+    place: { args: [item, z.number().default(1)], answer: z.object({ id: z.number(), at: z.date() }) },
+    replace: { args: [z.array(item), otherItem, tree, parts] },
+    find: { readOnly: true, args: [mini.string()], answer: z.string().optional() },
+    count: { readOnly: true, args: [], answer: z.literal(0) },
+    greet: { args: [nameSchema] },
+    anything: true,
+    settle: { from: "peers" },
+  };
+  placed = 0;
+  born(): void {
+    births++;
+  }
+  place(_item: { name: string }, amount: number): { id: number; at: Date } {
+    return { id: (this.placed += amount), at: new Date(0) };
+  }
+  replace(_items: unknown[], _other: unknown, _tree: unknown, _parts: unknown): void {}
+  find(_name: string): string | undefined {
+    return undefined;
+  }
+  count(): number {
+    return this.placed;
+  }
+  greet(_name: string): void {}
+  anything(): void {}
+  settle(): void {}
+}
+
+let births = 0;
+const shop = app({ version: 3 }).service("orders", () => new Orders());
+
+function documentOf(given: object): { readonly document: any; readonly warnings: readonly string[] } {
+  const { at, warnings } = describe(given as AppDefinition, classesOfApp(given as AppDefinition, "shop"), "shop");
+  return { document: JSON.parse(JSON.stringify(at("/"))), warnings };
+}
+
+const json = "application/json";
+const { document, warnings } = documentOf(shop);
+const argumentsOf = (path: string): any => document.paths[path].post.requestBody.content[json].schema;
+const answerOf = (path: string): any => document.paths[path].post.responses[200].content[json].schema;
+const named = (name: string): object => ({ $ref: `#/components/schemas/${name}` });
+
+test("each message for callers over HTTP is an operation; those that only read have GET and events, and no key", () => {
+  assert.equal(births, 0);
+  const messages = ["place", "replace", "find", "count", "greet", "anything"];
+  assert.deepEqual(
+    Object.keys(document.paths),
+    messages.map((name) => `/orders/${name}`),
+  );
+  const { "/orders/place": place, "/orders/find": find } = document.paths;
+  assert.deepEqual([Object.keys(place), place.post.parameters[0].name], [["post"], "Idempotency-Key"]);
+  assert.deepEqual(Object.keys(place.post.responses), ["200", "400", "409", "422", "503", "default"]);
+  assert.deepEqual([find.post.parameters, find.get.parameters[0].required], [undefined, true]);
+  assert.deepEqual(Object.keys(find.get.responses[200].content), [json, "text/event-stream"]);
+  assert.deepEqual([document.info, document.security], [{ title: "shop", version: "3" }, []]);
+});
+
+test("arguments are tuples, and what has no schema may be anything", () => {
+  assert.deepEqual(argumentsOf("/orders/place").anyOf, [
+    { type: "array", prefixItems: [named("Item")], minItems: 1, maxItems: 1 },
+    { type: "array", prefixItems: [named("Item"), { type: "number", default: 1 }], minItems: 2, maxItems: 2 },
+  ]);
+  assert.deepEqual(argumentsOf("/orders/find").prefixItems, [{ type: "string" }]);
+  assert.equal(argumentsOf("/orders/count").maxItems, 0);
+  assert.deepEqual([argumentsOf("/orders/anything"), answerOf("/orders/anything")], [{ type: "array", items: {} }, {}]);
+  assert.equal(argumentsOf("/orders/greet").prefixItems[0].type, undefined);
+  assert.deepEqual(warnings, ["orders.greet argument 1 has no type: schemas of examples have no Standard JSON Schema"]);
+});
+
+test("answers are described as JSON has them", () => {
+  assert.deepEqual(answerOf("/orders/place").properties.at, { type: "string", format: "date-time" });
+  assert.deepEqual(answerOf("/orders/find"), { anyOf: [{ type: "string" }, { type: "null" }] });
+});
+
+test("a shared schema has one name, another of the same name gets its own, and every reference has a target", () => {
+  const [items, second, third, fourth] = argumentsOf("/orders/replace").prefixItems;
+  assert.deepEqual([items.items, second], [named("Item"), named("Item_2")]);
+  assert.deepEqual(document.components.schemas.orders_replace_argument_4.properties.parts.items, fourth);
+  assert.deepEqual(third.properties.below.items, named("orders_replace_argument_3"));
+  assert.equal(third.properties.$ref.const, "#");
+  for (const [, path] of JSON.stringify(document).matchAll(/"\$ref":"#([^"]*)"/g))
+    assert.ok(
+      path !== "" &&
+        path!
+          .split("/")
+          .slice(1)
+          .reduce((part, name) => part?.[name], document),
+      path,
+    );
+});
+
+test("names of operations differ, whatever the services are called", () => {
+  const twins = app({ version: 1 })
+    .service("a.b", () => new Counter())
+    .service("a-b", () => new Counter());
+  const ids = Object.values<any>(documentOf(twins).document.paths).map(({ post }) => post.operationId);
+  assert.deepEqual(ids, ["a_b_add", "a_b_addLater", "a_b_add_2", "a_b_addLater_2"]);
+});
+
+const directory = mkdtempSync(join(tmpdir(), "maceken-openapi-"));
+after(() => rmSync(directory, { recursive: true }));
+
+async function started(
+  t: TestContext,
+  given: object,
+  notes: string[] = [],
+  data: string = crypto.randomUUID(),
+): Promise<MaceNode<any>> {
+  const onNote = ({ message }: { message: string }): number => notes.push(message);
+  const node = await startNode({
+    app: given as never,
+    name: "shop",
+    data: join(directory, data),
+    http: "127.0.0.1:0",
+    onNote,
+  });
+  t.after(() => node.stop());
+  return node;
+}
+
+const get = (node: MaceNode<any>, path: string, headers = {}): Promise<Response> =>
+  fetch(`http://127.0.0.1:${node.address.http!.port}${path}`, { headers });
+
+test("the document is served only if the app says so, and then to its users unless it is public", async (t) => {
+  const authenticate: HttpOptions<unknown>["authenticate"] = ({ headers }, { message }) =>
+    message === "openapi.json" ? (headers.get("x-user") ?? undefined) : undefined;
+  const statuses = async (options: HttpOptions<unknown>): Promise<number[]> => {
+    const node = await started(t, shop.http(options));
+    return [(await get(node, "/openapi.json")).status, (await get(node, "/openapi.json", { "x-user": "ann" })).status];
+  };
+  assert.deepEqual(await statuses({}), [404, 404]);
+  assert.deepEqual(await statuses({ openapi: true }), [200, 200]);
+  assert.deepEqual(await statuses({ openapi: true, authenticate }), [401, 200]);
+  assert.deepEqual(await statuses({ openapi: { public: true }, authenticate }), [200, 200]);
+  for (const openapi of ["yes", null, { publik: true }, { public: "no" }])
+    assert.throws(() => shop.http({ openapi: openapi as never }), { code: "MK_APP_INVALID" });
+});
+
+test("a mounted document says where it is mounted, and leaves the framework its own", async (t) => {
+  const node = await started(t, shop.http({ openapi: true, basePath: "/api" }));
+  const server = createServer((request, response) => {
+    if (request.url!.startsWith("/v1/"))
+      Object.assign(request, { originalUrl: request.url, url: request.url!.slice(3) });
+    node.middleware(request, response, () => response.end('{"servers":"its own"}'));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const mounted = (path: string): Promise<Response> =>
+    fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`);
+  const serversOf = async (response: Promise<Response>): Promise<unknown> =>
+    ((await (await response).json()) as any).servers;
+  assert.deepEqual(await serversOf(mounted("/api/openapi.json")), [{ url: "/api" }]);
+  assert.deepEqual(await serversOf(mounted("/v1/openapi.json?a=b")), [{ url: "/v1" }]);
+  assert.deepEqual(await serversOf(mounted("/openapi.json")), "its own");
+  const cut = await node.fetch(new Request("http://shop.example/openapi.json"));
+  assert.deepEqual(await cut.json(), { ...document, servers: [{ url: "." }] });
+});
+
+test("keyed services are described before there is one, which leaves no trace in the node", async (t) => {
+  const keyed = app({ version: 1 }).keyed((key) => {
+    if (!key.startsWith("c")) throw new Error("not a customer");
+    return new Counter();
+  });
+  const refusing = await started(t, keyed.http({ openapi: true }));
+  const { message, remedy } = (await (await get(refusing, "/openapi.json")).json()) as any;
+  assert.match(`${message} ${remedy}`, /for the key "1".*not a customer.*exampleKey/);
+  await refusing.client("c1").add!(1);
+  assert.equal((await get(refusing, "/openapi.json")).status, 200);
+
+  const served = keyed.http({ openapi: { exampleKey: "c7" } });
+  const node = await started(t, served, [], "keyed");
+  const { paths } = (await (await get(node, "/openapi.json")).json()) as any;
+  assert.deepEqual(
+    [Object.keys(paths), paths["/{key}/add"].parameters[0].example],
+    [["/{key}/add", "/{key}/addLater"], "c7"],
+  );
+  for (const total of [2, 4]) assert.equal(await node.client("c7").add!(2), total);
+  await node.stop();
+  assert.equal(await (await started(t, served, [], "keyed")).client("c7").add!(2), 6);
+});
+
+test("what a schema of any library refuses is 400, with the place of the mistake", async (t) => {
+  const orders = (await started(t, shop)).client("orders");
+  await assert.rejects(orders.replace!([], { weight: 1 }, { below: [] }, { weight: "1" }), (error: any) => {
+    assert.deepEqual([error.status, error.details[0].argument, error.details[0].path], [400, 3, ["weight"]]);
+    return true;
+  });
+});
+
+test("an answer that is not what the document says is sent, and noted", async (t) => {
+  const notes: string[] = [];
+  const node = await started(t, shop.http({ openapi: true }), notes);
+  assert.equal(await (await get(node, "/orders/count")).json(), 0);
+  assert.deepEqual(
+    notes.filter((note) => note.includes("openapi")),
+    [],
+  );
+  await node.client("orders").place!({ name: "tea" });
+  assert.equal(await (await get(node, "/orders/count")).json(), 1);
+  assert.match(notes.join("\n"), /an answer of orders.count is not what its schema `answer` says/);
+});
