@@ -15,6 +15,7 @@ import session from "express-session";
 import fastify from "fastify";
 import { Hono } from "hono";
 import { app, client, errorMiddleware, errorResponse, Rejection, Service, startNode } from "maceken";
+import { browserClient } from "maceken/browser";
 import passport from "passport";
 import { Strategy } from "passport-local";
 
@@ -43,6 +44,7 @@ const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({
     basePath: "/api",
+    openapi: true,
     authenticate: (_, { native }) => (native === undefined ? "own port" : (native.user ?? native.var?.user)),
     status: ({ message }) => (message === "gone" ? 410 : 409),
   });
@@ -131,7 +133,7 @@ async function withNest(...adapter) {
     for (const [i, parameter] of parameters.entries()) parameter(Routes.prototype, name, i);
     Reflect.decorate(decorators, Routes.prototype, name, Object.getOwnPropertyDescriptor(Routes.prototype, name));
   };
-  route("api", [All("api/:service/:message"), UseGuards(guard)], [Req(), Res()]);
+  route("api", [All(["api/:service/:message", "api/openapi.json"]), UseGuards(guard)], [Req(), Res()]);
   route("admin", [All(["admin", "admin/:page"]), UseGuards(guard)], [Req(), Res()]);
   route("call", [Get("call/:name")], [Param("name")]);
   Controller()(Routes);
@@ -167,6 +169,17 @@ for (const [name, port] of Object.entries(servers)) {
   if (name.startsWith("Fastify")) assert.ok(who.headers.has("access-control-allow-origin"), name);
   assert.equal(await (await fetch(`${url}/api/orders/who`, { headers: user })).json(), "ann", name);
   assert.equal((await post("/api/orders/who", "[]", {})).status, name.startsWith("Nest") ? 403 : 401, name);
+
+  const events = await fetch(`${url}/api/orders/who`, { headers: { ...user, accept: "text/event-stream" } });
+  let heard = "";
+  for await (const piece of events.body) if ((heard += Buffer.from(piece)).includes("data:")) break;
+  assert.match(heard, /data: "ann"/, name);
+  for await (const answer of browserClient(`${url}/api`, { headers: () => user }).orders.who.live()) {
+    assert.equal(answer, "ann", name);
+    break;
+  }
+  const described = await (await fetch(`${url}/api/openapi.json`, { headers: user })).json();
+  assert.deepEqual(described.servers, [{ url: "/api" }], name);
 
   assert.equal((await fetch(`${url}/admin/metrics`)).status, 403, name);
   assert.match(await (await fetch(`${url}/admin`, { headers: user })).text(), /^<!doctype html>/, name);

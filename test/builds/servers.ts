@@ -121,7 +121,11 @@ export async function countThroughKills(folder: string, { build, group }: Server
 export async function logins(folder: string): Promise<void> {
   rmSync(join(folder, "data"), { recursive: true, force: true });
   cpSync(join(repository, "test/builds/logins.mjs"), join(folder, "logins.mjs"));
-  execFileSync(process.execPath, [...register, "logins.mjs"], { cwd: folder, stdio: ["ignore", "ignore", "inherit"] });
+  execFileSync(process.execPath, [...register, "logins.mjs"], {
+    cwd: folder,
+    timeout: patienceMs,
+    stdio: ["ignore", "ignore", "inherit"],
+  });
 }
 
 /** Tries until the server listens. */
