@@ -16,7 +16,7 @@ import {
 import type { ReplicatedLogs } from "./machines/replicated-logs.ts";
 import type { Tampering } from "./machines/simulated-process.ts";
 import type { TraceLine } from "./time/timeline.ts";
-import { World, type Seen, type Violation } from "./world.ts";
+import { World, type Seen, type Violation, type WorldOptions } from "./world.ts";
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
 
@@ -60,7 +60,7 @@ export interface SimulateOptions {
   readonly audit?: "full" | "off" | undefined;
   /**
    * A node that keeps itself busy for more turns, with messages to itself or timers without a delay, is reported as a
-   * livelock. Default 250,000.
+   * livelock. Default 250,000. If it is given, no notice is printed about messages that go round between nodes.
    */
   readonly maxTurnsInARow?: number | undefined;
   /** Runs the surviving turns again without failures, and compares the results. Default true. */
@@ -208,8 +208,17 @@ export async function simulate(
   let last: ReturnType<typeof resultOfRun> = { traceHash: "", answers: new Map(), unanswered: new Map() };
   let violation: SimulationViolation | undefined;
   let sums = figures.figures();
+  let maySpeak = options.maxTurnsInARow === undefined;
+  const onCircling = (notice: string): void => {
+    if (maySpeak) process.stderr.write(`${notice}\n`);
+    maySpeak = false;
+  };
   for (let seed = first; seed < first + seeds; seed++) {
-    const world = await runSeed(definition, seed, options, planOf(definition, seed, options), options.onTrace, seen);
+    const world = await runSeed(definition, seed, options, planOf(definition, seed, options), {
+      trace: options.onTrace,
+      seen,
+      onCircling,
+    });
     last = resultOfRun(world);
     figures.add(world);
     sums = figures.figures();
@@ -272,13 +281,16 @@ function planOf(definition: WorldDefinition, seed: number, options: SimulateOpti
   };
 }
 
+interface Watchers extends Pick<WorldOptions, "seen" | "onCircling"> {
+  readonly trace?: WorldOptions["trace"];
+}
+
 async function runSeed(
   definition: WorldDefinition,
   seed: number,
   options: InternalOptions,
   plan: RunPlan,
-  trace?: (line: TraceLine) => void,
-  seen?: Seen,
+  { trace, seen, onCircling }: Watchers = {},
 ): Promise<World> {
   const world = new World(definition, {
     choices: new SeededChoices(seed),
@@ -288,6 +300,7 @@ async function runSeed(
     calls: plan.calls,
     settleMs: options.settleMs ?? settleMs,
     maxTurnsInARow: options.maxTurnsInARow,
+    onCircling,
     checksReference: options.reference ?? true,
     ...(trace === undefined ? {} : { trace }),
     ...(seen === undefined ? {} : { seen }),
@@ -313,8 +326,10 @@ async function explain(
       async (smaller) => (await runSeed(definition, seed, options, smaller)).violation?.property === found.property,
     );
   const trace: TraceLine[] = [];
-  const run = await runSeed(definition, seed, options, plan, (line) => {
-    if (!isLivelock || trace.length < livelockLines) trace.push(line);
+  const run = await runSeed(definition, seed, options, plan, {
+    trace: (line) => {
+      if (!isLivelock || trace.length < livelockLines) trace.push(line);
+    },
   });
   return {
     ...(run.violation ?? found),

@@ -19,6 +19,7 @@ import { copyOfOutcome } from "./world/message-copies.ts";
 import { SimulatedCrash } from "./machines/memory-disk.ts";
 import { hasPeriodicTimers, nextTimer, pendingWork, type Pending } from "./judges/pending-work.ts";
 import { turnsInARow } from "./judges/busy-handlers.ts";
+import { CirclingMessages } from "./judges/circling-messages.ts";
 import { OwnWork } from "./judges/own-work.ts";
 import { PropertyWatch } from "./judges/property-watch.ts";
 import { referenceDifference } from "./judges/reference-run.ts";
@@ -51,6 +52,8 @@ export interface WorldOptions {
   /** The longest duration of the phase without faults. */
   readonly settleMs: number;
   readonly maxTurnsInARow?: number | undefined;
+  /** Called with a notice if messages go round between nodes without end. */
+  readonly onCircling?: ((notice: string) => void) | undefined;
   /** Whether to run the surviving turns again and compare. */
   readonly checksReference: boolean;
   readonly trace?: (line: TraceLine) => void;
@@ -98,6 +101,7 @@ export class World {
   /** Only then may nodes wait with connecting until one has a message: whichever it is, it can dial the other. */
   readonly #allDialAll: boolean;
   readonly #effectOutcomes = new Map<string, Outcome<unknown>>();
+  readonly #circling: CirclingMessages;
   #isBackInTime = false;
   /** An error thrown by a property or an effect of the world. */
   #thrown: { readonly error: unknown } | undefined;
@@ -108,6 +112,7 @@ export class World {
     this.#definition = definition;
     this.#options = options;
     const names = [...definition.nodes.keys()];
+    this.#circling = new CirclingMessages(names.length);
     this.#allDialAll = [...definition.nodes.values()].every(
       ({ dials }) => dials === undefined || dials.length === names.length - 1,
     );
@@ -173,7 +178,10 @@ export class World {
           machine: (node) => this.machines.get(node),
           violated: (property, what) => this.violated(property, what),
           begins: (input, consumed, clock) => {
-            const livelock = ownWork.begins(input, consumed, clock, machine.kernel!.state);
+            const { state } = machine.kernel!;
+            const notice = this.#circling.begins(name, input, consumed, state, timeline.nowMs);
+            if (notice !== undefined) this.#options.onCircling?.(notice);
+            const livelock = ownWork.begins(input, consumed, clock, state);
             if (livelock === undefined || this.#isOver) return;
             this.isLivelock = true;
             this.violated(everythingEnds, livelock);

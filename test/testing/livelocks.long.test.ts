@@ -85,6 +85,14 @@ describe("simulate", () => {
       assert.match((await run(wheel[method as "spin"](-1))).violation?.what ?? "", message);
     });
 
+  test("says once that messages go round between nodes", async ({ mock }) => {
+    const write = mock.method(process.stderr, "write", () => true);
+    const { violation } = await simulate(world({ nodes, clients: { ann: [wheel.ping(-1)] } }), { seeds: 2 });
+    assert.equal(violation, undefined);
+    assert.equal(write.mock.callCount(), 1);
+    assert.match(String(write.mock.calls[0]!.arguments[0]), /livelock\?.*a\/wheel\.ping, b\/wheel\.ping/);
+  });
+
   test("accepts long work that takes time", async () => {
     for (const made of [wheel.tick(600, 1), wheel.ping(600)]) assert.equal((await run(made)).violation, undefined);
   });

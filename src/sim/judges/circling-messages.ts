@@ -1,0 +1,37 @@
+/**
+ * Notices messages that go round between nodes without end. That is no violation, because a token in a ring is meant to.
+ * But each run then lasts as long as it may, so the user is told why.
+ */
+import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Consumed } from "../machines/kernel-tap.ts";
+import { BusyHandlers } from "./busy-handlers.ts";
+
+/** Either of them without a call or a timer is suspicious. */
+const turnsPerNode = 10_000;
+const longMs = 100_000;
+const turnsNamed = 100;
+
+export class CirclingMessages {
+  readonly #mostTurns: number;
+  readonly #handlers = new BusyHandlers();
+  #sinceMs = 0;
+  #turns = 0;
+  #suspicious = 0;
+
+  constructor(nodes: number) {
+    this.#mostTurns = nodes * turnsPerNode;
+  }
+
+  /** Call it before each turn. Returns the notice, at most once. */
+  begins(node: string, input: TurnInput, { kind }: Consumed, state: NodeState, nowMs: number): string | undefined {
+    if (kind === "call" || kind === "timer") {
+      this.#sinceMs = nowMs;
+      this.#turns = 0;
+    }
+    if (kind !== "message" || (++this.#turns < this.#mostTurns && nowMs - this.#sinceMs < longMs)) return undefined;
+    this.#handlers.add(node, handlerOf(input, state));
+    if (++this.#suspicious !== turnsNamed) return undefined;
+    return `maceken: a livelock? The nodes have handled ${this.#turns} messages since the last call or timer. These handlers go round: ${this.#handlers.words}. If they are meant to, give simulate \`maxTurnsInARow\`.`;
+  }
+}
