@@ -315,7 +315,7 @@ test("an answer longer than a text can be is told as such, whether it is a value
   }
   assert.deepEqual(answers, [
     [406, "MK_HTTP_NOT_ACCEPTABLE"],
-    [409, "REJECTED"],
+    [409, "LONG"],
     [409, "REJECTED"],
     [500, "MK_HANDLER_FAILED"],
   ]);
