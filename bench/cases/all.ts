@@ -14,6 +14,7 @@ import { gossipCase } from "./gossip.ts";
 import { heapCase } from "./heap.ts";
 import { knownPeersCase } from "./known-peers.ts";
 import { largeCase } from "./large.ts";
+import { liveCase } from "./live.ts";
 import { microCase } from "./micro.ts";
 import { pairsCase } from "./pairs.ts";
 import { recoveryCase, restartCase } from "./restart.ts";
@@ -32,6 +33,7 @@ export const allCases: readonly Case[] = [
   tlsCase,
   counterClientCase,
   counterHttpCase,
+  liveCase,
   effectsCase,
   tracedCase,
   databaseCase,
