@@ -23,7 +23,7 @@ export function pageCalls(requests: Requests, options: BrowserOptions, shown: (t
   let made = 0;
 
   const send = async ({ key, service, method, args, at }: KeptCall, sinceMs: number, login = logins) => {
-    let failure: unknown = "it is too old to be sent again";
+    let failure: unknown = "too old";
     let isKept = false;
     try {
       // By the wall clock, which goes on while the machine sleeps.

@@ -47,10 +47,11 @@ export function listeningOf(requests: Requests): PageListening {
   // The node sends nothing if a call has changed no answer. A new request also gets its answers first.
   const hurry = (): unknown => waiting.size && setTimeout(() => waiting.size && isComplete && restart(), 50);
 
+  const release = (turn: number): void => waiting.forEach((needed, done) => turn >= needed && done());
+
   const refuse = (question: HeardQuestion, error: CallError): void => {
-    const before = question.now().error;
     question.version = undefined;
-    question.set({ value: undefined, error: before?.message === error.message ? before : error, isFresh: true });
+    question.set({ value: undefined, error, isFresh: true });
   };
 
   /** Returns the questions that have a ticket. */
@@ -77,20 +78,15 @@ export function listeningOf(requests: Requests): PageListening {
   const hear = (asked: readonly HeardQuestion[], [turn, ...news]: [number, ...News[]]): void => {
     for (const [place, version, status, answer] of news) {
       const question = asked[place]!;
-      if (version) {
-        question.version = version;
-        question.set(
-          status === 200
-            ? { value: answer, error: undefined }
-            : { value: undefined, error: new CallError(status!, answer!) },
-        );
-      }
+      if (status === 200) question.set({ value: answer, error: undefined });
+      else if (status) refuse(question, new CallError(status, answer!));
+      if (status) question.version = version;
       question.set({ isFresh: true });
     }
     isComplete = turn > 0;
     if (isComplete) latest = turn;
     // After the listeners have been called.
-    for (const [done, needed] of waiting) if (turn >= needed) done();
+    release(turn);
     hurry();
   };
 
@@ -109,7 +105,10 @@ export function listeningOf(requests: Requests): PageListening {
     try {
       const asked = await admitted(mine.signal);
       // Those that were refused are tried again: somebody may have logged in.
-      if (asked.length === 0) return 5_000;
+      if (asked.length === 0) {
+        release(Infinity);
+        return 5_000;
+      }
       heardMs = Date.now();
       if (asked.length < active.size) untilMs = heardMs + 5_000;
       if (isStream) patienceMs = collectedMs;
@@ -123,8 +122,7 @@ export function listeningOf(requests: Requests): PageListening {
       for (let rest = "", piece; (piece = (await reader.read()).value) !== undefined && !mine.signal.aborted; ) {
         heardMs = Date.now();
         patienceMs = silentMs;
-        const lines = piece.split("\n");
-        lines[0] = rest + lines[0];
+        const lines = (rest + piece).split("\n");
         rest = lines.pop()!;
         for (const line of lines) if (line.startsWith("data: ")) hear(asked, JSON.parse(line.slice(6)));
       }
@@ -148,30 +146,29 @@ export function listeningOf(requests: Requests): PageListening {
   const run = async (): Promise<void> => {
     for (let tries = 0; active.size > 0 && !page.document?.hidden; ) {
       const mine = (stop = new AbortController());
+      if (isComplete) tries = 0;
       isComplete = false;
-      let ms = 0;
+      let ms: number;
       try {
         ms = await inPlace(mine);
-        tries = 0;
       } catch (error) {
         if (mine.signal.reason === restart) continue;
         for (const question of active) {
           question.ticketMs = 0;
           // Status 400 is for a ticket that is too old.
-          if (isFinal(error) && (error.status !== 400 || tries > 1)) refuse(question, error);
+          if (isFinal(error) && error.status !== 400) refuse(question, error);
           else question.set({ isFresh: false });
         }
-        if (isComplete) tries = 0;
-        ms = pauseMs(tries++);
+        ms = pauseMs(isComplete ? 0 : tries++);
       }
       if (mine.signal.reason !== restart) await requests.pause(ms);
     }
     stop = undefined;
     for (const question of active) question.set({ isFresh: false });
-    for (const [done] of waiting) done();
+    release(Infinity);
   };
 
-  for (const event of ["online", "pageshow", "visibilitychange"])
+  for (const event of ["online", "visibilitychange"])
     page.addEventListener?.(event, () => void setTimeout(restart, page.document?.hidden ? 10_000 : 0));
 
   const listened = (question: HeardQuestion, isOn: boolean): void => {
@@ -189,7 +186,6 @@ export function listeningOf(requests: Requests): PageListening {
       return known.get(key)!;
     },
     shown: (turn) =>
-      [...active].some((question) => question.ticketMs) &&
       stop &&
       new Promise<void>((resolve) => {
         const done = (): void => {
@@ -199,9 +195,9 @@ export function listeningOf(requests: Requests): PageListening {
         };
         const timer = setTimeout(done, 5_000);
         waiting.set(done, turn);
-        if (isComplete && latest >= turn) done();
-        else if (isComplete) hurry();
+        if (isComplete) release(latest);
         else requests.wake();
+        hurry();
       }),
     forget() {
       for (const question of [...known.values(), ...active]) {

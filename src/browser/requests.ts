@@ -41,11 +41,13 @@ export function requestsTo(url: string, options: BrowserOptions): Requests {
   };
 }
 
+/** A browser would take the keys "." and ".." for steps between folders. The node knows no such keys. */
 export const messagePath = (service: string, method: string): string =>
-  [service, method].map(encodeURIComponent).join("/");
+  `${encodeURIComponent(service.replace(/^\.\.?$/, ""))}/${encodeURIComponent(method)}`;
 
 export const pauseMs = (tries: number): number => Math.min(3_000, 100 * 1.5 ** tries);
 
-/** Whether the same request would fail again. */
+/** Whether the same request would fail again. Only the node's own errors have a remedy, and an app may give a Rejection any status. */
 export const isFinal = (error: unknown): error is CallError =>
-  error instanceof CallError && (![408, 429, 502, 503, 504].includes(error.status) || error.code === "REJECTED");
+  error instanceof CallError &&
+  (error.remedy ? !/^(408|503)MK_/.test(error.status + error.code) : !/^5|408|429/.test(`${error.status}`));

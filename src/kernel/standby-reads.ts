@@ -40,7 +40,7 @@ export class StandbyReads {
       const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
       const origin = { kind: "external", request: 0, key: null } as const;
       const message = { service, method, args, origin, sender };
-      const result = this.#run({ kind: "request", request: message, accepts, mustRead: true }, now);
+      const result = this.#run({ kind: "request", request: message, accepts, mustRead: request.mustRead || true }, now);
       if (result.kind === "failed") return failureOutcome(result.error);
       const outcome = result.outputs.answers[0]?.outcome;
       return outcome !== undefined && !outcome.ok && mayWrite(outcome.error) ? undefined : outcome;

@@ -127,6 +127,7 @@ export class TurnExecutor {
     const { tracer } = this.#ports;
     if (tracer === undefined || input.kind === "system" || input.kind === "unusable")
       return this.#run(input, writer, clock, options);
+    if (input.kind === "request" && input.mustRead === "live") return this.#run(input, writer, clock, options);
     const cause = traceOfInput(input, this.state, this.replies.to(this.replies.callSettledBy(input)));
     const handler =
       input.kind === "request" && this.#isInvented(input.request) ? "unknown message" : handlerOf(input, this.state);

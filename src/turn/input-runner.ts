@@ -18,7 +18,7 @@ import { PutOff } from "./running/async-turn.ts";
 import { callHandler, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
 import { findMethod } from "./running/continuation.ts";
-import { dispatch, isUnknown, type Dispatch } from "./running/dispatch.ts";
+import { dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keyed-services.ts";
@@ -75,7 +75,7 @@ export class InputRunner {
     switch (input.kind) {
       case "request":
         turn.accepts = input.accepts;
-        turn.mustRead = input.mustRead === true;
+        turn.mustRead = input.mustRead ?? false;
         return this.#request(turn, consume(turn, input, settledCall)!, false);
       case "deferred":
         return this.#request(turn, consume(turn, input, settledCall)!, true);
@@ -123,6 +123,10 @@ export class InputRunner {
       if (isUnknown(error)) this.#ports.watch?.unknown?.();
       return error;
     }
+    if (dispatched.kind !== "run" && turn.mustRead === "live")
+      return "isLocked" in dispatched
+        ? new MaceKenError("MK_HELD_BACK", `${what} waits for an exclusive call`)
+        : guarded(request);
     if (dispatched.kind === "drop") return undefined;
     if (dispatched.kind === "defer" || (request.origin.kind === "node" && this.#late.has(what))) {
       assert(!wasDeferred, "a deferred message is tried when its guard holds");

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test, type TestContext } from "node:test";
 import { browserClient, CallError, loginChanged } from "#maceken/browser/browser.js";
-import { app, type AskedMessage, type MaceNode } from "#maceken/index.js";
+import { app, Service, type AskedMessage, type MaceNode, type Messages } from "#maceken/index.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
 import { dataFolder, events, hears, listened, run, serve, shows } from "./live-harness.ts";
@@ -130,6 +130,65 @@ test("each question that cannot be answered says why, and the others go on", asy
   assert.equal((await events(t, `${url}/orders/place`)).response.status, 405);
   const plain = await events(t, `${url}/orders/count`, { accept: "application/json, text/event-stream" });
   assert.equal(plain.response.headers.get("content-type"), "application/json");
+});
+
+class Door extends Service {
+  static readonly messages: Messages<Door> = {
+    open: true,
+    hold: true,
+    deferred: { readOnly: true, guard: (door) => door.isOpen, otherwise: "defer" },
+    dropped: { readOnly: true, guard: (door) => door.isOpen, otherwise: "drop" },
+    state: { readOnly: true },
+  };
+  static readonly exclusive = ["hold", "state"];
+  isOpen = false;
+  step = "before";
+
+  open(): void {
+    this.isOpen = true;
+  }
+  async hold(): Promise<void> {
+    this.step = "half way";
+    while (!this.isOpen) await this.turn.sleep(10);
+    this.step = "after";
+  }
+  deferred(): string {
+    return "open";
+  }
+  dropped(): string {
+    return "open";
+  }
+  state(): string {
+    return this.step;
+  }
+}
+
+test("a live question is never stored to wait for a guard or for an exclusive call", async (t) => {
+  const house = app({ version: 1 }).service("door", () => new Door());
+  const { node, url, metric } = await run(t, house);
+  const { door } = browserClient<typeof house>(url);
+  const guarded = [listened(t, door.deferred.live()), listened(t, door.dropped.live())];
+  const state = listened(t, door.state.live());
+  for (const live of guarded) await shows(live, "MK_GUARDED");
+  await shows(state, "before");
+  const held = node.client("door").hold();
+  const runs = await metric("live_runs_total");
+  await until("it is asked again", async () => (await metric("live_runs_total")) > runs + 9);
+  assert.deepEqual([state.now().value, await metric("deferred_messages")], ["before", 0]);
+  await Promise.all([node.client("door").open(), held]);
+  for (const live of guarded) await shows(live, "open");
+  await shows(state, "after");
+});
+
+test("a Rejection is final whatever its status, and the 500 of a proxy is not", async (t) => {
+  const { node } = await run(t, shopOf().http({ status: () => 503 }));
+  const paths: string[] = [];
+  const url = await serve(t, (request, response) =>
+    paths.push(request.url!) === 1 ? response.writeHead(500).end("no node") : node.middleware(request, response),
+  );
+  await assert.rejects(browserClient<Shop>(url).orders.place(""), { code: "REJECTED", status: 503 });
+  await assert.rejects((browserClient(`${url}/api`) as any)[".."].place(), { status: 404 });
+  assert.deepEqual(paths, ["/orders/place", "/orders/place", "/api//place"]);
 });
 
 const ticketOf = async (url: string, headers = {}): Promise<string> =>

@@ -8,7 +8,10 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { browserClient } from "#maceken/browser/browser.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
+import { relay } from "#maceken/node/server/http-server.js";
+import { events, hears, listened, serve, shows } from "../browser/live-harness.ts";
 import { call, Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
@@ -174,6 +177,36 @@ export function testNodes(servers: () => PostgresPair): void {
     );
     await standby.kill("SIGTERM");
     await first.kill("SIGTERM");
+  });
+
+  test("a page listens at a standby, sees its own writes there, and goes on when the standby takes over", async (t) => {
+    const first = start("a", "live");
+    let writesTo = await first.url();
+    const [port] = await freePorts(1);
+    const standby = start("b", "live", "--standby-reads", "--http", String(port));
+    await standby.until(/standby: live runs/, "stderr");
+    // A load balancer that gives the standby nothing but the requests that listen.
+    const url = await serve(t, (request, response) =>
+      relay(request, response, {
+        host: "127.0.0.1",
+        port: request.url!.startsWith("/-/") ? port! : Number(new URL(writesTo).port),
+      }),
+    );
+    const api: any = browserClient(url);
+    const all = listened<string[]>(t, api.ledger.all.live());
+    await shows(all, []);
+    for (const id of ["1", "2", "3"]) {
+      await api.ledger.add(id);
+      assert.equal(all.now().value!.at(-1), id);
+    }
+    await add(writesTo, "4");
+    await shows(all, ["1", "2", "3", "4"]);
+    await hears(await events(t, `http://127.0.0.1:${port}/ledger/last`), 'data: "4"');
+    await first.kill("SIGKILL");
+    writesTo = await standby.url();
+    await add(writesTo, "5");
+    await shows(all, ["1", "2", "3", "4", "5"]);
+    await standby.kill("SIGTERM");
   });
 
   test("while the database is away requests are refused, and those before are answered when it is back", async (t) => {

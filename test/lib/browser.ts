@@ -157,6 +157,17 @@ export class Browser {
     await this.#ask("Input.dispatchKeyEvent", { type: "keyUp", key, windowsVirtualKeyCode: code });
   }
 
+  /** No code of the page runs until `whileFrozen` is done. */
+  async freeze(whileFrozen: () => Promise<void>): Promise<void> {
+    await this.#ask("Debugger.enable");
+    const paused = new Promise((resolve) => this.#listeners.set("Debugger.paused", resolve));
+    const resumed = this.evaluate("debugger");
+    await paused;
+    await whileFrozen();
+    await this.#ask("Debugger.disable");
+    await resumed;
+  }
+
   async prefersDark(isDark: boolean): Promise<void> {
     await this.#ask("Emulation.setEmulatedMedia", {
       features: [{ name: "prefers-color-scheme", value: isDark ? "dark" : "light" }],

@@ -5,7 +5,7 @@
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import type { AcceptsAnswer } from "../../turn/running/turn-input.ts";
+import type { AcceptsAnswer, MustRead } from "../../turn/running/turn-input.ts";
 
 export type KernelInput =
   /**
@@ -59,8 +59,7 @@ export interface ExternalRequest {
   readonly session?: { readonly id: string; readonly number: number; readonly acknowledged: number } | undefined;
   /** The caller, if the program has authenticated it. */
   readonly caller?: Caller | undefined;
-  /** True for one that may only read: other messages are refused. */
-  readonly mustRead?: boolean | undefined;
+  readonly mustRead?: MustRead | undefined;
   /** The trace of what asks, if the program is traced (TurnTracer). */
   readonly trace?: string | undefined;
   /** That of the caller, if it is in this process: the request's handler runs there. */

@@ -97,8 +97,7 @@ export class LiveListener implements QuestionListener {
     if (this.#kind === "poll" && !this.#places.every((place) => this.#isCurrent(place))) return;
     const news = this.#news();
     if (news.length === 0 && this.#kind !== "poll") return;
-    const bytes = news.reduce((sum, { asked, version }) => sum + lengthOf(asked.answer!, version), 0);
-    this.#waitsForMemory = !this.#ports.memory.hasRoom(bytes);
+    this.#waitsForMemory = !this.#fits(news);
     if (this.#waitsForMemory) return this.#ports.onShortage();
     if (this.#kind === "poll") return this.end();
     this.#write(this.#kind === "single" ? singleEvent(news[0]!) : this.#pageEvent(news));
@@ -108,6 +107,12 @@ export class LiveListener implements QuestionListener {
       place.isTold = true;
     }
   };
+
+  #fits(news: readonly Place[]): boolean {
+    return this.#ports.memory.hasRoom(
+      news.reduce((sum, { asked, version }) => sum + lengthOf(asked.answer!, version), 0),
+    );
+  }
 
   #news(): Place[] {
     return this.#places.filter(
@@ -164,7 +169,8 @@ export class LiveListener implements QuestionListener {
     const { questions, onEnd } = this.#ports;
     if (this.#stream !== undefined) this.#stream.end();
     else {
-      const body = this.#waitsForMemory ? "" : this.#pageEvent(this.#news());
+      const news = this.#news();
+      const body = this.#fits(news) ? this.#pageEvent(news) : "";
       this.#exchange.answer({ status: 200, headers: eventHeaders, body });
     }
     this.#drained();

@@ -20,7 +20,7 @@ const checkMs = 1_000;
 /** A node that cannot answer for so long ends the requests, so that pages know that they are out of date. */
 const patienceMs = 2_000;
 /** The share of the time for quick questions and for sending. It shrinks from 100 turns a second on: writes come first. */
-const shareAt = (turnsPerSecond: number): number => Math.max(0.03, Math.min(0.2, 20 / turnsPerSecond));
+const shareAt = (turnsPerSecond: number): number => Math.max(0.06, Math.min(0.2, 20 / turnsPerSecond));
 
 export class Listeners {
   readonly #edge: LiveEdge;
@@ -108,12 +108,12 @@ export class Listeners {
     this.#edge.node.watch(undefined);
   }
 
-  /** Asks all questions again if the node has changed, unless the last round still goes on. */
+  /** Asks all questions again if the node has changed, after the work that waits. */
   #look(): void {
     const turn = this.#edge.node.turn();
     if (turn === this.#round.turn) return;
     const nowMs = performance.now();
-    if (this.#questions.quick.isIdle && nowMs - this.#round.atMs >= betweenRoundsMs) {
+    if (nowMs - this.#round.atMs >= betweenRoundsMs) {
       this.#round = { turn, atMs: nowMs };
       this.#questions.quick.add(this.#askAll);
       return;

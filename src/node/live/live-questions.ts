@@ -204,7 +204,7 @@ export class LiveQuestions {
         args: JSON.parse(args) as unknown[],
         caller: asked.user === "" ? undefined : (decodeArgumentValues(Buffer.from(asked.user, "latin1"))[0] as Caller),
         via: "http",
-        mustRead: true,
+        mustRead: "live",
         accepts: (_, sawSender) => void (run.isPersonal = sawSender),
       },
       // Not at once: the answers to writes may be next.
@@ -219,7 +219,7 @@ export class LiveQuestions {
     const { question, isWanted } = asked;
     asked.isRunning = asked.isWanted = false;
     if (asked.listeners.size === 0) return;
-    // The node is short of something, or moves: the listeners keep what they have.
+    // The node is short of something, or moves, or the service is locked: the listeners keep what they have.
     if (!outcome.ok && statusOf(outcome.error) === 503) return void this.#refused.add(asked);
     const beginMs = performance.now();
     const answer = this.#answerTo(asked, outcome);

@@ -3,6 +3,7 @@
  * saved up to a limit, so work that comes seldom is done at once. A job cannot be interrupted: the pause after it is longer.
  */
 import { performance } from "node:perf_hooks";
+import { enterEmptyContext } from "../../base/async-context.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
 
 export type PacedJob = (work: PacedWork) => void;
@@ -27,11 +28,6 @@ export class PacedWork {
   constructor(share: number, mostSavedMs: number) {
     this.share = share;
     this.#savedMs = this.#mostSavedMs = mostSavedMs;
-  }
-
-  /** Whether no job waits, apart from urgent ones. */
-  get isIdle(): boolean {
-    return this.#usual.size === 0;
   }
 
   /** A job that waits already keeps its place. Urgent jobs get every second place. */
@@ -66,11 +62,14 @@ export class PacedWork {
     else setTimeout(this.#slice, 1 - this.#savedMs / this.share).unref();
   }
 
-  readonly #slice = (): void => {
+  /** Jobs do not run for whoever has happened to add the first. */
+  readonly #slice = (): void => enterEmptyContext(() => this.#work());
+
+  #work(): void {
     this.#save();
     const beginMs = performance.now();
     for (let jobs = 0; this.#savedMs > 0 && jobs < jobsPerSlice && performance.now() - beginMs < sliceMs; jobs++) {
-      this.#tookUrgent = this.#urgent.size > 0 && (!this.#tookUrgent || this.isIdle);
+      this.#tookUrgent = this.#urgent.size > 0 && (!this.#tookUrgent || this.#usual.size === 0);
       const [job] = this.#tookUrgent ? this.#urgent : this.#usual;
       if (job === undefined) break;
       this.delete(job);
@@ -81,5 +80,5 @@ export class PacedWork {
     this.#savedMs -= tookMs;
     this.#isScheduled = false;
     this.#schedule();
-  };
+  }
 }

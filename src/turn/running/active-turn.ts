@@ -37,7 +37,7 @@ import {
   type Origin,
   type StateTurn,
 } from "../state/node-state.ts";
-import type { AcceptsAnswer } from "./turn-input.ts";
+import type { AcceptsAnswer, MustRead } from "./turn-input.ts";
 import {
   copiedBytes,
   copiedLength,
@@ -133,7 +133,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** Of the running request, if its caller cannot take every value. */
   accepts: AcceptsAnswer | undefined;
   /** The running request may only read. */
-  mustRead = false;
+  mustRead: MustRead = false;
   /** The program has looked at who calls. */
   sawSender = false;
   /** Why its caller cannot be given the answer: the turn has to be undone. */

@@ -20,7 +20,7 @@ export type Dispatch =
       readonly args: readonly unknown[];
       readonly isReadOnly: boolean;
     }
-  | { readonly kind: "defer"; readonly service: object }
+  | { readonly kind: "defer"; readonly service: object; readonly isLocked?: true }
   | { readonly kind: "drop" };
 
 const plainEntry: MessageEntry = {};
@@ -42,19 +42,20 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
       case "defer":
         return { kind: "defer", service: service! };
       default:
-        throw new MaceKenError(
-          "MK_GUARDED",
-          `${request.service}.${request.method} is not accepted in the service's current state`,
-        );
+        throw guarded(request);
     }
   }
   if (type.exclusive !== undefined && isLockedOut(state, type, request.service, request.method))
-    return { kind: "defer", service: service! };
+    return { kind: "defer", service: service!, isLocked: true };
   const handler = methodOf(service!, request.method)!;
   return { kind: "run", service: service!, handler, args, isReadOnly: entry.readOnly === true };
 }
 
 type Addressed = Pick<RequestMessage, "service" | "method" | "sender">;
+
+export function guarded({ service, method }: Addressed): MaceKenError {
+  return new MaceKenError("MK_GUARDED", `${service}.${method} is not accepted in the service's current state`);
+}
 
 /** The entry of the message that somebody asks for. Throws MaceKenError if there is none for this sender. */
 export function demandEntry(request: Addressed, service: object | undefined): MessageEntry {

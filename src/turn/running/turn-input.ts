@@ -36,6 +36,12 @@ export interface SystemInput {
   run(): void;
 }
 
+/**
+ * True for a request that may only read: other messages are refused. "live": it will be asked again and again, so it is
+ * refused where another would be stored to wait, and it is not traced.
+ */
+export type MustRead = boolean | "live";
+
 export type TurnInput =
   | {
       readonly kind: "request";
@@ -43,7 +49,7 @@ export type TurnInput =
       readonly fingerprint?: string;
       readonly accepts?: AcceptsAnswer | undefined;
       /** Only a message that is declared `readOnly` may run. */
-      readonly mustRead?: boolean | undefined;
+      readonly mustRead?: MustRead | undefined;
       readonly context?: AsyncContext | undefined;
       /** Runs in the turn that consumes the request. */
       readonly prepare?: ((now: number) => void) | undefined;
