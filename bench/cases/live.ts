@@ -49,7 +49,11 @@ async function measure({ directory, nodeArgs, runs, full, progress }: CaseContex
         const before = await counters();
         const p99Ms = await writer.call<number>("write", { port, perSecond, ms });
         const [cpuMs, updates] = (await counters()).map((count, i) => count - before[i]!);
-        samples[kind as keyof Samples].push({ cpuShare: cpuMs! / ms, p99Ms, updatesPerSecond: (updates! * 1000) / pages / ms });
+        samples[kind as keyof Samples].push({
+          cpuShare: cpuMs! / ms,
+          p99Ms,
+          updatesPerSecond: (updates! * 1000) / pages / ms,
+        });
         await listeners.call("close");
         await pause(500);
       }
@@ -74,6 +78,11 @@ function figuresOf(kind: "same" | "different", samples: Samples): Figure[] {
   return [
     beside("cpuShare", "cpu", "of a core", 1.5),
     beside("p99Ms", "p99", "ms", 2),
-    figure(values("updatesPerSecond"), { name: `live-${kind}.updates`, unit: "a page and second", better: "higher", sync }),
+    figure(values("updatesPerSecond"), {
+      name: `live-${kind}.updates`,
+      unit: "a page and second",
+      better: "higher",
+      sync,
+    }),
   ];
 }

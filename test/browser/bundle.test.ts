@@ -56,8 +56,10 @@ class Notes extends Service {
   }
 }
 
+test("types know the answers, and which messages are live", () => void types);
+
 /** Only compiled. */
-export function types(): void {
+function types(): void {
   const shop = app({ version: 1 })
     .service("orders", () => new Orders())
     .service("notes", () => new Notes());

@@ -9,6 +9,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
+import { build } from "esbuild";
 import { relay } from "#maceken/node/server/http-server.js";
 import { call, Folder, type Started } from "../cli/harness.ts";
 import type { Browser } from "../lib/browser.ts";
@@ -157,6 +158,21 @@ export function testPages(startBrowser: () => Promise<AnyBrowser>, { waits }: { 
     await shows("tea,jam,egg");
     await becomes("outcomes", "MK_CLIENT_UNREACHABLE");
     assert.equal(await browser.evaluate("localStorage.length"), 0);
+  });
+
+  test("with `client` of `maceken`, which carries every value", async () => {
+    const contents = `import { client, Rejection } from "maceken";
+const orders = client("/api/orders");
+window.done = Promise.all([orders.place("jam").then(() => orders.byItem()), orders.place("").catch((error) => error)])
+  .then(([map, error]) => [map.get("jam") instanceof Date, error instanceof Rejection, error.details.field]);`;
+    const options = { platform: "browser", bundle: true, write: false, logLevel: "error" } as const;
+    const { outputFiles } = await build({ ...options, stdin: { contents, resolveDir: repository } });
+    fault = "loses answers";
+    await browser.evaluate(outputFiles[0]!.text);
+    await shows("tea,jam");
+    fault = undefined;
+    assert.deepEqual(await browser.evaluate("done"), [true, true, "item"]);
+    assert.equal(await ask("count"), 2);
   });
 
   test("in eight windows, each of which can call", async () => {

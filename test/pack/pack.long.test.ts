@@ -94,7 +94,10 @@ describe("the tarball", () => {
       }
       assert.equal(Object.keys(target)[0], "types", `${name}: types come first`);
       assert.equal(Object.keys(target).at(-1), "default", `${name}: default comes last`);
-      for (const file of Object.values(target)) assert.ok(existsSync(join(packageDirectory, file)), file);
+      for (const file of Object.values(target).flatMap((each) =>
+        typeof each === "string" ? [each] : Object.values<string>(each),
+      ))
+        assert.ok(existsSync(join(packageDirectory, file)), file);
     }
     for (const file of Object.values(manifest.bin)) assert.ok(existsSync(join(packageDirectory, file)), file);
     const command = join(packageDirectory, manifest.bin["maceken"]!);

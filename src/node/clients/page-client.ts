@@ -1,0 +1,71 @@
+/**
+ * What `maceken` is when a bundler builds for a browser: `client`, and the errors that it throws. Unlike `maceken/browser` it
+ * carries every value that a message can, for which it brings the codec into the page, and it has no live answers.
+ */
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { readMessageValue } from "../../codec/message-reader.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
+import { Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import type { ClientOptions } from "./client.ts";
+import { methodProxy } from "./method-proxy.ts";
+import { valueMediaType } from "../http/http-protocol.ts";
+import { demandKey, keyHeader } from "../http/idempotency-key.ts";
+import { outcomeFrom } from "../../turn/state/outcome-bytes.ts";
+
+export { MaceKenError } from "../../base/error.ts";
+export { Rejection } from "../../base/rejection.ts";
+
+/** `url` may be relative to the page, such as "/api/orders". Each call has an Idempotency-Key. */
+export function client(url: string, options: ClientOptions = {}): object {
+  const { deadlineMs = 30_000, retryDelayMs = 50, headers, idempotencyKey } = options;
+  if (idempotencyKey !== undefined) demandKey(idempotencyKey);
+  return methodProxy(async (method, args) => {
+    const address = `${url.replace(/\/$/, "")}/${encodeURIComponent(method)}`;
+    const writer = new Writer();
+    writeMessageValue(writer, args, `${address}: arguments`);
+    const request: RequestInit = {
+      method: "POST",
+      body: writer.view().slice(),
+      headers: {
+        ...(typeof headers === "function" ? await headers() : headers),
+        "content-type": valueMediaType,
+        accept: valueMediaType,
+        "idempotency-key": keyHeader(idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")),
+      },
+    };
+    let reason = "no time was left";
+    // By the wall clock, which goes on while the machine sleeps: the node forgets keys.
+    for (const untilMs = Date.now() + deadlineMs; Date.now() < untilMs; ) {
+      const signal = AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(untilMs - Date.now(), 60_000))));
+      const result = await fetch(address, { ...request, signal })
+        .then(judged)
+        .catch(messageOf);
+      if (typeof result !== "string") {
+        if (result.ok) return result.value;
+        throw result.error;
+      }
+      reason = result;
+      await new Promise((resolve) => setTimeout(resolve, retryDelayMs));
+    }
+    throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${address}: ${reason}`, { details: { url: address, reason } });
+  });
+}
+
+/** The outcome, or why the call is sent again. */
+async function judged(response: Response): Promise<Outcome<unknown> | string> {
+  const { status } = response;
+  if (response.headers.get("content-type") === valueMediaType) {
+    const reader = new Reader(new Uint8Array(await response.arrayBuffer()));
+    const outcome = outcomeFrom(reader.u8(), readMessageValue(reader));
+    return status === 503 || status === 408 ? messageOf(outcome.error) : outcome;
+  }
+  const what = `HTTP status ${status}`;
+  if (status >= 500 || status === 408 || status === 429) return what;
+  const error =
+    status === 401 || status === 403
+      ? new MaceKenError("MK_UNAUTHENTICATED", what)
+      : new MaceKenError("MK_CLIENT_UNREACHABLE", `${response.url}: this is no answer of a MaceKen node: ${what}`);
+  return { ok: false, error };
+}
