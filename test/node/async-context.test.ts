@@ -392,7 +392,7 @@ for (const [way, ask] of Object.entries(ways)) {
     test(`two users at a time call ${method} through ${way}`, async () => {
       for (let round = 0; round < 5; round++) await Promise.all(users.map((whose) => ask(method, whose)));
       await rest();
-      const isRefused = method === "refuses" && way !== "node.client";
+      const isRefused = method === "refuses";
       assertFound({ ...expected, ...around[way], ...(isRefused ? { status: "own" } : {}) });
     });
 

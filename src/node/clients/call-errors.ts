@@ -82,7 +82,7 @@ function answerTo(error: unknown): ErrorAnswer | undefined {
  * for Fastify's `setErrorHandler`.
  * @example
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
- * const GET = () => bank.balance("ann").then(Response.json, errorResponse);
+ * const GET = () => bank.balance("ann").then((balance) => Response.json({ balance }), errorResponse);
  */
 export function errorResponse(error: unknown): PlatformResponse {
   const answer = answerTo(error);
