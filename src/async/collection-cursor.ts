@@ -85,6 +85,11 @@ function watch(cursor: CollectionCursor): null {
   return null;
 }
 
+/** For the model checker, which puts a collection into other states: no loop is over it until one is loaded again. */
+export function forgetLoops(collection: object): void {
+  cursors.delete(collection as Collection);
+}
+
 onDelete((collection, isOne, key) => {
   const known = cursors.get(collection);
   if (known === undefined) return;

@@ -1,9 +1,8 @@
 /**
  * `maceken/check`, the model checker: explores every state that a declared world can reach and checks the world's
- * properties in each. An app under Ken cannot notice a crash, so by default the checker explores every order of turns,
- * and no crashes.
+ * properties in each. Its verdict is true, or names what it leaves out.
  */
-import type { Coarse } from "./node/search-notes.ts";
+import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { LossKind } from "./world/app-model.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
@@ -12,6 +11,8 @@ import type { StoredNode } from "./node/stored-node.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 
 export type { PropertyViolation, SentMessage, TraceStep } from "./trace/counterexample.ts";
+export type { CheckGap, GapKind, Verdict } from "./verdict/gaps.ts";
+export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";
 export { closure } from "../sim/world/closure.ts";
 export { CallHistory, type SequentialModel, type TimedCall } from "../sim/world/linearizability.ts";
@@ -51,7 +52,7 @@ export interface CheckOptions {
   /** How many turns from the initial state the search goes. Default: no limit. */
   readonly maxDepth?: number | undefined;
   /**
-   * "ken" (the default): crashes are not explored, because an app cannot notice them. "none", for comparison: a node
+   * "ken" (the default): a node that crashes keeps its state. "none", for comparison: a node
    * that crashes loses its state, as in classic Mace, and there are up to `crashes` crashes.
    */
   readonly persistence?: "ken" | "none" | undefined;
@@ -60,7 +61,7 @@ export interface CheckOptions {
    * backup" (it goes on from a backup that was taken at any time before). Its peers get MK_PEER_LOST. Default: none.
    */
   readonly faults?: readonly LossKind[] | undefined;
-  /** With `faults` or `persistence: "none"`, the most of these faults, for all nodes together. Default 1. */
+  /** With `faults` or `persistence: "none"`, the most of these faults, for all nodes together. Also how often `restarted()` of one node may change something. Default 1. */
   readonly crashes?: number | undefined;
   /**
    * Takes random walks instead of exploring every state, for worlds that are too large for that: `steps` steps in
@@ -77,11 +78,12 @@ export interface CheckOptions {
       }
     | undefined;
   /**
-   * Counts more as a difference: time passes when a timer fires, and Maps and Sets whose keys come in another order are not the same. Needed where handlers
-   * compare times or depend on the order of keys; there may be no end of states. By default, a search that finds nothing looks at 10,000 states in this way if
-   * handlers read the clock, or fill Maps in different orders.
+   * Tells more apart, in all states: the order of keys counts, `restarted()` runs, time passes for programs that read the clock, and more random numbers
+   * are tried. By default, a search that finds nothing looks at the nearest 10,000 states in this way if the program depends on any of these.
    */
   readonly closely?: boolean | undefined;
+  /** How often a periodic timer fires if it would make the world endless. Default 2. */
+  readonly firings?: number | undefined;
   /**
    * Nodes that start with the state in their data directories, which are read but not run (`maceken check --from DIR`).
    * The other nodes start as new ones.
@@ -117,22 +119,30 @@ export interface CheckProgress extends SearchFigures {
  * What a search has found.
  * @example
  * const result: CheckResult = await check(shop);
- * console.log(result.end, result.states, result.neverRan);
+ * console.log(result.verdict, result.states, result.gaps);
  */
 export interface CheckResult extends CheckProgress {
+  /** What has been shown. Only "holds" says that nothing was left out. */
+  readonly verdict: Verdict;
+  /** What the program uses and the search has not covered. */
+  readonly gaps: readonly CheckGap[];
   /**
-   * "complete": every reachable state was checked. "walked": all steps of the random walks were taken. The other values
+   * Why the search has ended. "complete": it has run out of states. "walked": all steps of the random walks were taken. The other values
    * say what ended the search early: a violation, a bound or the signal.
    */
   readonly end: SearchEnd | "walked" | "stopped";
   /** The first property that did not hold. Undefined if all of them held in every state that was checked. */
   readonly violation: PropertyViolation | undefined;
-  /** What handlers do that the search explores only in part. */
-  readonly coarse: Coarse;
-  /** The second search with the option `closely`, if there was one: how many states it has visited, and whether these were all. */
+  /** Three of the `gaps`: lines that read the clock, lines that draw random numbers, and whether the order of keys was left out. */
+  readonly coarse: { readonly clock: readonly string[]; readonly random: readonly string[]; readonly order: boolean };
+  /** The last closer search, if there was one: how many states it has visited, and whether these were all. */
   readonly closer?: { readonly states: number; readonly isComplete: boolean };
   /** Given if the search was stopped: what is larger in later states than in earlier ones, which may be why it does not end. */
   readonly grows?: readonly string[];
+  /** Given with `grows`: the turns that go on for ever. */
+  readonly repeats?: readonly string[];
+  /** The handler that was running when the search was stopped. */
+  readonly stoppedIn?: string;
   /** The `sometimes` properties that held in no state. After a complete search, the first one is a violation. */
   readonly unreached: readonly string[];
   /** Messages, timers and continuations that no turn has run, such as `bank.transfer`. */
@@ -143,9 +153,9 @@ export interface CheckResult extends CheckProgress {
  * Searches a world for violations of its properties. Errors: MK_WORLD_INVALID; MK_START_FAILED when a constructor
  * throws; MK_NONDETERMINISTIC when a turn does different things in the same state; any error that a property throws.
  * @example
- * const { end, violation } = await check(shop, { maxSeconds: 30 });
+ * const { verdict, violation } = await check(shop, { maxSeconds: 30 });
  * if (violation !== undefined) throw new Error(violationInWords(violation));
- * console.log(end); // "complete": every reachable state was checked
+ * console.log(verdict); // "holds": every reachable state was checked
  */
 export async function check(definition: WorldDefinition, options: CheckOptions = {}): Promise<CheckResult> {
   return explore(definition, options);

@@ -1,164 +1,158 @@
-/** Runs a search from its start to its result. Meanwhile it reports progress, and stops when it is asked to. */
-import { seededChance } from "../sim/time/choices.ts";
+/**
+ * Takes a world from its declaration to a verdict. The first search tells apart only what most programs depend on. If it finds
+ * nothing but has gaps, closer searches look into these, in the nearest states.
+ */
+import { moduleWrites } from "../heap/module-writes.ts";
+import { classOfService } from "../service/service-class.ts";
 import { installTraps } from "../sim/time/turn-traps.ts";
 import { type WorldDefinition, unreachedOf } from "../sim/world/world-definition.ts";
-import { AppModel } from "./world/app-model.ts";
+import { allServices } from "../turn/state/service-table.ts";
 import type { CheckOptions, CheckProgress, CheckResult } from "./check.ts";
-import { EveryState } from "./search/every-state.ts";
-import { Walks } from "./search/walks.ts";
-import type { Found } from "./search/trace-walk.ts";
-import { stateDifference } from "./node/state-difference.ts";
+import type { SearchFigures } from "./search/breadth-first.ts";
+import { type SearchOutcome, type SearchOptions, searchWorld } from "./search/one-search.ts";
+import { SearchWatch, type WatchOptions } from "./search/search-watch.ts";
+import type { Refinements } from "./tables/refinements.ts";
+import type { PropertyViolation } from "./trace/counterexample.ts";
 import { traceOf } from "./trace/trace.ts";
+import { type CheckGap, type GapKind, verdictOf, wantsCloser } from "./verdict/gaps.ts";
+import { placeOfError } from "./verdict/program-place.ts";
+import type { SearchNotes } from "./verdict/search-notes.ts";
+import type { AppModel } from "./world/app-model.ts";
 
-const progressEveryMs = 200;
-/** How many states are looked at closely when nothing was found. */
-const mostCloserStates = 10_000;
+/** How far a closer search goes: states, and work on the objects of nodes. */
+const closer = { maxStates: 10_000, maxWork: 3_000_000 } as const;
+
+const covering: Refinements = { order: true, restarts: true };
+const sampling: Refinements = { ...covering, chance: true };
+
+/** A search that is over. */
+interface Pass {
+  readonly result: Omit<CheckResult, "verdict" | "gaps" | "coarse" | "unreached" | "neverRan">;
+  readonly notes: SearchNotes;
+  readonly refined: Refinements;
+  readonly handlers: readonly string[];
+}
 
 /** Errors: those of `check`. */
-export async function explore(definition: WorldDefinition, options: CheckOptions): Promise<CheckResult> {
+export async function explore(definition: WorldDefinition, options: CheckOptions & WatchOptions): Promise<CheckResult> {
   const remove = installTraps();
   try {
-    const watch = new Watch(options);
-    const result = await searched(definition, options, watch);
-    return withUnreached(await lookedAtClosely(result, definition, options, watch));
+    const watch = new SearchWatch(options);
+    const pass = (more: SearchOptions): Promise<Pass> => passOf(definition, { ...options, ...more }, watch);
+    const { closely, firings } = options;
+    const first = await pass({
+      refined: { ...(closely === true ? sampling : {}), ...(firings === undefined ? {} : { firings }) },
+    });
+    let { result, notes } = first;
+    const bounds = { ...closer, maxStates: Math.min(options.maxStates ?? Infinity, closer.maxStates) };
+    for (const kind of closely === true || result.end !== "complete" ? [] : (["covers", "samples"] as const)) {
+      if (!wantsCloser(notes.gaps, kind) || watch.isOver) continue;
+      const refined: Refinements =
+        kind === "covers"
+          ? { ...first.refined, ...covering }
+          : { ...first.refined, ...sampling, bounded: [], ...(notes.has("clock") ? { time: true } : {}) };
+      const next = await pass({ ...bounds, refined });
+      const isComplete = next.result.end === "complete";
+      // A complete search has seen all that the ones before have seen.
+      next.notes.add(notes, !isComplete);
+      next.notes.take(notes, "symmetry");
+      ({ notes } = next);
+      if (next.result.violation !== undefined) {
+        ({ result } = next);
+        break;
+      }
+      result = { ...result, closer: { states: next.result.states, isComplete } };
+    }
+    return judged(definition, { ...first, result, notes });
   } finally {
     remove();
   }
 }
 
-/**
- * If the search has found nothing, although the app may depend on what it did not explore: looks at the nearest states
- * again in which that makes a difference.
- */
-async function lookedAtClosely(
-  result: CheckResult,
+async function passOf(
   definition: WorldDefinition,
-  options: CheckOptions,
-  watch: Watch,
-): Promise<CheckResult> {
-  const { end, coarse } = result;
-  if (end !== "complete" || options.closely === true || (coarse.clock.length === 0 && !coarse.order)) return result;
-  const closer = await searched(
-    definition,
-    { ...options, closely: true, maxStates: Math.min(options.maxStates ?? Infinity, mostCloserStates) },
-    watch,
-  );
-  if (closer.violation !== undefined) return closer;
-  const inBoth = (one: readonly string[], other: readonly string[]): string[] =>
-    one.filter((each) => other.includes(each));
-  return {
-    ...result,
-    closer: { states: closer.states, isComplete: closer.end === "complete" },
-    unreached: inBoth(result.unreached, closer.unreached),
-    neverRan: inBoth(result.neverRan, closer.neverRan),
-  };
-}
-
-/** After a complete search, a `sometimes` property that held in no state is violated. */
-function withUnreached(result: CheckResult): CheckResult {
-  const [property] = result.unreached;
-  if (result.end !== "complete" || property === undefined) return result;
-  return {
-    ...result,
-    end: "violated",
-    violation: { property, what: "nothing leads to it: no state that can be reached has what it is about", trace: [] },
-  };
-}
-
-/** Measures how long the search takes, reports its progress and notices when it is to stop. */
-class Watch {
-  readonly #options: CheckOptions;
-  readonly #begun = performance.now();
-  #toldAt = this.#begun;
-
-  constructor(options: CheckOptions) {
-    this.#options = options;
-  }
-
-  get seconds(): number {
-    return (performance.now() - this.#begun) / 1000;
-  }
-
-  /** Reports progress if the last report is long enough ago. Returns true if the search is to stop. */
-  async look(progress: () => CheckProgress): Promise<boolean> {
-    if (performance.now() - this.#toldAt < progressEveryMs) return false;
-    this.#toldAt = performance.now();
-    this.#options.onProgress?.(progress());
-    await new Promise((resolve) => setImmediate(resolve));
-    return this.#options.signal?.aborted === true || this.seconds >= (this.#options.maxSeconds ?? Infinity);
-  }
-}
-
-async function searched(definition: WorldDefinition, options: CheckOptions, watch: Watch): Promise<CheckResult> {
-  const model = new AppModel(definition, options);
-  const { walk, maxStates = Infinity, maxDepth = Infinity } = options;
-  const search =
-    walk === undefined
-      ? new EveryState(model, { maxStates, maxDepth })
-      : new Walks(model, { ...walk, maxSteps: walk.maxSteps ?? 1000, choose: seededChance(walk.seed) });
-  const progress = (): CheckProgress => ({
-    ...search.figures(),
+  options: CheckOptions & SearchOptions,
+  watch: SearchWatch,
+): Promise<Pass> {
+  const known = new Set(moduleWrites.keys());
+  const progressOf = (model: AppModel, figures: SearchFigures): CheckProgress => ({
+    ...figures,
     seconds: watch.seconds,
     ...model.turnCounts(),
-    nodeStates: model.nodes.reduce((sum, { states }) => sum + states.count, 0),
     cores: 1,
   });
-  let end: CheckResult["end"] | undefined;
-  while (end === undefined) {
-    end = search.run();
-    if (await watch.look(progress)) end ??= "stopped";
-  }
-  return resultOf(end, progress(), search.found(), model, options);
-}
-
-/** Below this number of states of one node, nothing has grown. */
-const manyNodeStates = 100;
-const mostGrowing = 3;
-
-/** What differs between earlier and later states of the node that has the most: a counter that never ends, for instance. */
-function whatGrows({ nodes }: AppModel): string[] {
-  const { name, states } = nodes.reduce((one, other) => (other.states.count > one.states.count ? other : one));
-  const { count } = states;
-  if (count < manyNodeStates) return [];
-  const lines = stateDifference(states.view(count >> 1).state, states.view(count - 1).state);
-  const isMore = (line: string): boolean => {
-    const [, before, after] = /: (-?[\d.]+) -> (-?[\d.]+)$/.exec(line) ?? [];
-    return before === undefined ? line.endsWith(", new") : Number(after) > Number(before);
-  };
-  return lines
-    .filter(isMore)
-    .slice(0, mostGrowing)
-    .map((line) => `${name}/${line}`);
-}
-
-function resultOf(
-  end: CheckResult["end"],
-  progress: CheckProgress,
-  found: Found | undefined,
-  model: AppModel,
-  { closely }: CheckOptions,
-): CheckResult {
-  const noted = {
-    coarse: model.notes.coarse,
-    unreached: unreachedOf(model.definition.properties, model.notes.noted("reached")),
-    neverRan: model.neverRan(),
-  };
-  if (found === undefined)
-    return {
+  const searched = await searchWorld(definition, options, watch, (model, figures) =>
+    options.onProgress?.(progressOf(model, figures)),
+  );
+  const { model, end, figures, growth, stoppedIn } = searched;
+  try {
+    noteModuleWrites(model, known);
+    if (end === "complete") model.noteRest();
+    const result = {
       end,
-      ...progress,
-      violation: undefined,
-      ...noted,
-      ...(end === "complete" || end === "walked" ? {} : { grows: whatGrows(model) }),
+      ...progressOf(model, figures),
+      violation: violationOf(searched),
+      ...growth,
+      ...(stoppedIn === undefined ? {} : { stoppedIn }),
     };
+    return { result, notes: model.notes, refined: model.refined, handlers: model.handlers };
+  } finally {
+    model.release();
+  }
+}
+
+/** Each variable is reported once in a process, so an earlier search may have seen it. `known`: those from before this one. */
+function noteModuleWrites({ nodes, notes }: AppModel, known: ReadonlySet<string>): void {
+  if (moduleWrites.size === 0) return;
+  const classes = nodes.flatMap(({ states }) =>
+    [0, states.count - 1].flatMap((state) =>
+      Array.from(allServices(states.view(state).state), ([, service]) => ` ${classOfService(service).name}.`),
+    ),
+  );
+  for (const [name, error] of moduleWrites)
+    if (!known.has(name) || classes.some((each) => error.stack?.includes(each) === true))
+      notes.gap("module", name, placeOfError(error)?.name);
+}
+
+function violationOf({ found, model }: SearchOutcome): PropertyViolation | undefined {
+  if (found === undefined) return undefined;
   const { property, what, steps, circleFrom, criticalAt } = found;
-  const violation = {
+  const { refined } = model;
+  return {
     property,
     what,
     trace: traceOf(model, steps),
     ...(circleFrom === undefined ? {} : { circleFrom }),
     ...(criticalAt === undefined ? {} : { criticalAt }),
-    ...(closely === true ? ({ closely } as const) : {}),
+    ...(refined.order === true ? ({ closely: true } as const) : {}),
+    refined,
   };
-  return { end: "violated", ...progress, violation, ...noted };
+}
+
+function judged({ properties }: WorldDefinition, { result, notes, handlers }: Pass): CheckResult {
+  const { gaps } = notes;
+  const unreached = unreachedOf(properties, notes.reached);
+  const [property] = result.end === "complete" ? unreached : [];
+  const where = gaps.length === 0 ? "that can be reached" : "that was explored";
+  // After a complete search, a `sometimes` property that held in no state is violated.
+  const violation =
+    property === undefined
+      ? result.violation
+      : { property, what: `nothing leads to it: no state ${where} has what it is about`, trace: [] };
+  const end = violation === undefined ? result.end : "violated";
+  const gapOf = (wanted: GapKind): CheckGap | undefined => gaps.find(({ kind }) => kind === wanted);
+  return {
+    verdict: verdictOf(violation !== undefined, end === "complete", gaps),
+    ...result,
+    end,
+    violation,
+    gaps,
+    coarse: {
+      clock: gapOf("clock")?.places ?? [],
+      random: gapOf("chance")?.places ?? [],
+      order: gapOf("order") !== undefined,
+    },
+    unreached,
+    neverRan: handlers.filter((handler) => !notes.ran.has(handler)),
+  };
 }

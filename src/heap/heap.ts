@@ -78,6 +78,10 @@ export class Heap implements RunningHeap, SnapshottedHeap {
     return this.#root;
   }
 
+  get isOpen(): boolean {
+    return this.#open;
+  }
+
   get isPlanted(): boolean {
     return this.#root !== undefined;
   }

@@ -13,6 +13,9 @@ import { isPersistent, shapeIn } from "./objects/mark.ts";
 
 const reported = new Set<string>();
 
+/** The variables that turns of this process have changed, each with the stack of the first change. */
+export const moduleWrites = new Map<string, Error>();
+
 /** `object` is given if the object changes that the variable holds, and not the variable. */
 export function noteModuleWrite(name: string, object?: unknown): boolean {
   const heap = runningHeap();
@@ -33,6 +36,7 @@ function report(name: string): true {
   if (reported.has(name)) return true;
   reported.add(name);
   const place = new Error();
+  moduleWrites.set(name, place);
   runningHeap()!.note({
     message: `${name} is changed by a turn, but is not part of the state: a restart sets it back, and a Rejection does not undo the change. Keep it in a field of a service. If it is only a cache or a connection, this is fine`,
     fields: {

@@ -96,7 +96,7 @@ export class TurnExecutor {
       isWaitedFor: (call) => this.replies.to(call) !== undefined,
     };
     this.#aspects = new AspectWatcher(heap);
-    this.#keyed = app.perKey === undefined ? undefined : new KeyedServices(app, heap, this.#aspects);
+    this.#keyed = app.perKey === undefined ? undefined : new KeyedServices(app, heap, this.#aspects, ports.awake);
     this.#inputs = new InputRunner(heap, ports, this.replies, this.#keyed, this);
   }
 

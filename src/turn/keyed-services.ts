@@ -15,6 +15,7 @@ import { callHook } from "./running/call-handler.ts";
 import { demandService } from "./birth-and-restart.ts";
 import { nameOfService, noteKeyed } from "./state/service-table.ts";
 import { keyedThatWaits } from "./running/who-waits.ts";
+import type { AwakeServices } from "./running/turn-ports.ts";
 
 /** A service that this turn has made. */
 interface Newborn {
@@ -29,14 +30,15 @@ export class KeyedServices {
   readonly #heap: Heap;
   readonly #aspects: AspectWatcher;
   /** Those that were made or told of the restart since the process began. */
-  readonly #awake = new WeakSet<object>();
+  readonly #awake: AwakeServices;
   #newborn: Newborn | undefined;
   /** Used for the first time since the restart, in this turn. */
   #woken: object | undefined;
   /** The class of the services, once it is known. */
   type: ServiceClass | undefined;
 
-  constructor(app: AppDefinition, heap: Heap, aspects: AspectWatcher) {
+  constructor(app: AppDefinition, heap: Heap, aspects: AspectWatcher, awake: AwakeServices = new WeakSet()) {
+    this.#awake = awake;
     this.#app = app;
     this.#heap = heap;
     this.#aspects = aspects;

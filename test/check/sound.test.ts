@@ -75,10 +75,9 @@ class Dice extends Service {
   }
 }
 
-test("the verdict names a random number that decides between more than two, and not a coin", async () => {
+test("a coin and a die are explored whole", async () => {
   const dice = await check(worldOf(() => new Dice(), { calls: [call<Dice>("a/it").roll()] }));
-  assert.equal(dice.end, "complete");
-  assert.match(dice.coarse.random.join(), /^sound\.test\.ts:\d+$/);
+  assert.deepEqual([dice.verdict, dice.states], ["holds", 7]);
   const coin = await check(worldOf(() => new Dice(), { calls: [call<Dice>("a/it").toss()] }));
   assert.deepEqual(coin.coarse, { clock: [], random: [], order: false });
   assert.equal(coin.closer, undefined);

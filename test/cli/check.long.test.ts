@@ -286,7 +286,6 @@ test("what is no world is told with a remedy; wrong command lines do nothing", a
     [["check", "good.ts", "--seed", "1"], /--walk STEPS/],
     [["check", "good.ts", "--cores", "all"], /--cores must be a whole number/],
     [["check", "good.ts", "--walk", "9", "--max-depth", "1"], /--walk cannot be combined/],
-    [["check", "good.ts", "--crashes", "1"], /--without-ken/],
     [["check", "good.ts", "--no-trace", "--trace", "x"], /--no-trace cannot be combined with --trace/],
     [["check", "good.ts", "--html", "nowhere/x.html"], /nowhere\/x\.html cannot be written/],
     [["replay", "nowhere.json"], /no file nowhere/],

@@ -194,7 +194,7 @@ export const checkedWorlds: readonly CheckedWorld[] = [
   {
     name: "raft, a volatile vote",
     what: "raft/mistakes/volatile-vote.ts",
-    expected: { violated: twoLeaders, turns: 6 },
+    expected: { violated: twoLeaders, turns: 7 },
     takes: "quick",
   },
   {

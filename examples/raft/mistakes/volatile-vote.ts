@@ -1,6 +1,6 @@
 /**
- * The vote is forgotten, without a word of crashes: a volatile field is one that a restart loses, and the checker takes every turn for the
- * first after one. The field without `volatile` is all there is to do right.
+ * The vote is forgotten, without a word of crashes: a restart loses a volatile field, so the checker restarts nodes that have one. The
+ * field without `volatile` is all there is to do right.
  */
 import { volatile, type Ref } from "maceken";
 import { Raft } from "../raft.ts";

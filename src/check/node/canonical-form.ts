@@ -12,16 +12,22 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
-import { DeadLetter, EffectState, NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import { DeadLetter, EffectState, NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import { isOpaque } from "./volatile-fields.ts";
+import { idOf, shapeIn } from "../../heap/objects/mark.ts";
+import { isFixed } from "../../heap/objects/shapes.ts";
 
 export interface CanonicalForm {
   /** One line an object, so that two forms can be compared line by line. */
   readonly text: string;
-  /** Numbers of the calls to other nodes whose answers the node still waits for, or may. */
-  readonly waitingCalls: readonly number[];
-  /** The keys of Maps and Sets that are not in order, as the program has them. */
+}
+
+/** One object of a state. Its text has a mark for each of its children. */
+export interface ObjectForm extends CanonicalForm {
+  /** The keys of a Map, Set or plain object as the program has them, if they are not in order. */
   readonly order: string;
+  readonly children: readonly object[];
 }
 
 /** Replaces the names of nodes in texts and in the numbers of calls, for worlds in which nodes are interchangeable. */
@@ -32,39 +38,47 @@ export interface Rename {
 
 export interface FormOptions {
   readonly rename?: Rename;
-  /** The order of the keys of Maps and Sets counts as well. */
-  readonly keepsOrder?: boolean;
 }
 
-export function canonicalForm(root: object, { rename, keepsOrder = false }: FormOptions = {}): CanonicalForm {
-  const form = new Form(rename);
-  const text = form.write(root);
-  const { order, waitingCalls } = form;
-  return { text: keepsOrder && order !== "" ? `${text}${order}` : text, waitingCalls, order };
+/** Leaves out volatile fields. */
+export function canonicalForm(root: object, { rename }: FormOptions = {}): CanonicalForm {
+  return { text: new ObjectForms(root, rename).all() };
 }
 
-class Form {
-  readonly waitingCalls: number[] = [];
-  order = "";
+export class ObjectForms {
   readonly #rename: Rename | undefined;
-  readonly #numbers = new Map<object, number>();
-  readonly #queue: object[] = [];
+  /** Given while all objects are written. */
+  #numbers: Map<object, number> | undefined;
+  #queue: object[] = [];
+  #order = "";
+  readonly #root: object;
   /** The node's own tables whose keys are ids that mean nothing outside of the node. */
-  #numbered: ReadonlySet<object> = new Set();
-  #calls: object | undefined;
+  readonly #numbered: ReadonlySet<object>;
+  readonly #calls: object | undefined;
 
-  constructor(rename: Rename | undefined) {
+  constructor(root: object, rename?: Rename) {
+    this.#root = root;
     this.#rename = rename;
+    const isNode = root instanceof NodeState;
+    this.#calls = isNode ? root.calls : undefined;
+    this.#numbered = new Set(isNode ? [root.timers, root.local, root.deferred, root.effects, root.dead] : []);
   }
 
-  write(root: object): string {
-    this.#calls = root instanceof NodeState ? root.calls : undefined;
-    if (root instanceof NodeState)
-      this.#numbered = new Set([root.timers, root.local, root.deferred, root.effects, root.dead]);
-    this.#slot(root);
+  all(): string {
+    this.#numbers = new Map();
+    this.#slot(this.#root);
     let text = "";
     for (let at = 0; at < this.#queue.length; at++) text += `${at} ${this.#describe(this.#queue[at]!)}\n`;
     return text;
+  }
+
+  /** `volatiles`: the volatile fields that count, with their values. */
+  describe(object: object, volatiles: readonly (readonly [name: string, value: unknown])[]): ObjectForm {
+    this.#queue = [];
+    this.#order = "";
+    let text = this.#describe(object);
+    for (const [name, value] of volatiles) text += ` volatile ${name}:${this.#slot(value)}`;
+    return { text, order: this.#order, children: this.#queue };
   }
 
   #slot(value: unknown): string {
@@ -84,7 +98,12 @@ class Form {
 
   #object(value: object): string {
     const address = refAddress(value);
-    if (address !== undefined) return `ref ${this.#rename?.text(address) ?? address}`;
+    if (address !== undefined) return `ref ${quoted(this.#rename?.text(address) ?? address)}`;
+    if (this.#numbers === undefined) {
+      if (isOpaque(value)) return "opaque";
+      this.#queue.push(value);
+      return "@";
+    }
     let number = this.#numbers.get(value);
     if (number === undefined) {
       number = this.#queue.push(value) - 1;
@@ -94,7 +113,6 @@ class Form {
   }
 
   #describe(object: object): string {
-    if (object instanceof ReplyState && object.isOpen && object.node !== "") this.waitingCalls.push(object.call);
     const shown = shownAs(object);
     if (shown !== undefined) return `persistent ${shown.name} ${this.#slot(shown.encoded)}`;
     const record = classOfInstance(object);
@@ -102,6 +120,16 @@ class Form {
     const isDictionary = prototype === Object.prototype || prototype === null;
     let text = record?.name ?? (prototype as { constructor?: { name?: string } } | null)?.constructor?.name ?? "null";
     if (Object.isFrozen(object)) text += " frozen";
+    // The heap's shape says that it has nothing but its elements, and the text below would be the same.
+    const shape = shapeIn(object);
+    const isBare = shape !== undefined && idOf(object) > 0 && isFixed(shape);
+    if (isBare && shape.kind === "denseArray") {
+      const array = object as readonly unknown[];
+      for (let at = 0; at < array.length; at++) text += ` ${at}:${this.#slot(array[at])}`;
+      return `${text} length:${array.length}`;
+    }
+    if (isBare && object instanceof Map) return text + this.#map(object);
+    if (isBare && object instanceof Set) return text + this.#set(object);
     if (object instanceof Map) return text + this.#map(object) + this.#properties(object, record, false);
     if (object instanceof Set) return text + this.#set(object) + this.#properties(object, record, false);
     if (object instanceof Date) text += ` ${Date.prototype.getTime.call(object)}`;
@@ -122,7 +150,11 @@ class Form {
     const parts: string[] = [];
     const shown = (key: string | symbol): string =>
       typeof key === "string" && isDictionary ? (this.#rename?.text(key) ?? key) : String(key);
-    if (isDictionary && keys.length > 1) keys.sort((a, b) => (shown(a) < shown(b) ? -1 : 1));
+    if (isDictionary && keys.length > 1) {
+      const before = keys.map(shown);
+      keys.sort((a, b) => (shown(a) < shown(b) ? -1 : 1));
+      this.#noteOrder(before.map(quoted), keys.map(shown).map(quoted));
+    }
     const left = leftOut(object);
     const volatiles = record !== undefined && record.volatiles.size > 0 ? record.volatiles : undefined;
     for (const key of keys) {
@@ -134,7 +166,7 @@ class Form {
         continue;
       }
       const isCall = key === "call" && typeof value === "number" && value > 0 && this.#rename !== undefined;
-      parts.push(` ${shown(key)}:${isCall ? this.#rename.call(value) : this.#slot(value)}`);
+      parts.push(` ${quoted(shown(key))}:${isCall ? this.#rename.call(value) : this.#slot(value)}`);
     }
     return parts.join("");
   }
@@ -155,7 +187,7 @@ class Form {
   }
 
   #noteOrder(keys: readonly string[], sorted: readonly string[]): void {
-    if (keys.some((key, at) => key !== sorted[at])) this.order += `order ${keys.join(" ")}\n`;
+    if (keys.some((key, at) => key !== sorted[at])) this.#order += ` order ${keys.join(" ")}`;
   }
 
   #callTable(map: Map<number, unknown>): string {
@@ -182,6 +214,11 @@ class Form {
     this.#noteOrder(slots, sorted);
     return sorted.map((slot) => ` ${slot}`).join("");
   }
+}
+
+/** A key or an address must not look like the end of one part and the beginning of the next. */
+function quoted(text: string): string {
+  return /[\s:"]/.test(text) ? JSON.stringify(text) : text;
 }
 
 /** The property that tells nothing about the object. */

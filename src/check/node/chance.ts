@@ -1,78 +1,135 @@
 /**
  * Decides what `this.turn.random()` and `this.turn.choose(…)` return in a search. Each call has several possible
  * results, and the turn is run once for every combination of them.
+ *
+ * No list of numbers covers every use of a random number. So the line that draws one is read: `random() < p` has two
+ * outcomes, and `Math.floor(random() * 6)` six. Any other use is a gap.
  */
+import { type ProgramPlace, sourceOf } from "../verdict/program-place.ts";
+import type { SearchNotes } from "../verdict/search-notes.ts";
 
-/** What `this.turn.random()` can return here. */
-const numbers = [0.25, 0.75];
-/** If these make a difference, two numbers are not enough. */
-const others = [0.02, 0.98];
+const almostOne = 1 - 2 ** -53;
+const usual = [0.25, 0.75];
+const ends = [0, almostOne];
+/** They give each result of `Math.floor(random() * n)` up to n = 7. */
+const spread = [0, 0.14, 0.28, 0.42, 0.56, 0.7, 0.84, almostOne];
+
+/** How many numbers one call gets at most, and from how many combinations on a turn gets fewer, or only one. */
+const limits = {
+  usual: { numbers: 10, combinations: 256 },
+  close: { numbers: 100, combinations: 256 },
+  combinations: 1024,
+} as const;
 
 interface Drawn {
   readonly chosen: number;
   readonly options: number;
-  /** For people. */
-  readonly what: string;
+  /** Undefined for `choose`. */
+  numbers: readonly number[] | undefined;
 }
 
 export class Chance {
+  readonly #notes: SearchNotes;
+  readonly #isClose: boolean;
   #drawn: Drawn[] = [];
   #asked = 0;
-  #isProbe = false;
-  /** Whether the turn has asked for a number. */
-  hasNumber = false;
+  #combinations = 1;
+
+  /** `isClose`: more numbers are tried. */
+  constructor(notes: SearchNotes, isClose: boolean) {
+    this.#notes = notes;
+    this.#isClose = isClose;
+  }
 
   begin(): void {
     this.#drawn = [];
     this.again();
   }
 
-  /** Starts again with the same combination. `isProbe`: with other numbers, of which each should do the same. */
-  again(isProbe = false): void {
+  /** Starts again with the same combination. */
+  again(): void {
     this.#asked = 0;
-    this.#isProbe = isProbe;
-    this.hasNumber = false;
+    this.#combinations = 1;
   }
 
-  random(): number {
-    this.hasNumber = true;
-    const chosen = this.#draw(numbers.length, (at) => `random ${numbers[at]}`);
-    return (this.#isProbe ? others : numbers)[chosen]!;
+  /** `place`: the line that draws it. */
+  random(place: ProgramPlace | undefined): number {
+    let numbers = place && coveringNumbers(place);
+    const most = this.#isClose ? limits.close : limits.usual;
+    const fits = ({ length }: readonly number[]): boolean =>
+      length === 2
+        ? this.#combinations < limits.combinations
+        : length <= most.numbers && this.#combinations * length <= most.combinations;
+    if (numbers === undefined || !fits(numbers)) {
+      this.#notes.gap("chance", undefined, place?.name);
+      numbers = this.#isClose && fits(spread) ? spread : fits(usual) ? usual : usual.slice(0, 1);
+    }
+    this.#combinations *= numbers.length;
+    return numbers[this.#draw(numbers.length, numbers)]!;
   }
 
   /** An integer from 0 up to, but not including, `options`. */
   choose(options: number): number {
-    return this.#draw(options, (chosen) => `choice ${chosen + 1} of ${options}`);
+    return this.#draw(options, undefined);
   }
 
-  #draw(options: number, inWords: (chosen: number) => string): number {
-    const at = this.#asked++;
-    if (at === this.#drawn.length) this.#drawn.push({ chosen: 0, options, what: inWords(0) });
-    const known = this.#drawn[at]!;
-    if (known.what === "") this.#drawn[at] = { ...known, what: inWords(known.chosen) };
-    return known.chosen;
+  #draw(options: number, numbers: readonly number[] | undefined): number {
+    return (this.#drawn[this.#asked++] ??= { chosen: 0, options, numbers }).chosen;
   }
 
   /** What the turn has drawn; empty if nothing. */
   get words(): string {
-    return this.#drawn
-      .slice(0, this.#asked)
-      .map(({ what }) => what)
-      .join(", ");
+    let words = "";
+    for (let at = 0; at < this.#asked; at++) {
+      const { chosen, options, numbers } = this.#drawn[at]!;
+      const number = numbers?.[chosen];
+      const what =
+        number === undefined
+          ? `choice ${chosen + 1} of ${options}`
+          : `random ${number === almostOne ? "0.999…" : Number(number.toFixed(3))}`;
+      words += at === 0 ? what : `, ${what}`;
+    }
+    return words;
   }
 
   /** Goes on to the next combination; false when all were tried. */
   next(): boolean {
-    this.#isProbe = this.hasNumber = false;
     this.#drawn.length = this.#asked;
-    this.#asked = 0;
-    while (this.#drawn.length > 0) {
-      const { chosen, options } = this.#drawn.pop()!;
-      if (chosen + 1 < options) {
-        this.#drawn.push({ chosen: chosen + 1, options, what: "" });
-        return true;
-      }
+    this.again();
+    for (let last = this.#drawn.pop(); last !== undefined; last = this.#drawn.pop()) {
+      if (last.chosen + 1 === last.options) continue;
+      this.#drawn.push({ ...last, chosen: last.chosen + 1 });
+      return true;
     }
     return false;
   }
+}
+
+const draw = String.raw`(?:this\.turn|turn|Math)\.random\(\)`;
+/** The number is a whole operand of the comparison. */
+const compared = new RegExp(
+  String.raw`(?:^|[(,?:]|[^=!<>]=|=>|&&|\|\||\breturn)\s*${draw}\s*[<>]=?\s(0?\.\d+(?=\s*[;),?&|]))?`,
+);
+const scaled = new RegExp(String.raw`Math\.floor\((?:${draw} \* (\d+)|(\d+) \* ${draw})\)`);
+
+const byPlace = new WeakMap<ProgramPlace, readonly number[] | undefined>();
+
+/** Numbers among which is one for each thing that this line can make of a random number; undefined if that is not known. */
+function coveringNumbers(place: ProgramPlace): readonly number[] | undefined {
+  if (!byPlace.has(place)) byPlace.set(place, numbersFor(sourceOf(place)[place.line - 1] ?? ""));
+  return byPlace.get(place);
+}
+
+function numbersFor(line: string): readonly number[] | undefined {
+  // At the beginning of a line, it may continue a sum.
+  if (line.split(/\brandom\b/).length !== 2 || new RegExp(String.raw`^\s*${draw}`).test(line)) return undefined;
+  const comparison = compared.exec(line);
+  if (comparison !== null) {
+    const limit = Number(comparison[1]);
+    return limit > usual[0]! && limit < usual[1]! ? usual : ends;
+  }
+  const [, left, right] = scaled.exec(line) ?? [];
+  const count = Number(left ?? right);
+  if (!(count >= 1 && count <= limits.close.numbers)) return undefined;
+  return Array.from({ length: count }, (_, at) => (at + 0.5) / count);
 }

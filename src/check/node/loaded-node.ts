@@ -1,17 +1,21 @@
 /**
- * One node in one of its states, as live objects on which a turn can run. The heap and the executor are those of
- * production; there is no kernel, so there are no records and no channels.
+ * One node as live objects, on which turns run. The heap and the executor are those of production; there is no kernel, so
+ * there are no records and no channels. The objects are put into the state that is asked for (object-images.ts).
  *
- * Time stands still. A timer only keeps its delay, because nothing else decides which timer may fire next. With the
- * option `closely`, time moves on to when a timer is due.
+ * Time stands still unless the search is refined: a timer only keeps its delay, and timer-order.ts knows which can fire.
  */
+import { CollectionCursor, forgetLoops } from "../../async/collection-cursor.ts";
 import { assert } from "../../base/assert.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { touch } from "../../heap/changes/barrier.ts";
+import { isTurnOpen, touch } from "../../heap/changes/barrier.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { whileMakingVolatiles } from "../../heap/classes/volatile.ts";
 import { HeapLoader } from "../../heap/heap-loader.ts";
 import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import { Heap } from "../../heap/heap.ts";
+import { unmark } from "../../heap/objects/mark.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { parkingOf } from "../../kernel/waiting/parking.ts";
 import {
@@ -20,89 +24,110 @@ import {
   labelsOfRoot,
   NodeState,
   ReplyState,
-  type TimerState,
+  TimerState,
 } from "../../turn/state/node-state.ts";
-import { type TrappedTurn, runTrapped } from "../../sim/time/turn-traps.ts";
+import { runTrapped } from "../../sim/time/turn-traps.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { methodOf } from "../../service/service-class.ts";
+import { setRunningTurn } from "../../service/turn-context.ts";
 import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";
-import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import { nameOfService } from "../../turn/state/service-table.ts";
+import { programPlace } from "../verdict/program-place.ts";
+import type { SearchNotes } from "../verdict/search-notes.ts";
+import { canonicalForm } from "./canonical-form.ts";
 import type { Chance } from "./chance.ts";
-import type { SearchNotes } from "./search-notes.ts";
-import { canonicalForm, type CanonicalForm } from "./canonical-form.ts";
+import type { CheckedTurn } from "./checked-turn.ts";
+import { type Image, ObjectImages } from "./object-images.ts";
+import type { Refinements } from "../tables/refinements.ts";
+import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
 
-/** Node time in every turn, ms. */
-const standingTimeMs = 1_700_000_000_000;
+/** Node time at birth, ms. */
+export const standingTimeMs = 1_700_000_000_000;
 
 const writer = new Writer(64 * 1024);
-
-/**
- * Whether this is the origin of a request that the node has sent to itself and not answered yet. It does no harm if an
- * object of the app looks the same.
- */
-function isLocalOrigin(object: object): object is { readonly call: number } {
-  const { kind, call } = object as { kind?: unknown; call?: unknown };
-  return kind === "local" && typeof call === "number";
-}
+const none: readonly never[] = [];
 
 export interface NodePorts {
   readonly name: string;
   /** All nodes of the world, in order. */
   readonly nodes: readonly string[];
   readonly app: AppDefinition;
-  readonly chance: Pick<Chance, "random" | "choose">;
+  readonly chance: Chance;
+  readonly turn: CheckedTurn;
   readonly notes: SearchNotes;
-  /** Time passes, and the order of keys counts. */
-  readonly isClose: boolean;
+  readonly refined: Refinements;
+  /** Numbers for the forms of objects, and the zones of timers: the same for all ways in which the node can be born. */
+  readonly forms: Map<string, number>;
+  readonly orders: TimerOrders;
 }
 
-/** The result of a turn: its outputs, and the error if the handler threw one. */
+/** What a search keeps of a node beside its heap. */
+interface Beside {
+  /** New calls get numbers above this one: outcomes of abandoned calls with lower numbers may still be on their way. */
+  readonly floor: number;
+  readonly timers: TimerOrder;
+  /** How many restarts have left a trace. */
+  readonly restarts: number;
+  /** The keyed services that have not noticed the last restart yet. */
+  readonly asleep: readonly string[];
+}
+
+/** One state of a node. */
+export interface NodeMoment extends Beside {
+  readonly node: LoadedNode;
+  readonly images: readonly Image[];
+  /** The same for states that count as one. */
+  readonly key: string;
+}
+
+/** The result of a turn. */
 export interface RanTurn {
   readonly outputs: TurnOutputs;
+  /** What the handler threw; usually undefined. */
   readonly error: unknown;
-  /** The turn has written something, so the node may be in another state now. */
-  readonly wrote: boolean;
-  /**
-   * What it has written. Two turns of the same state that have written the same lead to the same state. Valid until the
-   * next turn.
-   */
-  readonly record: Uint8Array;
+  readonly to: NodeMoment;
+  /** The timer that was set first has fired, or was cancelled. */
+  readonly endsOldestTimer: boolean;
 }
 
 export class LoadedNode {
   readonly #heap = new Heap(labelsOfRoot);
   readonly #executor: TurnExecutor;
+  readonly #ports: NodePorts;
+  #images: ObjectImages | undefined;
+  #first: NodeMoment | undefined;
+  /** The state that is shown, or in which the running turn began. */
+  #beside: Beside;
+  #hasVolatiles = false;
   /** The largest id in use among timers, messages of the node to itself, deferred requests and dead letters. */
   #lastId = 0;
   /** Numbers of the calls that may still be answered. */
   readonly #calls = new Set<number>();
   /** Those of them whose answer something in the node waits for. */
-  readonly #waiting = new Set<number>();
-  /** Those that other nodes have to answer, as they were when the state was loaded. */
-  readonly waitingElsewhere: number[] = [];
-  readonly #floor: number;
-  readonly #nodes: readonly string[];
-  readonly #isClose: boolean;
-  /** The values that a handler gets from `Date` and `Math.random`, which it should not use (turn-traps.ts). */
-  readonly #trapped: TrappedTurn;
+  #waiting: readonly ReplyState[] = none;
+  /** Those of them that other nodes have to answer. */
+  #elsewhere: readonly number[] = none;
+  #timerIds: readonly number[] = none;
+  #asleep: readonly string[] = none;
+  readonly #looped = new Set<object>();
 
-  private constructor({ name, nodes, app, chance, notes, isClose }: NodePorts, floor: number) {
-    this.#nodes = nodes;
-    this.#isClose = isClose;
-    const now = (): number => this.#now;
-    this.#trapped = {
-      get wallMs() {
-        return now();
-      },
-      random: () => chance.random(),
-    };
-    this.#floor = floor;
+  private constructor(ports: NodePorts) {
+    const { name, app, chance, turn, orders } = ports;
+    this.#ports = ports;
+    this.#beside = { floor: 0, timers: orders.none, restarts: 0, asleep: none };
     const { maxDeferred, maxSuspended, maxDeadLetters, maxDeadLetterBytes, maxMessageBytes } = defaultLimits;
+    const nameOf = (service: object): string => nameOfService(this.state, service) ?? "";
     this.#executor = new TurnExecutor(this.#heap, app, {
       nodeName: name,
-      random: () => chance.random(),
+      random: () => turn.random(),
       choose: (options) => chance.choose(options),
-      noteUse: (what, used) => notes.use(what, used),
+      watched: turn.watched,
+      awake: {
+        has: (service) => this.#asleep.length === 0 || !this.#asleep.includes(nameOf(service)),
+        add: (service) => (this.#asleep = this.#asleep.filter((each) => each !== nameOf(service))),
+      },
       maxDeferred,
       maxSuspended,
       maxDeadLetters,
@@ -115,60 +140,142 @@ export class LoadedNode {
     });
   }
 
-  /** Undefined where the node does not exist yet, or was stored without it. */
-  get #clock(): { now: number } | undefined {
-    return (this.#heap.root as NodeState | undefined)?.clock;
+  /** Makes a new node by its first turn. Throws MK_START_FAILED as production does. */
+  static born(ports: NodePorts): RanTurn {
+    const node = new LoadedNode(ports);
+    const root = new NodeState(ports.app.version, ports.name);
+    if (ports.refined.time === true) root.clock = newClock();
+    const result = node.#trapped("born", standingTimeMs, () =>
+      node.#executor.birth(root, writer, { now: standingTimeMs, turnNumber: 1, lastId: 0 }),
+    );
+    assert(result.kind === "committed", "a birth writes");
+    return { outputs: result.outputs, error: undefined, to: node.#begin(), endsOldestTimer: false };
+  }
+
+  /** Makes a node with a copy of a heap. `nowMs`: the time of that heap's last turn. */
+  static stored(ports: NodePorts, heap: Heap, nowMs: number): NodeMoment {
+    const node = new LoadedNode(ports);
+    const loader = new HeapLoader(node.#heap);
+    const snapshot = new HeapSnapshot(heap);
+    while (!snapshot.done) loader.snapshotChunk(new Reader(snapshot.slice(1, Infinity).slice()));
+    snapshot.end();
+    loader.finish(() => {}, { asItIs: true });
+    const { state } = node;
+    if (ports.refined.time === true && state.clock !== undefined) state.clock = { ...state.clock, now: nowMs };
+    const now = node.#now;
+    // Timers are set again in the order in which they are due, as if they had been set in that order.
+    for (const timer of [...state.timers.values()].sort((a, b) => a.dueAt - b.dueAt))
+      node.#setAgain(timer, now + Math.max(0, timer.dueAt - nowMs));
+    return node.#begin();
+  }
+
+  #begin(): NodeMoment {
+    declareTables(this.#heap, this.state);
+    this.#images = new ObjectImages(this.state, this.#ports.forms, this.#ports.refined.order === true);
+    return (this.#first = this.#taken(-1, 0));
+  }
+
+  get state(): NodeState {
+    return this.#heap.root as NodeState;
+  }
+
+  get work(): number {
+    return this.#images!.work;
   }
 
   /** Node time, ms. */
   get #now(): number {
-    return (this.#isClose ? this.#clock?.now : undefined) ?? standingTimeMs;
+    return (this.#ports.refined.time === true ? this.state.clock?.now : undefined) ?? standingTimeMs;
   }
 
-  /** Makes a new node by its first turn. Throws MK_START_FAILED as production does. */
-  static born(ports: NodePorts): { readonly node: LoadedNode; readonly outputs: TurnOutputs } {
-    const node = new LoadedNode(ports, 0);
-    writer.reset();
-    const root = new NodeState(ports.app.version, ports.name);
-    if (ports.isClose)
-      root.clock = { boot: "", uptimeMs: 0, now: standingTimeMs, aheadMs: 0, wasSet: false, jumps: [] };
-    const result = runTrapped(node.#trapped, () =>
-      node.#executor.birth(root, writer, {
-        now: standingTimeMs,
-        turnNumber: 1,
-        lastId: 0,
+  show(moment: NodeMoment): void {
+    this.#images!.show(moment.images);
+  }
+
+  /**
+   * Gives objects of the program back as they were after birth, so that another search can use them. Showing a state takes
+   * them again.
+   */
+  release(): void {
+    this.endTurn();
+    this.#images!.show(this.#first!.images, true);
+    for (const { cell, id } of this.#first!.images) if (id > 0) unmark(cell.object);
+    this.#images!.leave();
+  }
+
+  /** To be called when a turn may have been ended in the middle. */
+  endTurn(): void {
+    if (isTurnOpen() && this.#heap.isOpen) this.#heap.undo();
+    setRunningTurn(undefined);
+    this.#images!.leave();
+  }
+
+  /** How far the clock can go on before a timer is due, ms. */
+  get untilTimerMs(): number {
+    let until = Infinity;
+    for (const { dueAt } of this.state.timers.values()) until = Math.min(until, dueAt - this.#now - 1);
+    return until;
+  }
+
+  /** Puts the node into a state for a turn. */
+  open(moment: NodeMoment): void {
+    // Properties and guards may have filled caches.
+    this.#images!.show(moment.images, this.#hasVolatiles);
+    this.#beside = moment;
+    this.#asleep = moment.asleep;
+    const { state } = this;
+    const { replies } = this.#executor;
+    const calls = this.#calls;
+    if (calls.size > 0) calls.clear();
+    replies.forget();
+    this.#waiting = this.#elsewhere = none;
+    this.#lastId = 0;
+    let hasOpaque = false;
+    for (const { cell, opaque } of moment.images) {
+      const { object } = cell;
+      hasOpaque ||= opaque.length > 0;
+      if (object instanceof ReplyState) {
+        if (!object.isOpen) continue;
+        replies.loaded(object);
+        calls.add(object.call);
+        this.#waiting = [...this.#waiting, object];
+        if (object.node !== "") this.#elsewhere = [...this.#elsewhere, object.call];
+      }
+      // Also one that has fired: the program may still cancel it.
+      else if (object instanceof TimerState) this.#lastId = Math.max(this.#lastId, object.id);
+      else if (isLocalOrigin(object)) calls.add(object.call);
+    }
+    for (const message of state.local.values()) if ("call" in message) calls.add(message.call);
+    this.#timerIds = [...state.timers.keys()];
+    for (const table of [state.local, state.deferred, state.dead])
+      if (table.size > 0) for (const id of table.keys()) this.#lastId = Math.max(this.#lastId, id);
+    if (hasOpaque) this.#makeVolatiles(moment, "opaque");
+    this.#executor.watchFromHere();
+  }
+
+  #makeVolatiles({ images }: NodeMoment, which: "opaque" | "volatiles"): void {
+    for (const collection of this.#looped) forgetLoops(collection);
+    this.#looped.clear();
+    const { notes } = this.#ports;
+    this.#trapped("volatile", this.#now, () =>
+      this.#heap.uncounted(() => {
+        for (const image of images)
+          for (const field of image[which]) {
+            const { object } = image.cell;
+            if (object instanceof CollectionCursor && object.collection !== null) this.#looped.add(object.collection);
+            const { name } = classOfInstance(object)!;
+            const what = `${shortName(name)}.${field.name}`;
+            if (which === "volatiles" || name.startsWith("maceken#") || notes.has("volatile", what)) field.make(object);
+            else {
+              notes.gap("volatile", what, undefined);
+              whileMakingVolatiles(
+                () => notes.gap("volatile", what, programPlace()?.name),
+                () => field.make(object),
+              );
+            }
+          }
       }),
     );
-    assert(result.kind === "committed", "a birth writes");
-    declareTables(node.#heap, node.state);
-    node.#executor.watchFromHere();
-    return { node, outputs: result.outputs };
-  }
-
-  /** Makes the node again from a snapshot. `floor`: new calls get only numbers above this one. */
-  static load(ports: NodePorts, chunks: readonly Uint8Array[], floor: number): LoadedNode {
-    const node = new LoadedNode(ports, floor);
-    const loader = new HeapLoader(node.#heap);
-    for (const chunk of chunks) loader.snapshotChunk(new Reader(chunk));
-    const waiting: ReplyState[] = [];
-    const see = (object: object): void => {
-      if (object instanceof ReplyState && object.isOpen) waiting.push(object);
-      else if (isLocalOrigin(object)) node.#calls.add(object.call);
-    };
-    loader.finish(see, { asItIs: true });
-    const { state } = node;
-    for (const reply of waiting) {
-      node.#executor.replies.loaded(reply);
-      node.#calls.add(reply.call);
-      node.#waiting.add(reply.call);
-      if (reply.node !== "") node.waitingElsewhere.push(reply.call);
-    }
-    for (const message of state.local.values()) if ("call" in message) node.#calls.add(message.call);
-    for (const table of [state.timers, state.local, state.deferred, state.dead])
-      for (const id of table.keys()) node.#lastId = Math.max(node.#lastId, id);
-    declareTables(node.#heap, state);
-    node.#executor.watchFromHere();
-    return node;
   }
 
   /**
@@ -177,47 +284,14 @@ export class LoadedNode {
    * called, so that the names of nodes can be exchanged in it too (symmetry.ts).
    */
   #freeCall(node: string): number {
-    const { length } = this.#nodes;
-    const first = 1 + Math.max(0, this.#nodes.indexOf(node));
-    let call = first + length * Math.max(0, Math.ceil((this.#floor + 1 - first) / length));
+    const { nodes, turn } = this.#ports;
+    const { length } = nodes;
+    if (!nodes.includes(node)) turn.sendsToAbsent(node);
+    const first = 1 + Math.max(0, nodes.indexOf(node));
+    let call = first + length * Math.max(0, Math.ceil((this.#beside.floor + 1 - first) / length));
     while (this.#calls.has(call)) call += length;
     this.#calls.add(call);
     return call;
-  }
-
-  get state(): NodeState {
-    return this.#heap.root as NodeState;
-  }
-
-  form(): CanonicalForm {
-    return canonicalForm(this.state, { keepsOrder: this.#isClose });
-  }
-
-  /** A snapshot of this state, from which `load` makes it again. */
-  chunks(): Uint8Array[] {
-    return LoadedNode.chunksOf(this.#heap);
-  }
-
-  static chunksOf(heap: Heap): Uint8Array[] {
-    const snapshot = new HeapSnapshot(heap);
-    const chunks: Uint8Array[] = [];
-    while (!snapshot.done) chunks.push(snapshot.slice(1, Infinity).slice());
-    snapshot.end();
-    return chunks;
-  }
-
-  /**
-   * The timers that may fire next, in the order in which they were set. A timer cannot fire before one that was set
-   * earlier and is due no later.
-   */
-  dueTimers(): TimerState[] {
-    const due: TimerState[] = [];
-    let soonest = Infinity;
-    for (const timer of this.state.timers.values()) {
-      if (timer.dueAt < soonest) due.push(timer);
-      soonest = Math.min(soonest, timer.dueAt);
-    }
-    return due;
   }
 
   /**
@@ -230,33 +304,106 @@ export class LoadedNode {
   }
 
   /**
-   * Runs a turn. In production, a turn whose handler throws may be tried again later. Here its input is parked at once
-   * (it becomes a dead letter, or only its caller gets the error), because a later try is the same as another order of
-   * turns.
+   * Runs a turn, after `open`. In production, a turn whose handler throws may be tried again later. Here its input is
+   * parked at once (it becomes a dead letter, or only its caller gets the error), because a later try is the same as another
+   * order of turns. `laterMs`: how much time passes before it.
    */
-  run(input: TurnInput, isRetried: boolean): RanTurn {
-    if (input.kind === "timer") this.#reachTime(this.state.timers.get(input.id)!);
-    this.#calls.delete(callOfInput(input, this.state));
+  run(input: TurnInput, handler: string, isRetried: boolean, laterMs: number): RanTurn {
+    const { state } = this;
+    this.#images!.leave();
+    const fired = input.kind === "timer" ? this.#timerIds.indexOf(input.id) : -1;
+    this.#passTime(input.kind === "timer" ? state.timers.get(input.id) : undefined, laterMs);
+    const settled = callOfInput(input, state);
+    this.#calls.delete(settled);
     this.#freeUnanswered(input);
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
-    const options = { mustRecord: false };
-    writer.reset();
-    let result: TurnResult = runTrapped(this.#trapped, () => this.#executor.run(input, writer, clock, options));
-    if (result.kind === "read")
-      return { outputs: result.outputs, error: undefined, wrote: false, record: writer.view() };
-    if (result.kind === "committed")
-      return { outputs: result.outputs, error: result.threw, wrote: true, record: writer.view() };
-    const { error } = result;
-    const { outcome, options: parking } = parkingOf(
-      { retries: isRetried, attempts: defaultLimits.retryAttempts },
-      error,
-      this.#executor.holdsFailure(input),
-      true,
+    let result: TurnResult = this.#trapped(handler, clock.now, () =>
+      this.#executor.run(input, writer, clock, { mustRecord: false }),
     );
+    const error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
+    if (result.kind === "failed") {
+      const rule = { retries: isRetried, attempts: defaultLimits.retryAttempts };
+      const { outcome, options } = parkingOf(rule, error, this.#executor.holdsFailure(input), true);
+      writer.reset();
+      result = this.#executor.park(input, outcome, writer, clock, options);
+      assert(result.kind !== "failed", "parking runs no user code");
+    }
+    return this.#ran(result.outputs, error, fired, settled);
+  }
+
+  /** The node's process ends and starts again, after `open`. */
+  restart(moment: NodeMoment): RanTurn {
+    const { state } = this;
+    this.#images!.leave();
+    const before = canonicalForm(state).text;
+    const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
+    const work = { bringUpToDate() {}, unset: new Map(), adoptIncarnation() {}, lost: [], resumed: [] };
+    let outputs = new TurnOutputs();
+    let error: unknown;
+    try {
+      this.#makeVolatiles(moment, "volatiles");
+      ({ outputs } = this.#trapped("restarted", clock.now, () => this.#executor.restart(writer, clock, work)));
+    } catch (thrown) {
+      this.endTurn();
+      error = thrown;
+    }
+    this.#asleep = [...(state.keyed ?? [])]
+      .filter(([, service]) => hasRestartHook(service))
+      .map(([name]) => name)
+      .sort();
+    const leavesTrace = outputs.messages.length > 0 || canonicalForm(state).text !== before;
+    return this.#ran(outputs, error, -1, 0, leavesTrace ? 1 : 0);
+  }
+
+  #trapped<T>(handler: string, now: number, run: () => T): T {
+    const { turn } = this.#ports;
+    turn.handler = handler;
+    turn.now = now;
     writer.reset();
-    result = this.#executor.park(input, outcome, writer, clock, parking);
-    assert(result.kind !== "failed", "parking runs no user code");
-    return { outputs: result.outputs, error, wrote: result.kind === "committed", record: writer.view() };
+    return runTrapped(turn, run);
+  }
+
+  #ran(outputs: TurnOutputs, error: unknown, fired: number, settled: number, restarts = 0): RanTurn {
+    const [oldest] = this.#timerIds;
+    const endsOldestTimer = oldest !== undefined && (fired === 0 || !this.state.timers.has(oldest));
+    return { outputs, error, to: this.#taken(fired, settled, restarts), endsOldestTimer };
+  }
+
+  /** The state after a turn. `fired`: the place of its timer. `settled`: the call whose outcome it has consumed. */
+  #taken(fired: number, settled: number, moreRestarts = 0): NodeMoment {
+    const key: number[] = [];
+    const images = this.#images!.take(key);
+    let { floor, timers, restarts } = this.#beside;
+    this.#hasVolatiles ||= images.some(({ volatiles }) => volatiles.length > 0);
+    for (const call of this.#elsewhere)
+      if (
+        call !== settled &&
+        !images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call && object.isOpen)
+      )
+        floor = Math.max(floor, call);
+    const { timers: table } = this.state;
+    if (table.size > 0 || this.#timerIds.length > 0)
+      timers = this.#ports.orders.after(timers, fired, timerChanges(this.#timerIds, [...table.values()], this.#now));
+    restarts += moreRestarts;
+    key.push(floor, timers.number, restarts);
+    const asleep = this.#asleep;
+    return { node: this, images, floor, timers, restarts, asleep, key: keyOf(key) + asleep.join("/") };
+  }
+
+  /** Calls `see` before a turn first writes to an object, until the returned function is called. */
+  watchWrites(see: (object: object) => void): () => void {
+    const { dirty } = this.#heap;
+    const { add } = dirty;
+    dirty.add = (object, before, shape) => {
+      see(object);
+      return add.call(dirty, object, before, shape);
+    };
+    return () => void Reflect.deleteProperty(dirty, "add");
+  }
+
+  /** Such as `auction.bids`. */
+  pathTo(object: object): string {
+    return this.#heap.pathTo(this.state, (value) => value === object)?.path ?? "a message to the node itself";
   }
 
   /**
@@ -267,27 +414,26 @@ export class LoadedNode {
     const message = input.kind === "local" ? this.state.local.get(input.id) : undefined;
     if (message === undefined || !("request" in message) || message.request.origin.kind !== "local") return;
     const { call } = message.request.origin;
-    if (!this.#waiting.has(call)) this.#calls.delete(call);
+    if (!this.#waiting.some((reply) => reply.call === call)) this.#calls.delete(call);
   }
 
   /**
-   * A periodic timer that fires moves behind the timers that were set since. It is made due now, so that the turn,
-   * which adds a period, leaves it due at the same time as when it was first set: time stands still.
+   * A periodic timer that fires moves behind the timers that were set since. Where time stands still it is made due now, so
+   * that the turn, which adds a period, leaves it due at the same time as when it was first set.
    */
-  #reachTime(timer: TimerState): void {
-    const clock = this.#isClose ? this.#clock : undefined;
-    // Written as in `setAgain`.
-    if (clock !== undefined) clock.now = Math.max(clock.now, timer.dueAt);
-    else if (timer.periodMs !== 0) this.setAgain(timer, 0);
+  #passTime(timer: TimerState | undefined, laterMs: number): void {
+    const clock: { now: number } | undefined = this.#ports.refined.time === true ? this.state.clock : undefined;
+    // Written as in `#setAgain`.
+    if (clock !== undefined) clock.now = Math.max(clock.now, timer?.dueAt ?? 0) + laterMs;
+    if (timer !== undefined && timer.periodMs !== 0)
+      this.#setAgain(timer, clock === undefined ? this.#now : timer.dueAt);
   }
 
-  /**
-   * Changes a timer as if it had been set last. Only outside of a turn and on a state that was loaded for this, because
-   * the heap does not notice the change.
-   */
-  setAgain(timer: TimerState, delayMs: number): void {
+  /** Changes a timer as if it had been set last. Only outside of a turn, because the heap does not notice the change. */
+  #setAgain(timer: TimerState, dueAt: number): void {
     const { timers } = this.state;
-    timer.dueAt = this.#now + delayMs;
+    timer.dueAt = dueAt;
+    if (timers.size === 1) return;
     Map.prototype.delete.call(timers, timer.id);
     Map.prototype.set.call(timers, timer.id, timer);
   }
@@ -298,4 +444,34 @@ export class LoadedNode {
     for (const key of this.state.effects.keys()) last = Math.max(last, Number(key.split(".").at(-2)));
     return last + 1;
   }
+}
+
+export function hasRestartHook(service: object): boolean {
+  return methodOf(service, "restarted") !== undefined;
+}
+
+function newClock(): NonNullable<NodeState["clock"]> {
+  return { boot: "", uptimeMs: 0, now: standingTimeMs, aheadMs: 0, wasSet: false, jumps: [] };
+}
+
+/**
+ * Whether this is the origin of a request that the node has sent to itself and not answered yet. It does no harm if an
+ * object of the app looks the same.
+ */
+function isLocalOrigin(object: object): object is { readonly call: number } {
+  const { kind, call } = object as { kind?: unknown; call?: unknown };
+  return kind === "local" && typeof call === "number";
+}
+
+let keyBytes = Buffer.allocUnsafe(1024);
+
+/** Seven bits to a character. */
+function keyOf(numbers: readonly number[]): string {
+  if (keyBytes.length < numbers.length * 5) keyBytes = Buffer.allocUnsafe(numbers.length * 10);
+  let length = 0;
+  for (let number of numbers) {
+    for (; number > 0x7f; number >>>= 7) keyBytes[length++] = (number & 0x7f) | 0x80;
+    keyBytes[length++] = number;
+  }
+  return keyBytes.toString("latin1", 0, length);
 }

@@ -1,6 +1,6 @@
 /**
  * The events that can start a turn of a node, and the input of the turn for each. An event is a message, the call of a
- * client, the loss of a peer, or something in the node's own tables: a timer, a message to itself, a deferred message
+ * client, the loss of a peer, a restart, or something in the node's own tables: a timer, a message to itself, a deferred message
  * whose guard holds, or the outcome of an effect.
  */
 import type { Outcome } from "../../base/rejection.ts";
@@ -10,7 +10,7 @@ import { DeferredRequests } from "../../kernel/waiting/deferred-requests.ts";
 import { handlerOf, messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { LoadedNode } from "./loaded-node.ts";
-import { valuesOf, bytesOf } from "../../sim/world/message-copies.ts";
+import { valuesOf, bytesOf, copyOfOutcome } from "../../sim/world/message-copies.ts";
 
 export type NodeEvent =
   | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
@@ -18,8 +18,9 @@ export type NodeEvent =
   /** The oldest message of the node to itself. */
   | { readonly kind: "local" }
   | { readonly kind: "deferred" }
-  /** A timer, by its place among those that may fire. */
-  | { readonly kind: "timer"; readonly place: number }
+  /** A timer, by its place among all. `isLate`: long after it was due. */
+  | { readonly kind: "timer"; readonly place: number; readonly isLate?: true }
+  | { readonly kind: "restart" }
   | { readonly kind: "effect"; readonly place: number; readonly outcome: Outcome<unknown> }
   /** A peer has restarted with other data: calls that wait for its answer fail. */
   | { readonly kind: "lost"; readonly peer: string };
@@ -38,20 +39,7 @@ export class EventTable {
 
 export type EffectOutcomes = (name: string, args: readonly unknown[]) => readonly Outcome<unknown>[];
 
-/** What may happen next in the node's own tables. */
-export function* ownEvents(node: LoadedNode, outcomesOf: EffectOutcomes): Iterable<NodeEvent> {
-  const { state } = node;
-  if (state.local.size > 0) yield { kind: "local" };
-  if (readyDeferred(node) !== undefined) yield { kind: "deferred" };
-  for (const place of node.dueTimers().keys()) yield { kind: "timer", place };
-  let place = 0;
-  for (const { name, args } of state.effects.values()) {
-    for (const outcome of outcomesOf(name, args)) yield { kind: "effect", place, outcome };
-    place++;
-  }
-}
-
-function readyDeferred({ state }: LoadedNode): TurnInput | undefined {
+export function readyDeferred({ state }: LoadedNode): TurnInput | undefined {
   if (state.deferred.size === 0) return undefined;
   const deferred = new DeferredRequests({ watch: undefined, isPutOff: () => false });
   deferred.restore(state);
@@ -83,12 +71,14 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
     case "deferred":
       return readyDeferred(node)!;
     case "timer":
-      return { kind: "timer", id: node.dueTimers()[event.place]!.id };
+      return { kind: "timer", id: [...state.timers.keys()][event.place]! };
+    case "restart":
+      return { kind: "system", what: "a restart", run() {} };
     case "effect":
       return {
         kind: "effect",
         key: [...state.effects.keys()][event.place]!,
-        outcome: event.outcome.ok ? { ok: true, value: copyOf(event.outcome.value) } : event.outcome,
+        outcome: copyOfOutcome(event.outcome),
       };
   }
 }
@@ -123,6 +113,8 @@ export function eventInWords(event: NodeEvent, node: LoadedNode): string {
       return `${handler}, deferred before`;
     case "lost":
       return `${event.peer} has lost its data`;
+    case "restart":
+      return "restarts";
     case "local":
       return `${handler} by itself`;
   }

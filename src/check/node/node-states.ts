@@ -1,78 +1,52 @@
 /**
- * Gives a number to each state of one node. States with the same canonical form (canonical-form.ts) have the same
- * number. Every state is kept as a snapshot; those that were read last are also kept as live objects, for properties.
+ * Gives a number to each state of one node. States with the same canonical form (canonical-form.ts), which also agree in
+ * what a search keeps beside the heap, have the same number.
  */
-import { LoadedNode, type NodePorts } from "./loaded-node.ts";
-
-/** Live states that are kept for each node. One takes about 10 KB in addition to its content. */
-const keptAlive = 4096;
+import { ownCopy } from "../../heap/own-copy.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { LoadedNode, NodeMoment, NodePorts } from "./loaded-node.ts";
 
 export class NodeStates {
   readonly ports: NodePorts;
+  /** Set by `add`: the place of an object whose keys are in another order than in the state that it was taken for. */
+  reordered = -1;
   readonly #numbers = new Map<string, number>();
-  readonly #chunks: (readonly Uint8Array[])[] = [];
-  /**
-   * By state, the number above which new calls get theirs: outcomes of abandoned calls with lower numbers may still be
-   * on their way.
-   */
-  readonly #floors: number[] = [];
-  /** By state, the keys that were not in order when it was found. */
-  readonly #orders = new Map<number, string>();
-  readonly #alive = new Map<number, LoadedNode>();
+  readonly #moments: NodeMoment[] = [];
 
   constructor(ports: NodePorts) {
     this.ports = ports;
   }
 
   get count(): number {
-    return this.#chunks.length;
+    return this.#moments.length;
   }
 
-  /**
-   * Returns the number of the state that the node is in. `before`: the calls to other nodes that waited for an answer
-   * before the turn, without the one whose answer the turn consumed.
-   */
-  add(node: LoadedNode, floorBefore: number, before: readonly number[]): number {
-    const { text, waitingCalls, order } = node.form();
-    let floor = floorBefore;
-    for (const call of before) if (!waitingCalls.includes(call)) floor = Math.max(floor, call);
-    const key = floor === 0 ? text : `${floor} ${text}`;
+  add(moment: NodeMoment): number {
+    const { key, images } = moment;
     const known = this.#numbers.get(key);
-    if (known !== undefined) {
-      if ((this.#orders.get(known) ?? "") !== order) this.ports.notes.note("order", "");
-      return known;
+    if (known === undefined) {
+      this.reordered = -1;
+      this.#numbers.set(key, this.#moments.length);
+      return this.#moments.push(moment) - 1;
     }
-    const number = this.#chunks.push(node.chunks()) - 1;
-    if (order !== "") this.#orders.set(number, order);
-    this.#keepAlive(number, node);
-    this.#floors.push(floor);
-    this.#numbers.set(key, number);
-    return number;
+    const first = this.#moments[known]!.images;
+    this.reordered = images.findIndex(({ order }, at) => order !== first[at]!.order);
+    return known;
   }
 
-  floorOf(state: number): number {
-    return this.#floors[state]!;
+  moment(state: number): NodeMoment {
+    return this.#moments[state]!;
   }
 
-  /** Makes the node in this state, for a turn that may change it. */
-  load(state: number): LoadedNode {
-    return LoadedNode.load(this.ports, this.#chunks[state]!, this.#floors[state]!);
-  }
-
-  /** The node in this state, which must only be read. */
+  /** The node in this state. It must only be read, and only until another state of the node is viewed or a turn runs. */
   view(state: number): LoadedNode {
-    const alive = this.#alive.get(state);
-    // Moves the state to the end of the map, so that the first one is the one that was not read for the longest time.
-    // As long as the map is less than half full, that does not matter.
-    if (alive !== undefined && this.#alive.size < keptAlive / 2) return alive;
-    this.#alive.delete(state);
-    const loaded = alive ?? this.load(state);
-    this.#keepAlive(state, loaded);
-    return loaded;
+    const moment = this.#moments[state]!;
+    moment.node.show(moment);
+    return moment.node;
   }
 
-  #keepAlive(state: number, node: LoadedNode): void {
-    this.#alive.set(state, node);
-    if (this.#alive.size > keptAlive) this.#alive.delete(this.#alive.keys().next().value!);
+  /** For whoever needs two states at once. */
+  copy(state: number): NodeState {
+    return ownCopy(this.view(state).state);
   }
 }

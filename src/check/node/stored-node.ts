@@ -5,7 +5,7 @@
  */
 import type { Kernel } from "../../kernel/kernel.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
-import { LoadedNode, type NodePorts } from "./loaded-node.ts";
+import { LoadedNode, type NodePorts, type NodeMoment } from "./loaded-node.ts";
 
 export interface StoredNode {
   /** Made from the node's data directory. It is only read, not run. */
@@ -18,7 +18,7 @@ export interface StoredNode {
  * Makes the node in its stored state. Errors: MK_WORLD_INVALID when the data belong to another node or to another
  * version of the app.
  */
-export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode): LoadedNode {
+export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode): NodeMoment {
   if (kernel.options.name !== ports.name)
     throw invalidWorld(`the data directory given for ${ports.name} belongs to ${kernel.options.name}`);
   if (kernel.state.version !== ports.app.version)
@@ -26,11 +26,7 @@ export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode):
       `the data of ${ports.name} were written by version ${kernel.state.version} of its app, but the world has version ${ports.app.version}`,
       { remedy: "Upgrade a copy of the data first, or use the version of the app that wrote them." },
     );
-  const node = LoadedNode.load(ports, LoadedNode.chunksOf(kernel.heap), 0);
-  // Timers are set again in the order in which they are due, as if they had been set in that order.
-  const inOrder = [...node.state.timers.values()].sort((a, b) => a.dueAt - b.dueAt);
-  for (const timer of inOrder) node.setAgain(timer, Math.max(0, timer.dueAt - nowMs));
-  return node;
+  return LoadedNode.stored(ports, kernel.heap, nowMs);
 }
 
 /**

@@ -3,9 +3,8 @@
  * turn depends only on the state of its node, on its event and on chance (chance.ts).
  */
 import { stackWithWaits } from "../../async/passages.ts";
-import { assert } from "../../base/assert.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
-import { callOfInput, handlerOf } from "../../turn/running/turn-input.ts";
+import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
 import type { MessageTable } from "./messages.ts";
@@ -17,10 +16,15 @@ import {
   type EventTable,
   type EffectOutcomes,
 } from "./node-events.ts";
+import type { RanTurn } from "./loaded-node.ts";
+import type { Image } from "./object-images.ts";
 import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
+import { programPlace, placeOfUse } from "../verdict/program-place.ts";
 import { stateDifference } from "./state-difference.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
+import { classOfService, methodOf } from "../../service/service-class.ts";
+import { allServices } from "../../turn/state/service-table.ts";
 
 /** What one turn leads to. */
 export interface TurnEffect {
@@ -34,6 +38,9 @@ export interface TurnEffect {
   readonly failure: string | undefined;
   /** What the turn got by chance, for people; empty if it did not ask. */
   readonly drawn: string;
+  readonly readsClock: boolean;
+  /** The node's oldest timer has fired, or was cancelled. */
+  readonly endsOldestTimer: boolean;
 }
 
 /** What all nodes of a model share. */
@@ -45,15 +52,33 @@ export interface TurnParts {
   /** -1 for a node that the world does not have: messages to it wait for ever. */
   nodeNumber(name: string): number;
   readonly outcomesOf: EffectOutcomes;
+  /** Whether the world says how this effect ends. */
+  isDeclared(effect: string): boolean;
+  /** How many restarts of one node may leave a trace. */
+  readonly mostRestarts: number;
 }
+
+const hourMs = 3_600_000;
+/** Where time passes, a turn that reads the clock is also tried this much later: at night, and after everything has expired. */
+const laterMs = [5 * hourMs, (400 * 24 + 14) * hourMs];
+
+/** So many turns of each handler run twice, and after these one in `oneIn`. */
+const repeated = { first: 200, oneIn: 16 } as const;
+/** In so many turns that change the order of keys, the line is looked for. */
+const looksAtOrder = 20;
+
+const none: readonly never[] = [];
 
 export class TurnTable {
   readonly #states: NodeStates;
   readonly #parts: TurnParts;
   readonly #table = new PairTable();
   readonly #effects: (readonly TurnEffect[])[] = [];
-  /** What the last turn has written. */
-  #record: Uint8Array = new Uint8Array(0);
+  readonly #runs = new Map<string, number>();
+  readonly #reorderings = new Map<string, number>();
+  /** Of the turn that runs, or ran last. */
+  #handler = "";
+  #isRunning = false;
   executed = 0;
   lookedUp = 0;
 
@@ -62,75 +87,145 @@ export class TurnTable {
     this.#parts = parts;
   }
 
+  /** The handler, if its turn was ended in the middle. */
+  get running(): string | undefined {
+    return this.#isRunning ? this.#handler : undefined;
+  }
+
   get(state: number, event: number): readonly TurnEffect[] {
     this.lookedUp++;
     let at = this.#table.get(state, event);
     if (at < 0) {
-      at = this.#effects.push([...this.#runAll(state, event)]) - 1;
+      at = this.#effects.push(this.#runAll(state, this.#parts.events.all[event]!)) - 1;
       this.#table.set(state, event, at);
     }
     return this.#effects[at]!;
   }
 
-  *#runAll(state: number, number: number): Iterable<TurnEffect> {
+  /** Every turn so far. */
+  *all(): Iterable<readonly [state: number, event: number, effects: readonly TurnEffect[]]> {
+    for (const [state, event, at] of this.#table) yield [state, event, this.#effects[at]!];
+  }
+
+  #runAll(state: number, event: NodeEvent): readonly TurnEffect[] {
+    const effects: TurnEffect[] = [];
+    this.#runEach(state, event, event.kind === "timer" && event.isLate ? laterMs.at(-1)! : 0, effects);
+    if (event.kind === "restart") return this.#restarts(state, effects);
+    if (this.#states.ports.refined.time !== true || event.kind === "timer" || event.kind === "deferred") return effects;
+    if (!effects.some(({ readsClock }) => readsClock)) return effects;
+    // Timers are not overdue meanwhile.
+    const { untilTimerMs } = this.#states.view(state);
+    for (const ms of new Set(laterMs.map((each) => Math.min(each, untilTimerMs))))
+      if (ms > 0) this.#runEach(state, event, ms, effects);
+    return effects;
+  }
+
+  /** Leaves out restarts that nobody can notice, and those beyond the limit. */
+  #restarts(state: number, effects: readonly TurnEffect[]): readonly TurnEffect[] {
+    const states = this.#states;
+    return effects.filter(({ to, failure }) => {
+      if (states.moment(to).restarts <= this.#parts.mostRestarts) return to !== state || failure !== undefined;
+      noteRestartHooks(states, state);
+      return false;
+    });
+  }
+
+  /** Adds the effects of the turn for each combination of what it draws by chance. */
+  #runEach(state: number, event: NodeEvent, laterMs: number, effects: TurnEffect[]): void {
     const { chance } = this.#parts;
-    const event = this.#parts.events.all[number]!;
     chance.begin();
     do {
-      const effect = this.#run(state, event);
-      const record = this.#record.slice();
-      // Runs the turn again, in the same state and with the same random numbers. If it does anything else, it depends
-      // on something that a search cannot control.
-      chance.again();
-      const again = this.#run(state, event, { record, to: effect.to });
-      if (!isSame(effect, again))
-        throw new MaceKenError(
-          "MK_NONDETERMINISTIC",
-          `${this.#states.ports.name}: ${eventInWords(event, this.#states.view(state))} did two different things on the same state: ${this.#difference(effect, again)}`,
-        );
-      if (chance.hasNumber)
-        this.#states.ports.notes.probe(() => {
-          chance.again(true);
-          return isSame(effect, this.#run(state, event));
-        });
-      yield effect;
+      const effect = this.#effectOf(this.#run(state, event, laterMs), laterMs);
+      if (this.#states.reordered >= 0) this.#noteOrder(state, event, laterMs);
+      const runs = this.#runs.get(this.#handler) ?? 0;
+      this.#runs.set(this.#handler, runs + 1);
+      if (runs < repeated.first || runs % repeated.oneIn === 0) this.#demandSame(state, event, laterMs, effect);
+      effects.push(effect);
     } while (chance.next());
   }
 
-  /** `known`: to which state a turn has led that has written this. */
-  #run(state: number, event: NodeEvent, known?: { readonly record: Uint8Array; readonly to: number }): TurnEffect {
+  /**
+   * Runs the turn again, in the same state and with the same random numbers. If it does anything else, it depends on something
+   * that a search cannot control.
+   */
+  #demandSame(state: number, event: NodeEvent, laterMs: number, effect: TurnEffect): void {
+    const again = this.#effectOf(this.#run(state, event, laterMs), laterMs);
+    if (isSame(effect, again)) return;
+    const difference = this.#difference(effect, again);
+    throw new MaceKenError(
+      "MK_NONDETERMINISTIC",
+      `${this.#inWords(state, event)} did two different things on the same state: ${difference}`,
+    );
+  }
+
+  #inWords(state: number, event: NodeEvent): string {
+    return `${this.#states.ports.name}: ${eventInWords(event, this.#states.view(state))}`;
+  }
+
+  #run(state: number, event: NodeEvent, laterMs: number): RanTurn {
     this.executed++;
-    const node = this.#states.load(state);
+    const { notes, turn } = this.#states.ports;
+    const moment = this.#states.moment(state);
+    const { node } = moment;
+    this.#parts.chance.again();
+    turn.readsClock = false;
+    node.open(moment);
     const input = inputOf(event, node);
-    const settled = callOfInput(input, node.state);
-    this.#states.ports.notes.note("ran", handlerOf(input, node.state));
-    const { outputs, error, wrote, record } = node.run(input, isRetried(event));
+    const handler = (this.#handler = handlerOf(input, node.state));
+    notes.ran.add(handler);
+    this.#isRunning = true;
+    const ran = event.kind === "restart" ? node.restart(moment) : node.run(input, handler, isRetried(event), laterMs);
+    this.#isRunning = false;
+    const { error } = ran;
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
-      throw new MaceKenError(
-        error.code,
-        `${this.#states.ports.name}: ${eventInWords(event, this.#states.view(state))}: ${error.message}`,
-      );
-    assert(outputs.effectKeys.length === 0 || wrote, "an effect is in the state");
-    this.#record = record;
-    const isKnown = known !== undefined && Buffer.compare(known.record, record) === 0;
-    const to = isKnown
-      ? known.to
-      : wrote
-        ? this.#states.add(
-            node,
-            this.#states.floorOf(state),
-            node.waitingElsewhere.filter((call) => call !== settled),
-          )
-        : state;
+      throw new MaceKenError(error.code, `${this.#inWords(state, event)}: ${error.message}`);
+    return ran;
+  }
+
+  #effectOf({ outputs, error, to, endsOldestTimer }: RanTurn, laterMs: number): TurnEffect {
+    const { words } = this.#parts.chance;
     const { sent, answered } = this.outputs(outputs);
-    return effectOf(to, sent, answered, error === undefined ? undefined : failureText(error), this.#parts.chance.words);
+    return {
+      to: this.#states.add(to),
+      sent,
+      answered,
+      failure: error === undefined ? undefined : failureText(error),
+      drawn: laterMs === 0 ? words : `${timeInWords(laterMs)} later${words === "" ? "" : `, ${words}`}`,
+      readsClock: this.#states.ports.turn.readsClock,
+      endsOldestTimer,
+    };
+  }
+
+  /** The turn has led to a known state, but with keys in another order. Runs it again to find the line that puts them there. */
+  #noteOrder(state: number, event: NodeEvent, laterMs: number): void {
+    const looks = this.#reorderings.get(this.#handler) ?? 0;
+    if (looks >= looksAtOrder) return;
+    this.#reorderings.set(this.#handler, looks + 1);
+    const { reordered } = this.#states;
+    const { node } = this.#states.moment(state);
+    const places = new Map<object, string | undefined>();
+    const stop = node.watchWrites((object) => void places.set(object, programPlace()?.name));
+    const { images } = this.#run(state, event, laterMs).to;
+    stop();
+    let image: Image | undefined = images[reordered];
+    if (image === undefined) return;
+    const path = node.pathTo(image.cell.object);
+    // An object that the turn has made was written into the first that refers to it.
+    while (image !== undefined && places.get(image.cell.object) === undefined) {
+      const { cell }: Image = image;
+      image = images.slice(0, images.indexOf(image)).find(({ children }) => children.includes(cell));
+    }
+    const { notes } = this.#states.ports;
+    const place = image === undefined ? undefined : places.get(image.cell.object);
+    // Another turn has put the keys there. Any line of this one is better than none.
+    notes.gap("order", path, place ?? (notes.has("order") ? undefined : [...places.values()].find(Boolean)));
   }
 
   #difference(one: TurnEffect, other: TurnEffect): string {
     if (one.to !== other.to)
       return (
-        stateDifference(this.#states.view(one.to).state, this.#states.view(other.to).state).join("; ") ||
-        "the order of its properties"
+        stateDifference(this.#states.copy(one.to), this.#states.copy(other.to)).join("; ") ||
+        "the order of its properties, or a volatile field"
       );
     if (one.failure !== other.failure)
       return `${one.failure ?? "it did not throw"}, then ${other.failure ?? "it did not throw"}`;
@@ -140,24 +235,43 @@ export class TurnTable {
   /** Messages and answers as numbers. */
   outputs(outputs: TurnOutputs): Pick<TurnEffect, "sent" | "answered"> {
     const { messages, clients } = this.#parts;
-    const sent: number[] = [];
-    for (const { node, payload } of outputs.messages)
-      sent.push(this.#parts.nodeNumber(node), messages.numberOf(payload));
-    const answered: number[] = [];
-    for (const { request, outcome } of outputs.answers) answered.push(request, clients.outcomeNumber(outcome));
-    return { sent, answered };
+    return {
+      sent:
+        outputs.messages.length === 0
+          ? none
+          : outputs.messages.flatMap(({ node, payload }) => [this.#parts.nodeNumber(node), messages.numberOf(payload)]),
+      answered:
+        outputs.answers.length === 0
+          ? none
+          : outputs.answers.flatMap(({ request, outcome }) => [request, clients.outcomeNumber(outcome)]),
+    };
   }
 }
 
-/** Every effect is made here, so that all have the same shape for the JavaScript engine: a search reads little else. */
-function effectOf(
-  to: number,
-  sent: readonly number[],
-  answered: readonly number[],
-  failure: string | undefined,
-  drawn: string,
-): TurnEffect {
-  return { to, sent, answered, failure, drawn };
+/** Notes that the `restarted()` of the node's services have not run as often as they can. */
+export function noteRestartHooks(states: NodeStates, state: number): void {
+  const { notes } = states.ports;
+  for (const [, service] of allServices(states.view(state).state)) {
+    const hook = methodOf(service, "restarted");
+    const name = `${classOfService(service).name}.restarted()`;
+    if (hook !== undefined && !notes.has("restart", name))
+      notes.gap(
+        "restart",
+        name,
+        placeOfUse((trap) => hook.call(trap)),
+      );
+  }
+}
+
+function timeInWords(ms: number): string {
+  const units = [
+    ["days", 24 * hourMs],
+    ["h", hourMs],
+    ["min", 60_000],
+    ["s", 1000],
+  ] as const;
+  const [unit, size] = units.find(([, each]) => ms >= 2 * each) ?? ["ms", 1];
+  return `${Math.round(ms / size)} ${unit}`;
 }
 
 /**

@@ -82,6 +82,11 @@ export class BreadthFirst {
     });
   }
 
+  /** The number of the state that was found last. */
+  get last(): number {
+    return this.visited.paths.count - 1;
+  }
+
   /** States found and not expanded yet. */
   get waiting(): number {
     return this.#layer.length + this.#next.length;
@@ -137,6 +142,11 @@ export class BreadthFirst {
     graph.begin(number);
     for (let i = 0; i < count; i++)
       graph.add(this.visited.numberOf(successors.low[i]!, successors.high[i]!), successors.sources[i]!);
+    const { fairness } = successors;
+    for (let at = 0; at < fairness.length; at += 2) {
+      const i = fairness[at]!;
+      graph.add(i < 0 ? number : this.visited.numberOf(successors.low[i]!, successors.high[i]!), fairness[at + 1]!);
+    }
   }
 
   #judgeSteps(state: number, judge: (to: Int32Array) => string | undefined): void {
@@ -158,7 +168,7 @@ export class BreadthFirst {
     word: number,
     into: Frontier,
   ): void {
-    const { symmetry } = this.#model;
+    const symmetry = this.#graph === undefined ? this.#model.symmetry : undefined;
     const sleep = this.#sleep;
     symmetry?.fingerprint(rows, from);
     const number = this.visited.add(symmetry?.low ?? low, symmetry?.high ?? high, parent, action, word);
@@ -169,7 +179,7 @@ export class BreadthFirst {
     }
     const state = this.#found;
     for (let i = 0; i < state.length; i++) state[i] = rows[from + i]!;
-    const what = this.#rules.violation(state);
+    const what = this.#rules.violation(state, number);
     if (what !== undefined) this.violation ??= { what, state: number };
     if (this.#rules.isExpanded(state)) into.push(rows, from, number, low, high);
   }

@@ -17,12 +17,13 @@ import { WorldRules } from "../world/world-rules.ts";
 import { type Found, walkThrough } from "./trace-walk.ts";
 import { livenessViolation, type LivenessViolation } from "./liveness.ts";
 import { StateGraph } from "../tables/state-graph.ts";
+import { stepsAhead } from "../world/look-ahead.ts";
 
 /** The liveness properties are looked at for the first time when there are this many states. */
 const firstLook = 500;
 
 /** States to expand between two looks at the clock. */
-const sliceStates = 2_000;
+const sliceStates = 64;
 
 /** Notes in which states the predicates of liveness properties hold, and checks the properties on the graph. */
 class PathProperties {
@@ -73,15 +74,17 @@ class PathProperties {
   violation(
     states: number,
     initial: number,
+    isExcused: (predicate: Predicate, state: number) => boolean,
   ): (LivenessViolation & { readonly property: string; readonly what: string }) | undefined {
     const { graph } = this;
     if (graph === undefined) return undefined;
-    for (const [index, { kind, name }] of this.#properties.entries()) {
+    for (const [index, { kind, name, holds }] of this.#properties.entries()) {
       const marks = this.#marks[index]!;
       const found = livenessViolation(graph, states, initial, {
         kind,
         holds: (state) => (marks[state]! & 1) !== 0,
         from: (state) => (marks[state]! & 2) !== 0,
+        isExcused: (state) => isExcused(holds, state),
       });
       if (found === undefined) continue;
       const end = found.circleFrom === undefined ? "nothing more can happen" : "the last steps can repeat for ever";
@@ -98,7 +101,7 @@ class PathProperties {
 export class EveryState {
   readonly #model: AppModel;
   readonly #paths: PathProperties;
-  readonly #rules: WorldRules;
+  readonly rules: WorldRules;
   readonly #search: BreadthFirst;
   readonly #initial: number;
   /** At this many states, the liveness properties are looked at next. */
@@ -108,9 +111,10 @@ export class EveryState {
   constructor(model: AppModel, bounds: Partial<SearchBounds>) {
     this.#model = model;
     this.#paths = new PathProperties(model.definition.properties);
-    this.#rules = new WorldRules(model, this.#paths);
-    this.#search = new BreadthFirst(model, this.#rules, bounds, this.#paths.graph);
+    this.rules = new WorldRules(model, this.#paths);
+    this.#search = new BreadthFirst(model, this.rules, bounds, this.#paths.graph);
     this.#initial = this.#search.visited.count;
+    this.rules.pathTo = (state) => this.#search.trace(state);
   }
 
   /**
@@ -118,13 +122,31 @@ export class EveryState {
    * as long as the graph is large, so the next one is at twice as many states.
    */
   run(): SearchEnd | undefined {
-    const end = this.#search.run(Math.min(sliceStates, this.#lookAt));
+    const end = this.#search.run(sliceStates);
     const { count } = this.#search.visited;
     if (this.#paths.graph === undefined || end === "violated" || (end === undefined && count < this.#lookAt))
       return end;
     this.#lookAt = 2 * count;
-    this.#broken = this.#paths.violation(count, this.#initial);
-    return this.#broken === undefined && this.#rules.stuck === undefined ? end : "violated";
+    this.#broken = this.#brokenLiveness();
+    return this.#broken === undefined && this.rules.stuck === undefined ? end : "violated";
+  }
+
+  #brokenLiveness(): ReturnType<PathProperties["violation"]> {
+    const isBounded = (this.#model.refined.bounded?.length ?? 0) > 0;
+    return this.#paths.violation(
+      this.states,
+      this.#initial,
+      (predicate, state) => isBounded && this.rules.isExcused(predicate, this.#search.trace(state).at(-1)!.state),
+    );
+  }
+
+  get states(): number {
+    return this.#search.visited.count;
+  }
+
+  /** The state that was found last. */
+  last(): Int32Array {
+    return this.#search.trace(this.#search.last).at(-1)!.state;
   }
 
   figures(): SearchFigures {
@@ -136,18 +158,20 @@ export class EveryState {
     const { violation, visited } = this.#search;
     if (violation !== undefined)
       return {
-        property: this.#rules.broken,
+        property: this.rules.broken,
         what: violation.what,
         steps: this.#search.trace(violation.state, violation.action),
       };
-    const broken = this.#broken ?? this.#paths.violation(visited.count, this.#initial);
-    const { stuck } = this.#rules;
+    const broken = this.#broken;
+    const { stuck } = this.rules;
     if (broken === undefined)
       return stuck && { property: everythingEnds, what: stuck.what, steps: this.#search.trace(stuck.state) };
     const steps = walkThrough(this.#model, broken.path.length, (at, state) => {
       const { low, high } = fingerprint(state);
       return visited.numberOf(low, high) === broken.path[at];
     });
-    return { ...broken, steps };
+    const isStopped = broken.circleFrom === undefined && this.#model.stopsTimerIn(steps.at(-1)!.state);
+    const end = `only periodic timers are left, and ${stepsAhead} more turns do not change that`;
+    return { ...broken, steps, what: isStopped ? broken.what.replace("nothing more can happen", end) : broken.what };
   }
 }

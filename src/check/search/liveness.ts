@@ -5,7 +5,7 @@
  * (Lichtenstein and Pnueli, POPL 1985).
  */
 import { assert } from "../../base/assert.ts";
-import { unfair } from "../tables/model.ts";
+import { sourceBits, sourceFlag } from "../tables/model.ts";
 import type { StateGraph } from "../tables/state-graph.ts";
 import { strongComponents } from "../tables/strong-components.ts";
 
@@ -15,6 +15,8 @@ export interface GraphProperty {
   holds(state: number): boolean;
   /** Only for `leadsTo`: whether its first predicate holds, after which the second must come true. */
   from?(state: number): boolean;
+  /** Whether a run goes on from this state in a way that the graph does not have, and makes the predicate true. */
+  isExcused?(state: number): boolean;
 }
 
 export interface LivenessViolation {
@@ -53,7 +55,7 @@ export function livenessViolation(
   const isPart = property.kind === "eventuallyAlways" ? (): boolean => true : bad;
   const from = starts.filter(isPart);
   const reached = reach(graph, from, isPart);
-  const ending = firstEnding(graph, reached.states, bad, isPart);
+  const ending = firstEnding(graph, reached.states, bad, isPart, (state) => property.isExcused?.(state) === true);
   if (ending === undefined) return undefined;
   const tail = reached.pathTo(ending.states[0]!);
   const begin = tail[0]!;
@@ -113,16 +115,21 @@ function firstEnding(
   states: readonly number[],
   bad: (state: number) => boolean,
   isPart: (state: number) => boolean,
+  isExcused: (state: number) => boolean,
 ): { readonly states: readonly number[]; readonly sources: readonly number[] | undefined } | undefined {
-  const isTerminal = (state: number): boolean =>
-    graph.isExpanded(state) && graph.begins(state) === graph.begins(state + 1);
-  const terminal = states.find((state) => bad(state) && isTerminal(state));
+  const isTerminal = (state: number): boolean => {
+    for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++)
+      if ((graph.source(transition) & sourceFlag.optional) === 0) return false;
+    return graph.isExpanded(state);
+  };
+  const terminal = states.find((state) => bad(state) && isTerminal(state) && !isExcused(state));
   if (terminal !== undefined) return { states: [terminal], sources: undefined };
   const within = new Set(states);
   for (const component of strongComponents(graph, states, (state) => within.has(state) && isPart(state))) {
     const first = component.find(bad);
     const sources = first === undefined ? undefined : fairSources(graph, component);
-    if (sources !== undefined) return { states: [first!, ...component.filter((state) => state !== first)], sources };
+    if (sources !== undefined && !isExcused(first!))
+      return { states: [first!, ...component.filter((state) => state !== first)], sources };
   }
   return undefined;
 }
@@ -135,15 +142,19 @@ function fairSources(graph: StateGraph, component: readonly number[]): readonly 
   const members = new Set(component);
   const taken = new Set<number>();
   let always: Set<number> | undefined;
+  let isCircle = false;
   for (const state of component) {
     const enabled = new Set<number>();
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
-      if (graph.source(transition) !== unfair) enabled.add(graph.source(transition));
-      if (members.has(graph.target(transition))) taken.add(graph.source(transition));
+      const source = graph.source(transition);
+      if ((source & sourceFlag.optional) === 0) enabled.add(source & sourceBits);
+      if (!members.has(graph.target(transition)) || (source & sourceFlag.blocked) !== 0) continue;
+      isCircle ||= (source & sourceFlag.optional) === 0;
+      taken.add(source);
     }
     always = always === undefined ? enabled : new Set([...always].filter((source) => enabled.has(source)));
   }
-  return taken.size > 0 && [...always!].every((source) => taken.has(source)) ? [...always!] : undefined;
+  return isCircle && [...always!].every((source) => taken.has(source)) ? [...always!] : undefined;
 }
 
 /**
@@ -183,7 +194,7 @@ function pathWithin(
   for (const state of queue) {
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
       const target = graph.target(transition);
-      if (!members.has(target)) continue;
+      if (!members.has(target) || (graph.source(transition) & sourceFlag.blocked) !== 0) continue;
       if (isEnd(transition)) {
         const path = [target];
         for (let back = state; back !== from; back = before.get(back)!) path.unshift(back);
@@ -214,7 +225,7 @@ function criticalAt(
 }
 
 /** All states from which a state can be reached for which `isGoal` is true, and those states themselves. */
-function backwards(graph: StateGraph, states: number, isGoal: (state: number) => boolean): ReadonlySet<number> {
+export function backwards(graph: StateGraph, states: number, isGoal: (state: number) => boolean): ReadonlySet<number> {
   const into: number[][] = [];
   for (let state = 0; state < states; state++)
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++)

@@ -6,7 +6,7 @@
  * The search still finds every state, by a shortest path. A sleep set is one integer with a bit for each source, called
  * a word.
  */
-import type { Source } from "../tables/model.ts";
+import { type Source, sourceBits } from "../tables/model.ts";
 
 /**
  * How many sources can sleep; any further ones are always awake. The bit after theirs says that the state was expanded.
@@ -47,7 +47,7 @@ export class SleepSets {
   }
 
   readonly isAwake = (source: Source): boolean => {
-    const bit = this.#bitOf(source);
+    const bit = this.#bitOf(source & sourceBits);
     return this.#only === undefined ? (this.#asleep & bit) === 0 : (this.#only & bit) !== 0;
   };
 
@@ -55,7 +55,8 @@ export class SleepSets {
    * To be called for each successor with the source of its action. Successors by one source must come one after the
    * other.
    */
-  take(source: Source): void {
+  take(flagged: Source): void {
+    const source = flagged & sourceBits;
     if (source !== this.#last && this.#last >= 0) this.#explored |= this.#bitOf(this.#last);
     this.#last = source;
     const process = this.#processOf(source);

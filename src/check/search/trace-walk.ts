@@ -4,6 +4,7 @@
  */
 import { Successors, type Model, type StepTaken } from "../tables/model.ts";
 import { assert } from "../../base/assert.ts";
+import type { Action, AppModel } from "../world/app-model.ts";
 
 /** A violation, with the path that leads to it. */
 export interface Found {
@@ -56,6 +57,33 @@ export function walkThrough(
     assert(action >= 0, "each state of a path leads to the next");
     state = rows[action]!;
     steps.push({ state, action });
+  }
+  return steps;
+}
+
+/** Takes the turns that a path has taken in a model with other refinements, as far as they are possible. */
+export function walkAlike(model: AppModel, first: number, actions: readonly Action[]): StepTaken[] {
+  return walkChoosing(model, first, actions.length, (possible, at) =>
+    possible.findIndex(({ identity }) => identity === actions[at]!.identity),
+  );
+}
+
+/** Takes up to `count` actions after an initial state. `choose` returns the number of the next, or -1 to end the path. */
+export function walkChoosing(
+  model: AppModel,
+  first: number,
+  count: number,
+  choose: (possible: readonly Action[], at: number) => number,
+): StepTaken[] {
+  const steps = walkActions(model, [first]);
+  const successors = new Successors(model.width);
+  for (let at = 0; at < count && steps.length > 0; at++) {
+    const { state } = steps.at(-1)!;
+    const action = choose([...model.actions(state)], at);
+    successors.begin(state, 0, 0);
+    model.expand(state, successors);
+    if (action < 0 || action >= successors.count) break;
+    steps.push({ state: successors.row(action), action });
   }
   return steps;
 }

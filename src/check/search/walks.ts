@@ -23,7 +23,7 @@ import { type Found, walkThrough } from "./trace-walk.ts";
 import type { SearchFigures } from "./breadth-first.ts";
 
 /** Steps to walk between two looks at the clock. */
-const sliceSteps = 2_000;
+const sliceSteps = 200;
 
 /**
  * The number of walks from each state that is judged. If one walk in sixteen would make the property true, all 32 miss
@@ -88,7 +88,7 @@ class WalkPaths {
 
 export class Walks {
   readonly #model: AppModel;
-  readonly #rules: WorldRules;
+  readonly rules: WorldRules;
   readonly #paths: WalkPaths;
   readonly #walk: RandomWalk;
   readonly #steps: number;
@@ -111,13 +111,13 @@ export class Walks {
     const { properties } = model.definition;
     this.#model = model;
     this.#paths = new WalkPaths(properties);
-    this.#rules = new WorldRules(model, this.#paths);
+    this.rules = new WorldRules(model, this.#paths);
     const begun = (): void => {
       this.#paths.begin();
-      this.#rules.stuck = undefined;
+      this.rules.stuck = undefined;
     };
     const follower = { begun, ended: (isEnd: boolean) => this.#ended(isEnd) };
-    this.#walk = new RandomWalk(model, this.#rules, properties.some(isLiveness) ? { ...options, follower } : options);
+    this.#walk = new RandomWalk(model, this.rules, properties.some(isLiveness) ? { ...options, follower } : options);
     this.#choose = options.choose;
     this.#successors = new Successors(model.width);
     this.#steps = options.steps;
@@ -141,7 +141,7 @@ export class Walks {
       this.#unmet = { ...each, isEnd };
       return true;
     }
-    return isEnd && this.#rules.stuck !== undefined;
+    return isEnd && this.rules.stuck !== undefined;
   }
 
   /** Whether one of several walks from this state comes to a state in which the predicate holds. */
@@ -153,7 +153,7 @@ export class Walks {
         step < this.#maxSteps && takeByChance(this.#model, state, this.#successors, this.#choose);
         step++
       )
-        if (this.#rules.holds(predicate, state)) return true;
+        if (this.rules.holds(predicate, state)) return true;
     }
     return false;
   }
@@ -172,14 +172,18 @@ export class Walks {
     return dead;
   }
 
+  last(): Int32Array {
+    return this.#walk.last;
+  }
+
   figures(): SearchFigures {
     return { states: 0, transitions: this.#walk.steps, depth: this.#walk.longest, waiting: 0, bytesPerState: 0 };
   }
 
   found(): Found | undefined {
     const { violation } = this.#walk;
-    if (violation !== undefined) return this.#shortened(this.#rules.broken, violation);
-    const { stuck } = this.#rules;
+    if (violation !== undefined) return this.#shortened(this.rules.broken, violation);
+    const { stuck } = this.rules;
     if (this.#unmet === undefined)
       return stuck && { property: everythingEnds, what: stuck.what, steps: this.#stepsThrough(this.#walk.states()) };
     const { property, since, isEnd } = this.#unmet;
@@ -201,7 +205,7 @@ export class Walks {
   }
 
   #shortened(property: string, violation: string): Found {
-    const rules = this.#rules;
+    const rules = this.rules;
     let what = violation;
     const ends = (before: Int32Array, after: Int32Array): boolean => {
       rules.broken = "";

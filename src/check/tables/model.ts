@@ -10,8 +10,19 @@
  */
 export type Source = number;
 
-/** The source of actions that may happen but need not, such as a crash. */
-export const unfair: Source = 0xffff;
+/** Bits above the number of a source. */
+export const sourceFlag = {
+  /** The action may happen but need not, such as a restart. */
+  optional: 1 << 20,
+  /** The action passes over what has waited longest at its source, so it does not make a run fair. */
+  passing: 1 << 21,
+  /** Only in a graph, and no action: the source has something, but has to let another go first. */
+  blocked: 1 << 22,
+} as const;
+export const sourceBits = (1 << 20) - 1;
+
+/** The source of faults. */
+export const unfair: Source = sourceBits | sourceFlag.optional;
 
 /** Chooses an integer from 0 up to, but not including, `options`. */
 export type Choose = (options: number) => number;
@@ -52,7 +63,7 @@ export interface StepTaken {
 /** What a search checks in the states and steps of a model. */
 export interface SearchRules {
   /** What is wrong in a state; undefined if nothing is. Called once for each state, in the order of their numbers. */
-  violation(state: Int32Array): string | undefined;
+  violation(state: Int32Array, number?: number): string | undefined;
   /** Returns false if nothing is to be explored from this state. */
   isExpanded(state: Int32Array): boolean;
   /**
@@ -95,6 +106,11 @@ export class Successors {
    * For each successor, the number of its action among all actions of the state, including those that were passed over.
    */
   actions: Int32Array;
+  /**
+   * For fairness, pairs (successor, source): a source that this successor's action serves beside its own; or with -1, one that is
+   * blocked.
+   */
+  readonly fairness: number[] = [];
   /** The number of actions so far, including those that were passed over. */
   #actions = 0;
   #isAwake: ((source: Source) => boolean) | undefined;
@@ -116,6 +132,7 @@ export class Successors {
   /** `isAwake`: returns false for a source whose actions need not be added. */
   begin(state: Int32Array, low: number, high: number, isAwake?: (source: Source) => boolean): void {
     this.#actions = 0;
+    if (this.fairness.length > 0) this.fairness.length = 0;
     this.#isAwake = isAwake;
     this.#state = state;
     this.#low = low;

@@ -28,6 +28,12 @@ export class PairTable {
     if (this.#size > this.#mask * fullestShare) this.#grow();
   }
 
+  *[Symbol.iterator](): Iterator<readonly [first: number, second: number, value: number]> {
+    const slots = this.#slots;
+    for (let at = 0; at < slots.length; at += 3)
+      if (slots[at] !== 0) yield [slots[at]! - 1, slots[at + 1]!, slots[at + 2]!];
+  }
+
   #find(first: number, second: number): number {
     const slots = this.#slots;
     let slot = hashLow(first, second) & this.#mask;

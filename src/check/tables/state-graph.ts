@@ -1,14 +1,13 @@
 /**
  * The transitions that a search found: from each state, in order, the state that a transition leads to and the source
- * of its action. A transition takes 6 bytes.
+ * of its action. A transition takes 8 bytes.
  */
-import { assert } from "../../base/assert.ts";
 
 export class StateGraph {
   /** By state, the index of its first transition. A state that was never expanded has none. */
   readonly #begins: number[] = [];
   #targets = new Int32Array(1024);
-  #sources = new Uint16Array(1024);
+  #sources = new Int32Array(1024);
   readonly #expanded: boolean[] = [];
   #count = 0;
 
@@ -22,11 +21,10 @@ export class StateGraph {
     if (this.#count === this.#targets.length) {
       const [targets, sources] = [this.#targets, this.#sources];
       this.#targets = new Int32Array(this.#count * 2);
-      this.#sources = new Uint16Array(this.#count * 2);
+      this.#sources = new Int32Array(this.#count * 2);
       this.#targets.set(targets);
       this.#sources.set(sources);
     }
-    assert(source < 0x10000, "a world has fewer than 65,536 sources of actions");
     this.#targets[this.#count] = target;
     this.#sources[this.#count++] = source;
   }

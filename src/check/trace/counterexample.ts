@@ -3,6 +3,7 @@
  * replay. Everything that is read from such a file is checked, because the file may come from anybody. No I/O.
  */
 import { MaceKenError } from "../../base/error.ts";
+import type { Refinements } from "../tables/refinements.ts";
 
 /**
  * A message that a step has sent.
@@ -80,8 +81,10 @@ export interface PropertyViolation {
   readonly circleFrom?: number;
   /** The critical transition: the step after which the property can no longer come true. */
   readonly criticalAt?: number;
-  /** It was found by a search with the option `closely`. */
+  /** It was found by a closer search, as with the option `closely`. */
   readonly closely?: true;
+  /** How closely that search has looked. */
+  readonly refined?: Refinements;
 }
 
 /** A violation with all that is needed to show it. */
@@ -95,6 +98,8 @@ export interface Counterexample {
   readonly circleFrom?: number;
   readonly criticalAt?: number;
   readonly closely?: true;
+  /** Absent in traces of version 0.2 and earlier. */
+  readonly refined?: Refinements;
 }
 
 export interface MessagePath {
@@ -233,6 +238,7 @@ const fields: Readonly<Record<string, Test>> = {
   faults: maybe(list((value) => value === "lost disk" || value === "restored backup")),
   crashes: maybe(isCount),
   closely: maybe((value) => value === true),
+  refined: maybe(record({ bounded: maybe(list(isText)), firings: maybe(isCount) })),
   from: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
   steps: list(isRecord),
 };

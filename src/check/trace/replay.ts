@@ -6,11 +6,11 @@
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
-import { AppModel, type ModelOptions } from "../world/app-model.ts";
-import { traceOf } from "./trace.ts";
+import { AppModel, type ModelOptions, type Action } from "../world/app-model.ts";
+import { traceOf, digestOfAction } from "./trace.ts";
 import type { StepTaken } from "../tables/model.ts";
 import type { TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
-import { walkActions } from "../search/trace-walk.ts";
+import { walkActions, walkChoosing } from "../search/trace-walk.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { withTraps } from "../../sim/time/turn-traps.ts";
@@ -40,10 +40,9 @@ export class Explorer {
     });
   }
 
-  /** Only to be read. */
   stateOf(step: number, node: string): NodeState {
     const { number, states } = this.#model.nodes.find(({ name }) => name === node)!;
-    return states.view(this.#taken[step]!.state[number]!).state;
+    return states.copy(this.#taken[step]!.state[number]!);
   }
 
   get steps(): readonly TraceStep[] {
@@ -87,7 +86,7 @@ export function walkedAgain(
 ): PropertyViolation {
   const found = violation.trace;
   const actions = found.map(({ action }) => action);
-  const trace = withTraps(() => Explorer.after(definition, { ...options, closely: violation.closely }, actions).steps);
+  const trace = withTraps(() => Explorer.after(definition, { ...options, refined: violation.refined }, actions).steps);
   const isSame =
     trace.length === found.length &&
     trace.every(
@@ -105,25 +104,34 @@ export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?
 }
 
 function replayTrapped(definition: WorldDefinition, trace: TraceFile, from: ModelOptions["from"]): Explorer {
-  const { persistence, faults, crashes, closely, steps, circleFrom, property } = trace;
+  const { persistence, faults, crashes, steps, circleFrom, property } = trace;
   const names = [...definition.nodes.keys()];
   if (!isDeepStrictEqual(names, trace.nodes))
     throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
-  const model = new AppModel(definition, { persistence, faults, crashes, closely, from });
-  const taken = walkActions(
-    model,
-    steps.map(({ action }) => action),
-  );
+  const isOld = trace.refined === undefined;
+  const refined = trace.refined ?? (trace.closely === true ? ({ order: true, time: true } as const) : {});
+  const model = new AppModel(definition, { persistence, faults, crashes, refined, from });
+  // Earlier versions have numbered the actions in another way.
+  const taken = walkChoosing(model, steps[0]!.action, steps.length - 1, (possible, at) => {
+    const { action, node, digest, what } = steps[at + 1]!;
+    const isIt = (each: Action): boolean =>
+      each.node === node && isSameTurn(what, each.words) && digestOfAction(model, each) === digest;
+    return isOld && possible.some(isIt) ? possible.findIndex(isIt) : action;
+  });
   const walked = taken.length === 0 ? [] : traceOf(model, taken);
   for (const [at, step] of steps.entries()) {
-    const difference = walked[at] === undefined ? "it is no longer possible" : differenceOf(step, walked[at]);
+    const difference =
+      walked[at] === undefined
+        ? "it is no longer possible"
+        : differenceOf(isOld ? { ...step, of: walked[at].of } : step, walked[at]);
     if (difference !== undefined)
       throw different(
         `step ${at} (${step.node === "" ? "" : `${step.node}: `}${step.what}) differs from the trace: ${difference}`,
       );
   }
   const last = taken.at(-1)!.state;
-  if (circleFrom !== undefined && !isDeepStrictEqual(last, taken[circleFrom]!.state))
+  // A search now knows more about timers than an old trace can show.
+  if (circleFrom !== undefined && !isOld && !isDeepStrictEqual(last, taken[circleFrom]!.state))
     throw different(`the state after step ${steps.length - 1} is no longer the same as after step ${circleFrom}`);
   if (circleFrom === undefined && trace.criticalAt === undefined && isOfTheEnd(definition, property)) {
     const rules = new WorldRules(model);
@@ -161,7 +169,7 @@ function differenceOf(was: TraceStep, is: TraceStep): string | undefined {
     if (isDeepStrictEqual(was[field], is[field])) continue;
     // Another version may describe the same change in other words.
     if (field === "changes" && was.digest === is.digest) continue;
-    if (field === "what" && was.what.replace(firstReleaseWords, "$1 gets $2 from $3") === is.what) continue;
+    if (field === "what" && isSameTurn(was.what, is.what)) continue;
     if (field === "digest") return "values that are too long to be shown have changed";
     if (field === "of") return `${was.of} turns were possible, now ${is.of}`;
     return `${words[field] ?? field} was ${shown(was[field])}, now ${shown(is[field])}`;
@@ -171,6 +179,10 @@ function differenceOf(was: TraceStep, is: TraceStep): string | undefined {
 
 /** `bank.onAnswer told true by shop`: how traces of the first release say that an answer arrives. */
 const firstReleaseWords = /^(\S+) told ([^]*) by (\S+|an effect)$/;
+
+function isSameTurn(was: string, is: string): boolean {
+  return was === is || was.replace(firstReleaseWords, "$1 gets $2 from $3") === is;
+}
 
 const words: Partial<Record<keyof TraceStep, string>> = {
   what: "the turn",

@@ -3,7 +3,7 @@
  * changed.
  */
 import { createHash } from "node:crypto";
-import type { AppModel } from "../world/app-model.ts";
+import type { AppModel, Action } from "../world/app-model.ts";
 import { outcomeInWords, valuesInWords } from "../../sim/world/value-words.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
@@ -61,17 +61,14 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
     if (isCrash === true)
       for (const channel of senders.keys()) if (channel.split(" ").includes(node)) senders.delete(channel);
     const sent: SentMessage[] = [];
-    const payloads: Uint8Array[] = [];
     for (let i = 0; i < effect.sent.length; i += 2) {
       const to = model.nodes[effect.sent[i]!]?.name;
       const payload = model.messages.payloadOf(effect.sent[i + 1]!);
-      payloads.push(payload);
       if (to !== undefined) sent.push({ to, what: messageInWords(payload) });
     }
     const answered = [];
     for (let i = 0; i < effect.answered.length; i += 2) {
       const outcome = model.clients.states.outcome(effect.answered[i + 1]!);
-      payloads.push(outcomePayload(0, outcome, "an answer"));
       answered.push({
         client: model.clients.names[model.clients.clientOf(effect.answered[i]!)]!,
         what: outcomeInWords(outcome),
@@ -90,12 +87,24 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       ...drawnOf(effect.drawn),
       sent,
       answered,
-      changes: stateDifference(states.view(before[number]!).state, states.view(effect.to).state),
-      digest: digestOf([stateText(states.view(effect.to).state)], payloads),
+      changes: stateDifference(states.copy(before[number]!), states.copy(effect.to)),
+      digest: digestOfAction(model, { node, effect }),
     });
     note(node, at, sent);
   }
   return trace;
+}
+
+export function digestOfAction(model: AppModel, { node, effect }: Pick<Action, "node" | "effect">): string {
+  const { states } = model.nodes.find(({ name }) => name === node)!;
+  const isSecond = (_: number, at: number): boolean => at % 2 === 1;
+  return digestOf(
+    [stateText(states.view(effect.to).state)],
+    effect.sent.filter(isSecond).map((message) => model.messages.payloadOf(message)),
+    effect.answered
+      .filter(isSecond)
+      .map((outcome) => outcomePayload(0, model.clients.states.outcome(outcome), "an answer")),
+  );
 }
 
 function drawnOf(drawn: string): Pick<TraceStep, "drawn"> {

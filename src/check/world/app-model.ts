@@ -2,7 +2,7 @@
  * A declared world as a model that a search can explore. A state of the world is a vector of numbers (state-layout.ts),
  * and an action is one turn of one node. This file says which actions a state has, and where each leads.
  *
- * By default there are no crashes, because an app under Ken cannot notice them (docs/internals/testing.md). Faults in
+ * A crash is an action only where an app can notice it, by a volatile field or `restarted()` (model-node.ts). Faults in
  * which a node loses data are actions only if the options ask for them.
  */
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
@@ -12,24 +12,35 @@ import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
 import { MessageTable } from "../node/messages.ts";
 import { eventInWords, EventTable, type NodeEvent } from "../node/node-events.ts";
-import { unfair, type Choose, type Model, type Successors } from "../tables/model.ts";
-import { SearchNotes } from "../node/search-notes.ts";
+import {
+  unfair,
+  type Choose,
+  type Model,
+  Successors,
+  sourceBits,
+  sourceFlag,
+  type StepTaken,
+} from "../tables/model.ts";
+import { SearchNotes } from "../verdict/search-notes.ts";
 import type { StoredNode } from "../node/stored-node.ts";
 import { Symmetry } from "./symmetry.ts";
 import type { TurnEffect, TurnParts } from "../node/turn-table.ts";
-import { ModelNode, type Birth } from "./model-node.ts";
+import { ModelNode, ownSource, ownSourceCount, type Agenda, type Birth } from "./model-node.ts";
 import { ModelClients } from "./model-clients.ts";
 import { StateLayout } from "./state-layout.ts";
+import type { Refinements } from "../tables/refinements.ts";
+import { CheckedTurn } from "../node/checked-turn.ts";
+import { TimerOrders } from "../node/timer-order.ts";
 
 /** More initial states than this are refused. */
 const mostInitial = 100_000;
 
-/** By the kind of an event that a node has by itself, the source that it belongs to (`Source` in model.ts). */
-const ownSources: Readonly<Record<string, number>> = { local: 0, deferred: 1, timer: 2, effect: 3 };
-const ownSourceCount = Object.keys(ownSources).length;
+/** How often a periodic timer that is bounded fires, and how many times as often while other timers wait for it. */
+const usualFirings = 2;
+const forcedFirings = 4;
 
 /** Integers that describe one event that may happen next, see `#whatMayHappen`. */
-const openWidth = 4;
+const openWidth = 5;
 
 /** What decides, together with the world, which actions there are. `CheckOptions` explains each. */
 export interface ModelOptions {
@@ -37,7 +48,7 @@ export interface ModelOptions {
   readonly faults?: readonly LossKind[] | undefined;
   readonly crashes?: number | undefined;
   readonly from?: ReadonlyMap<string, StoredNode> | undefined;
-  readonly closely?: boolean | undefined;
+  readonly refined?: Refinements | undefined;
 }
 
 /** A node starts again as a new one, or with the state of a backup. */
@@ -48,6 +59,8 @@ export interface Action {
   readonly node: string;
   readonly words: string;
   readonly effect: TurnEffect;
+  /** The same for the same turn in a model with other refinements. */
+  readonly identity: string;
   /** What starts the turn; undefined for a fault. */
   readonly kind?: NodeEvent["kind"];
   /** The sender, if the turn consumes a message. */
@@ -56,6 +69,24 @@ export interface Action {
   readonly client?: string;
   /** The node loses its state. The messages from it and to it that were not consumed are lost too. */
   readonly isCrash?: true;
+}
+
+/** Which actions a free step may take. It takes no faults, and no timer is stopped. */
+export interface StepFilter {
+  /** Which periodic timers fire. Others do only when a timer waits for them. Default: all. */
+  timers?(name: string): boolean;
+  readonly onlyTimers?: boolean;
+  /** Where time passes, a timer may fire long after it is due. */
+  readonly mayBeLate?: boolean;
+}
+
+export interface FreeStep {
+  readonly state: Int32Array;
+  readonly node: number;
+  readonly event: number;
+  readonly effect: TurnEffect;
+  /** The name of the periodic timer whose turn it was. */
+  readonly periodic: string | undefined;
 }
 
 /** A fault after which a node goes on with other data, or a backup that makes one possible. */
@@ -79,7 +110,24 @@ export class AppModel implements Model {
   /** The nodes that start with stored data. */
   readonly stored: readonly string[];
   readonly symmetry: Symmetry | undefined;
-  readonly #events = new EventTable();
+  readonly refined: Refinements;
+  /** Those of the services that the nodes begin with, such as `bank.transfer`. */
+  readonly handlers: readonly string[];
+  readonly events = new EventTable();
+  /** For each `sometimes` property that was reached, a way to get the path there. */
+  readonly witnesses: (() => readonly StepTaken[])[] = [];
+  /** Whether a client has ever waited for its answer longer than one turn. */
+  hasWaited = false;
+  /** Whether any state was quiet, and the properties that have asked, with their lines. */
+  wasQuiet = false;
+  readonly askingForQuiet = new Map<string, string | undefined>();
+  readonly #turn: CheckedTurn;
+  /** By the name of a timer that is bounded, the place that counts its firings. */
+  readonly #bounded: ReadonlyMap<string, number>;
+  readonly #firings: number;
+  /** Whether the last call of `#whatMayHappen` has left out a timer. */
+  #hasStopped = false;
+  readonly #free: Successors;
   /** By sender and message. */
   readonly #messageEvents: number[][];
   /** By node, the event that tells its peers that it has lost its data. */
@@ -96,10 +144,12 @@ export class AppModel implements Model {
   readonly #open: number[] = [];
 
   constructor(definition: WorldDefinition, options: ModelOptions = {}) {
-    const { persistence, faults = [], crashes = 1, from = new Map<string, StoredNode>(), closely = false } = options;
+    const { persistence, faults = [], crashes = 1, from = new Map<string, StoredNode>(), refined = {} } = options;
     const { properties, symmetric } = definition;
     const names = [...definition.nodes.keys()];
+    const { bounded = [] } = refined;
     this.definition = definition;
+    this.refined = refined;
     this.stored = [...from.keys()];
     for (const name of this.stored)
       if (!names.includes(name))
@@ -108,33 +158,45 @@ export class AppModel implements Model {
     this.#losesDisks = persistence === "none" || faults.includes("lost disk");
     this.#mostLosses = hasBackup || this.#losesDisks ? crashes : 0;
     const linear = properties.filter(({ kind }) => kind === "linearizable");
-    this.layout = new StateLayout(names.length, definition.clients.size, linear.length, hasBackup);
+    this.layout = new StateLayout(names.length, definition.clients.size, linear.length, hasBackup, bounded.length);
+    this.#bounded = new Map(bounded.map((name, at) => [name, this.layout.firings + at]));
+    this.#firings = refined.firings ?? usualFirings;
+    this.#free = new Successors(this.layout.width);
     this.width = this.layout.width;
 
     const notes = (this.notes = new SearchNotes());
     this.messages = new MessageTable();
-    const chance = new Chance();
+    const chance = new Chance(notes, refined.chance === true);
+    const turn = (this.#turn = new CheckedTurn(notes, chance));
     const parts: TurnParts = {
       messages: this.messages,
       clients: new ClientStates(),
-      events: this.#events,
+      events: this.events,
       chance,
       nodeNumber: (name) => names.indexOf(name),
       outcomesOf: (name, args) => definition.outcomesOf(name, args),
+      isDeclared: (name) => Object.hasOwn(definition.effects, name),
+      mostRestarts: crashes,
     };
-    this.nodes = Array.from(
-      definition.nodes,
-      ([name, { app }]) => new ModelNode({ name, nodes: names, app, chance, notes, isClose: closely }, parts),
-    );
+    this.nodes = Array.from(definition.nodes, ([name, { app }]) => {
+      const orders = new TimerOrders(refined.exactTimers === true);
+      return new ModelNode({ name, nodes: names, app, chance, turn, notes, refined, forms: new Map(), orders }, parts);
+    });
     this.clients = new ModelClients(definition, this.layout, parts, notes);
     this.#messageEvents = names.map(() => []);
-    this.#lostEvents = names.map((peer) => this.#events.numberOf({ kind: "lost", peer }, `l ${peer}`));
+    this.#lostEvents = names.map((peer) => this.events.numberOf({ kind: "lost", peer }, `l ${peer}`));
 
     this.#births = this.nodes.map((node) => node.births(from));
     this.#initial = this.#beginnings();
+    this.handlers = [
+      ...handlersOf(
+        this.nodes.flatMap(({ number, states }) => [...states.view(this.#initial[0]![number]!).state.services]),
+      ),
+    ];
     // Names are not exchanged if there are liveness properties: these need the source of each action, which depends on
     // the names of nodes, and are checked on the graph of all states. Nor if properties look at steps or histories.
-    const isExchanged = symmetric.length > 0 && properties.every(isOfStates) && !hasBackup;
+    const isExchanged =
+      symmetric.length > 0 && properties.every(isOfStates) && !hasBackup && refined.asymmetric !== true;
     this.symmetry = isExchanged ? new Symmetry(this) : undefined;
   }
 
@@ -183,7 +245,7 @@ export class AppModel implements Model {
 
   expand(state: Int32Array, successors: Successors): void {
     const open = this.#open;
-    const count = this.#whatMayHappen(state, open);
+    const count = this.#whatMayHappen(state, open, successors.fairness);
     for (let at = 0; at < count; at += openWidth) {
       const effects = this.#effectsOf(state, open, at);
       if (successors.wants(open[at + 2]!, effects.length))
@@ -196,44 +258,107 @@ export class AppModel implements Model {
     const open = this.#open;
     const count = this.#whatMayHappen(state, open);
     const losses = [...this.#lossesIn(state)];
-    if (count + losses.length === 0) return;
-    const chosen = choose(count / openWidth + losses.length) * openWidth;
-    if (chosen >= count) return this.#lose(losses[(chosen - count) / openWidth]!, state, successors);
-    const effects = this.#effectsOf(state, open, chosen);
-    this.#apply(state, open, chosen, effects.length === 1 ? effects[0]! : effects[choose(effects.length)]!, successors);
+    // A restart that nobody would notice has no effects.
+    const places = Array.from({ length: count / openWidth }, (_, at) => at * openWidth).filter(
+      (at) => (open[at + 2]! & sourceFlag.optional) === 0 || this.#effectsOf(state, open, at).length > 0,
+    );
+    if (places.length + losses.length === 0) return;
+    const chosen = choose(places.length + losses.length);
+    const at = places[chosen];
+    if (at === undefined) return this.#lose(losses[chosen - places.length]!, state, successors);
+    const effects = this.#effectsOf(state, open, at);
+    this.#apply(state, open, at, effects.length === 1 ? effects[0]! : effects[choose(effects.length)]!, successors);
+  }
+
+  /** One step by chance, beyond the bounds on timers; undefined if there is none. */
+  stepFreely(from: Int32Array, choose: Choose, { timers, onlyTimers, mayBeLate }: StepFilter): FreeStep | undefined {
+    const state = from.slice().fill(0, this.layout.firings, this.layout.losses);
+    const open: number[] = [];
+    const count = this.#whatMayHappen(state, open);
+    const agendaAt = (at: number): Agenda => this.nodes[open[at]!]!.agenda(state[open[at]!]!);
+    const periodicAt = (at: number): string | undefined =>
+      agendaAt(at).events.find(({ event }) => event === open[at + 1])?.periodic;
+    const places = Array.from({ length: count / openWidth }, (_, at) => at * openWidth).filter((at) => {
+      if ((open[at + 2]! & sourceFlag.optional) !== 0) return false;
+      const name = periodicAt(at);
+      if (name === undefined) return onlyTimers !== true;
+      const { events, waitsForPeriodic } = agendaAt(at);
+      const isWanted = (each: string | undefined): boolean => each !== undefined && timers?.(each) !== false;
+      const waits = waitsForPeriodic || this.nodes[open[at]!]!.periodicIn(state[open[at]!]!).some(isWanted);
+      return isWanted(name) || (waits && !events.some(({ periodic }) => isWanted(periodic)));
+    });
+    if (places.length === 0) return undefined;
+    const at = places[choose(places.length)]!;
+    const periodic = periodicAt(at);
+    const timer = this.events.all[open[at + 1]!]!;
+    if (timer.kind === "timer" && mayBeLate === true && this.refined.time === true && choose(4) === 0)
+      open[at + 1] = this.events.numberOf({ ...timer, isLate: true }, `late ${timer.place}`);
+    const effects = this.#effectsOf(state, open, at);
+    const effect = effects[choose(effects.length)]!;
+    this.#free.begin(state, 0, 0);
+    this.#apply(state, open, at, effect, this.#free);
+    return { state: this.#free.row(0), node: open[at]!, event: open[at + 1]!, effect, periodic };
   }
 
   /**
-   * Fills `open` with the events that may happen next, except crashes, always in the same order. Each has four
-   * integers: node, event, source, and the place in the state of the queue whose head it consumes or of the client that
-   * calls (-1 for an event that the node has by itself). Returns how many integers there are.
+   * Fills `open` with the events that may happen next, except faults, always in the same order. Each has five integers: node,
+   * event, source, the place in the state of the queue whose head it consumes or of the client that calls, and the place that
+   * counts its firings (-1 for no place). Returns how many integers there are. `blocked`: as `fairness` in `Successors`.
    */
-  #whatMayHappen(state: Int32Array, open: number[]): number {
+  #whatMayHappen(state: Int32Array, open: number[], blocked?: number[]): number {
     const { nodes, messages, clients, layout } = this;
     let count = 0;
-    const add = (node: number, event: number, source: number, place: number): void => {
+    const add = (node: number, event: number, source: number, place: number, counter: number): void => {
       open[count++] = node;
       open[count++] = event;
       open[count++] = source;
       open[count++] = place;
+      open[count++] = counter;
     };
+    const block = (source: number): void => void blocked?.push(-1, (source & sourceBits) | sourceFlag.blocked);
+    this.#hasStopped = false;
     for (const node of nodes) {
       const { number } = node;
-      for (const event of node.ownEvents(state[number]!))
-        add(number, event, this.#sourceOf(number, ownSources[this.#events.all[event]!.kind]!), -1);
+      const agenda = node.agenda(state[number]!);
+      for (const { event, source, periodic } of agenda.events) {
+        const counter = periodic === undefined || this.#bounded.size === 0 ? -1 : (this.#bounded.get(periodic) ?? -1);
+        if (counter < 0 || state[counter]! < this.#firings * (agenda.waitsForPeriodic ? forcedFirings : 1))
+          add(number, event, this.#sourceOf(number, source), -1, counter);
+        else this.#stop(periodic!);
+      }
+      if (agenda.isUrgent) for (const source of agenda.blocked) block(this.#sourceOf(number, source));
       for (const from of node.senders) {
         const place = layout.queue(from, number);
         if (state[place] === 0) continue;
-        const event = this.#messageEvent(from, messages.head(state[place]!));
-        add(number, event, this.#sourceOf(number, ownSourceCount + from), place);
+        const source = this.#sourceOf(number, ownSourceCount + from);
+        if (agenda.isUrgent) block(source);
+        else add(number, this.#messageEvent(from, messages.head(state[place]!)), source, place, -1);
       }
     }
     for (let client = 0; client < clients.names.length; client++) {
       const place = layout.client(client);
       const call = clients.next(client, state[place]!);
-      if (call !== null) add(call.node, call.event, this.#sourceOf(nodes.length, client), place);
+      const source = this.#sourceOf(nodes.length, client);
+      if (call === null) this.hasWaited ||= clients.states.isWaiting(state[place]!);
+      else if (nodes[call.node]!.agenda(state[call.node]!).isUrgent) block(source);
+      else add(call.node, call.event, source, place, -1);
     }
     return count;
+  }
+
+  #stop(timer: string): void {
+    this.#hasStopped = true;
+    if (this.notes.has("firings", timer)) return;
+    this.notes.gap("firings", timer, undefined);
+    for (const place of this.#turn.timerPlaces.get(timer.slice(timer.lastIndexOf(".") + 1)) ?? [])
+      this.notes.gap("firings", timer, place);
+  }
+
+  /** Whether a timer could fire in this state if it were not bounded. */
+  stopsTimerIn(state: Int32Array): boolean {
+    if (this.#bounded.size === 0) return false;
+    this.#whatMayHappen(state, []);
+    return this.#hasStopped;
   }
 
   #effectsOf(state: Int32Array, open: readonly number[], at: number): readonly TurnEffect[] {
@@ -242,7 +367,7 @@ export class AppModel implements Model {
   }
 
   #messageEvent(from: number, message: number): number {
-    return (this.#messageEvents[from]![message] ??= this.#events.numberOf(
+    return (this.#messageEvents[from]![message] ??= this.events.numberOf(
       { kind: "message", from: this.nodes[from]!.name, payload: this.messages.payloadOf(message) },
       `m ${from} ${message}`,
     ));
@@ -251,8 +376,15 @@ export class AppModel implements Model {
   /** Adds the state to which the event at `open[at]` leads with this effect. */
   #apply(state: Int32Array, open: readonly number[], at: number, effect: TurnEffect, successors: Successors): void {
     const { messages, clients, layout } = this;
-    const [node, place] = [open[at]!, open[at + 3]!];
-    successors.add(open[at + 2]!);
+    const node = open[at]!;
+    const source = open[at + 2]!;
+    const place = open[at + 3]!;
+    const counter = open[at + 4]!;
+    successors.add(source);
+    // A timer that is cancelled in time need not fire.
+    if (effect.endsOldestTimer && source !== this.#sourceOf(node, ownSource.timer))
+      successors.fairness.push(successors.count - 1, this.#sourceOf(node, ownSource.timer));
+    if (counter >= 0) successors.set(counter, state[counter]! + 1);
     successors.set(node, effect.to);
     const { sent, answered } = effect;
     this.#send(node, sent, successors);
@@ -289,7 +421,7 @@ export class AppModel implements Model {
    * adds to those of others. -1 for clients, which may call any node.
    */
   processOf(source: number): number {
-    const node = Math.floor(source / (ownSourceCount + this.nodes.length));
+    const node = Math.floor((source & sourceBits) / (ownSourceCount + this.nodes.length));
     return node < this.nodes.length ? node : -1;
   }
 
@@ -355,16 +487,32 @@ export class AppModel implements Model {
     return failure === 0 ? undefined : this.#failures[failure];
   }
 
-  /** Whether nothing more can happen. */
-  isQuiet(state: Int32Array): boolean {
-    const { nodes, clients, layout } = this;
-    for (const node of nodes) if (node.ownEvents(state[node.number]!).length > 0) return false;
-    for (let place = nodes.length; place < layout.client(0); place++) if (state[place] !== 0) return false;
-    return clients.names.every((_, client) => clients.next(client, state[layout.client(client)]!) === null);
+  /** Whether nothing more can happen, apart from faults and restarts. */
+  isOver(state: Int32Array): boolean {
+    return this.isQuiet(state) && !this.hasPeriodic(state);
   }
 
-  /** If nothing more can happen and somebody still waits for an answer: who. */
-  waitsForEver(state: Int32Array): string | undefined {
+  hasPeriodic(state: Int32Array): boolean {
+    return this.nodes.some((node) => node.agenda(state[node.number]!).hasPeriodic);
+  }
+
+  /** Whether nothing is left but periodic timers. */
+  isQuiet(state: Int32Array): boolean {
+    const { nodes, clients, layout } = this;
+    for (const node of nodes) if (!node.agenda(state[node.number]!).isIdle) return false;
+    for (let place = nodes.length; place < layout.client(0); place++) if (state[place] !== 0) return false;
+    const isQuiet = clients.names.every((_, client) => clients.next(client, state[layout.client(client)]!) === null);
+    this.wasQuiet ||= isQuiet;
+    return isQuiet;
+  }
+
+  /** To be called after a complete search. */
+  noteRest(): void {
+    if (!this.wasQuiet) for (const [name, place] of this.askingForQuiet) this.notes.gap("quiet", name, place);
+  }
+
+  /** If the world is quiet and somebody still waits for an answer: who. */
+  waiting(state: Int32Array): string | undefined {
     if (this.definition.mayWaitForever || !this.isQuiet(state)) return undefined;
     const waiting = this.clients.names.flatMap((name, client) => {
       const call = this.clients.awaited(client, state[this.layout.client(client)]!)?.call;
@@ -379,26 +527,43 @@ export class AppModel implements Model {
           absent.add(`; ${name} waits for ${node}, which is not in this world`);
     }
     if (waiting.length === 0) return undefined;
-    return `nothing more can happen, and these still wait: ${waiting.join(", ")}${[...absent].join("")}`;
+    return `${waiting.join(", ")}${[...absent].join("")}`;
   }
 
   // ---- for people
 
-  /** How often turns were executed, and how often their effects were asked for. */
-  turnCounts(): { readonly turnsExecuted: number; readonly turnsLookedUp: number } {
+  /** How often turns were executed, how often their effects were asked for, and how many states single nodes have. */
+  turnCounts(): Record<"turnsExecuted" | "turnsLookedUp" | "nodeStates", number> {
     return {
       turnsExecuted: this.nodes.reduce((sum, { turns }) => sum + turns.executed, 0),
       turnsLookedUp: this.nodes.reduce((sum, { turns }) => sum + turns.lookedUp, 0),
+      nodeStates: this.nodes.reduce((sum, { states }) => sum + states.count, 0),
     };
   }
 
-  /** Handlers of the services that every node begins with which no turn has run. */
-  neverRan(): string[] {
-    const ran = this.notes.noted("ran");
-    const services = this.nodes.flatMap(({ number, states }) => [
-      ...states.view(this.#initial[0]![number]!).state.services,
-    ]);
-    return [...handlersOf(services)].filter((handler) => !ran.has(handler));
+  /** How many objects of nodes were looked at. */
+  get work(): number {
+    let work = 0;
+    for (const { loaded } of this.nodes) for (const node of loaded) work += node.work;
+    return work;
+  }
+
+  /** To be called when the search may have been ended from outside. Returns the handler that was running. */
+  endTurns(): string | undefined {
+    for (const { loaded } of this.nodes) for (const node of loaded) node.endTurn();
+    return this.nodes.flatMap(({ name, turns }) =>
+      turns.running === undefined ? [] : [`${name}/${turns.running}`],
+    )[0];
+  }
+
+  /** To be called before another model of the world is made: their nodes may share objects of the program. */
+  release(): void {
+    for (const { loaded } of this.nodes) for (const node of loaded) node.release();
+  }
+
+  inWords(before: Int32Array, { node, event }: FreeStep): string {
+    const { name, states } = this.nodes[node]!;
+    return `${name}: ${eventInWords(this.events.all[event]!, states.view(before[node]!))}`;
   }
 
   /** What the nodes drew by chance when they were born, in the initial state with this number; empty if nothing. */
@@ -414,17 +579,21 @@ export class AppModel implements Model {
     const count = this.#whatMayHappen(state, open);
     for (let at = 0; at < count; at += openWidth) {
       const { name, number, states } = this.nodes[open[at]!]!;
-      const event = this.#events.all[open[at + 1]!]!;
+      const event = this.events.all[open[at + 1]!]!;
       const words = eventInWords(event, states.view(state[number]!));
       const source =
         event.kind === "message" ? { from: event.from } : event.kind === "call" ? { client: event.client } : {};
-      for (const effect of this.#effectsOf(state, open, at))
-        yield { node: name, words, effect, kind: event.kind, ...source };
+      for (const effect of this.#effectsOf(state, open, at)) {
+        const which = event.kind === "timer" || event.kind === "effect" ? event.place : "";
+        const identity = `${open[at + 2]! & sourceBits} ${which} ${event.kind === "effect" ? words : ""} ${effect.drawn}`;
+        yield { node: name, words, effect, identity, kind: event.kind, ...source };
+      }
     }
     for (const { node, birth, words } of this.#lossesIn(state))
       yield {
         node: node.name,
         words,
+        identity: `${node.name} ${words} ${birth?.drawn}`,
         ...(birth === undefined ? {} : { isCrash: true }),
         effect: {
           to: birth?.state ?? state[node.number]!,
@@ -432,6 +601,8 @@ export class AppModel implements Model {
           answered: [],
           failure: undefined,
           drawn: birth?.drawn ?? "",
+          readsClock: false,
+          endsOldestTimer: false,
         },
       };
   }

@@ -7,6 +7,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { WorldNames, type MessageView, type WorldView, messageView } from "../../sim/world/world-definition.ts";
 import type { AppModel } from "./app-model.ts";
 import { findService } from "../../turn/state/service-table.ts";
+import { programPlace } from "../verdict/program-place.ts";
 
 /** What a predicate has read: only services, also the answers that clients got, or anything. */
 export const looked = { services: 0, answers: 1, all: 2 } as const;
@@ -15,6 +16,10 @@ export type Looked = (typeof looked)[keyof typeof looked];
 export class AppView implements WorldView {
   /** The most that was read since this was last set to `services`. */
   looked: Looked = looked.services;
+  /** The property that reads, for a verdict that has to name it. */
+  reader = "";
+  /** Makes `isQuiet` false. */
+  isRestless = false;
   readonly nodes: readonly string[];
   readonly #model: AppModel;
   readonly #names: WorldNames;
@@ -93,7 +98,9 @@ export class AppView implements WorldView {
 
   get isQuiet(): boolean {
     this.looked = looked.all;
-    return this.#model.isQuiet(this.#state);
+    const { askingForQuiet } = this.#model;
+    if (this.reader !== "" && !askingForQuiet.has(this.reader)) askingForQuiet.set(this.reader, programPlace()?.name);
+    return !this.isRestless && this.#model.isQuiet(this.#state);
   }
 }
 

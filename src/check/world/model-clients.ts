@@ -8,7 +8,7 @@ import { bytesOf } from "../../sim/world/message-copies.ts";
 import { bytesKey } from "../node/messages.ts";
 import type { ClientStates } from "../node/clients.ts";
 import { LinearStates } from "../node/linear-states.ts";
-import type { SearchNotes } from "../node/search-notes.ts";
+import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Successors } from "../tables/model.ts";
 import type { StateLayout } from "./state-layout.ts";
 import type { TurnParts } from "../node/turn-table.ts";
@@ -117,7 +117,7 @@ export class ModelClients {
       if (other === client) id = number;
     }
     if (id < 0) return;
-    this.#notes.note("reached", rules.name);
+    this.#notes.reached.add(rules.name);
     const place = this.#layout.linear(property);
     successors.set(place, rules.answered(successors.at(place), waiting, id, names[client]!, states.outcome(outcome)));
   }

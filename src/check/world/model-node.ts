@@ -1,9 +1,14 @@
 /** One node of a model: the states and turns that are known of it, how it can begin, and what can happen in it. */
-import { LoadedNode, type NodePorts } from "../node/loaded-node.ts";
+import { policyOf } from "../../service/effect.ts";
+import { handlerOf } from "../../turn/running/turn-input.ts";
+import { ReplyState, type NodeState } from "../../turn/state/node-state.ts";
+import { allServices } from "../../turn/state/service-table.ts";
+import { hasRestartHook, LoadedNode, type NodePorts } from "../node/loaded-node.ts";
 import { NodeStates } from "../node/node-states.ts";
-import { TurnTable, type TurnParts } from "../node/turn-table.ts";
-import { ownEvents, type NodeEvent } from "../node/node-events.ts";
+import { noteRestartHooks, TurnTable, type TurnParts } from "../node/turn-table.ts";
+import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
+import { sourceFlag } from "../tables/model.ts";
 
 /** One of the ways in which a node can begin. There are several if it draws something by chance when it is born. */
 export interface Birth {
@@ -13,6 +18,33 @@ export interface Birth {
   readonly drawn: string;
 }
 
+/** The sources (`Source` in model.ts) of the events that a node has by itself. Those of its channels follow. */
+export const ownSource = { local: 0, deferred: 1, timer: 2, effect: 3, restart: 4 } as const;
+export const ownSourceCount = Object.keys(ownSource).length;
+
+/** Something in a node's own tables that may happen next. */
+export interface OwnEvent {
+  readonly event: number;
+  /** One of `ownSource`, with flags. */
+  readonly source: number;
+  /** Given for a periodic timer: its name, such as `shop/reports.write`. */
+  readonly periodic: string | undefined;
+}
+
+/** What may happen next in one state of a node. */
+export interface Agenda {
+  readonly events: readonly OwnEvent[];
+  /** A deferred message whose guard holds goes before everything else, as in the kernel (K4). */
+  readonly isUrgent: boolean;
+  /** The sources that have to wait for it. */
+  readonly blocked: readonly number[];
+  /** Nothing is left but periodic timers. */
+  readonly isIdle: boolean;
+  readonly hasPeriodic: boolean;
+  /** A timer that fires once cannot before a periodic one has. */
+  readonly waitsForPeriodic: boolean;
+}
+
 export class ModelNode {
   readonly name: string;
   readonly number: number;
@@ -20,9 +52,10 @@ export class ModelNode {
   readonly turns: TurnTable;
   /** Nodes that have ever sent it anything, in order: the queues from other nodes are empty. */
   readonly senders: number[] = [];
+  /** One for each way in which it can be born. */
+  readonly loaded: LoadedNode[] = [];
   readonly #parts: TurnParts;
-  /** By state, the events that the node has by itself, such as timers. */
-  readonly #own: (readonly number[])[] = [];
+  readonly #agendas: (Agenda | undefined)[] = [];
 
   constructor(ports: NodePorts, parts: TurnParts) {
     this.name = ports.name;
@@ -43,42 +76,100 @@ export class ModelNode {
         const payloads = peer === undefined ? [] : underWay(stored.kernel, peer.kernel);
         return payloads.flatMap((payload) => [number, messages.numberOf(payload.slice())]);
       });
-      return [{ state: states.add(loadStoredNode(states.ports, stored), 0, []), sent, drawn: "" }];
+      const moment = loadStoredNode(states.ports, stored);
+      this.loaded.push(moment.node);
+      return [{ state: states.add(moment), sent, drawn: "" }];
     }
-    const born = (): Birth => {
-      const { node, outputs } = LoadedNode.born(states.ports);
-      return { state: states.add(node, 0, []), sent: turns.outputs(outputs).sent, drawn: chance.words };
-    };
     const births: Birth[] = [];
     chance.begin();
     do {
-      const birth = born();
-      if (chance.hasNumber)
-        states.ports.notes.probe(() => {
-          chance.again(true);
-          const other = born();
-          return other.state === birth.state && other.sent.join() === birth.sent.join();
-        });
-      births.push(birth);
+      const { to, outputs } = LoadedNode.born(states.ports);
+      this.loaded.push(to.node);
+      births.push({ state: states.add(to), sent: turns.outputs(outputs).sent, drawn: chance.words });
     } while (chance.next());
     return births;
   }
 
-  /** The numbers of the events that the node has by itself in this state. */
-  ownEvents(state: number): readonly number[] {
-    return this.#own[state] ?? this.#findOwnEvents(state);
+  agenda(state: number): Agenda {
+    while (this.#agendas.length <= state) this.#agendas.push(undefined);
+    return (this.#agendas[state] ??= this.#agendaOf(state));
   }
 
-  #findOwnEvents(state: number): readonly number[] {
-    const { events, outcomesOf } = this.#parts;
-    const found = [...ownEvents(this.states.view(state), outcomesOf)];
-    return (this.#own[state] = found.map((event) => events.numberOf(event, this.#keyOf(event))));
+  #agendaOf(number: number): Agenda {
+    const node = this.states.view(number);
+    const { state } = node;
+    const events: OwnEvent[] = [];
+    const add = (event: NodeEvent, key: string, source: number, periodic?: string): void =>
+      void events.push({ event: this.#parts.events.numberOf(event, key), source, periodic });
+    if (state.local.size > 0) add({ kind: "local" }, "local", ownSource.local);
+    const timers = [...state.timers.values()];
+    const { due } = this.states.moment(number).timers;
+    for (const place of due) {
+      const { id, periodMs } = timers[place]!;
+      const periodic = periodMs === 0 ? undefined : this.#timerName(id, state);
+      const source = ownSource.timer | (place === due[0] ? 0 : sourceFlag.passing);
+      add({ kind: "timer", place }, `t ${place}`, source, periodic);
+    }
+    let place = 0;
+    for (const { name, args, call } of state.effects.values()) {
+      const outcomes = this.#parts.outcomesOf(name, args);
+      if (outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, name, call);
+      for (const outcome of outcomes) {
+        const key = `e ${place} ${this.#parts.clients.outcomeNumber(outcome)}`;
+        add({ kind: "effect", place, outcome }, key, ownSource.effect | (place === 0 ? 0 : sourceFlag.passing));
+      }
+      place++;
+    }
+    const isUrgent = readyDeferred(node) !== undefined;
+    const blocked = isUrgent ? events.splice(0).map(({ source }) => source) : [];
+    if (isUrgent) add({ kind: "deferred" }, "deferred", ownSource.deferred);
+    const hasOneShot = timers.some(({ periodMs }) => periodMs === 0);
+    const isIdle = !hasOneShot && events.every(({ periodic }) => periodic !== undefined);
+    if (this.#restarts(number)) add({ kind: "restart" }, "restart", ownSource.restart | sourceFlag.optional);
+    return {
+      events,
+      isUrgent,
+      blocked,
+      isIdle,
+      hasPeriodic: timers.some(({ periodMs }) => periodMs !== 0),
+      waitsForPeriodic: hasOneShot && due.every((at) => timers[at]!.periodMs !== 0),
+    };
   }
 
-  #keyOf(event: NodeEvent): string {
-    if (event.kind === "timer") return `t ${event.place}`;
-    if (event.kind === "effect") return `e ${event.place} ${this.#parts.clients.outcomeNumber(event.outcome)}`;
-    return event.kind;
+  /** The names of its periodic timers in this state. */
+  periodicIn(number: number): string[] {
+    const { state } = this.states.view(number);
+    return [...state.timers.values()]
+      .filter(({ periodMs }) => periodMs !== 0)
+      .map(({ id }) => this.#timerName(id, state));
+  }
+
+  #timerName(id: number, state: NodeState): string {
+    return `${this.name}/${handlerOf({ kind: "timer", id }, state)}`;
+  }
+
+  /** The world lets an effect only succeed. That is a gap if it can fail, and a handler would learn it. */
+  #noteSuccess(state: number, name: string, call: number): void {
+    const { app, notes, turn } = this.states.ports;
+    const isAwaited = this.states
+      .moment(state)
+      .images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call);
+    if (!isAwaited || (policyOf(app.effects[name]).tries === Infinity && this.#parts.isDeclared(name))) return;
+    notes.gap("effect", name, undefined);
+    for (const place of turn.effectPlaces.get(name) ?? []) notes.gap("effect", name, place);
+  }
+
+  /** Whether the search restarts the node in this state. Only volatile fields and `restarted()` can notice that. */
+  #restarts(state: number): boolean {
+    const { states } = this;
+    if (states.moment(state).images.some(({ volatiles, opaque }) => volatiles.length > opaque.length)) return true;
+    for (const [, service] of allServices(states.view(state).state)) {
+      if (!hasRestartHook(service)) continue;
+      if (states.ports.refined.restarts === true) return true;
+      noteRestartHooks(states, state);
+      break;
+    }
+    return false;
   }
 
   noteSender(from: number): void {

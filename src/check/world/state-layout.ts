@@ -8,6 +8,8 @@ export class StateLayout {
   readonly hasBackup: boolean;
   /** The one backup that there can be at a time: 0 for none, or 1 + node + state * nodes. Only with `hasBackup`. */
   readonly backup: number;
+  /** The first of the places that count how often each bounded timer has fired. */
+  readonly firings: number;
   /** How often a node has lost its data. */
   readonly losses: number;
   /** The number of the error that a handler has thrown; 0 for none. */
@@ -15,12 +17,13 @@ export class StateLayout {
   readonly #nodes: number;
   readonly #clients: number;
 
-  constructor(nodes: number, clients: number, linear: number, hasBackup: boolean) {
+  constructor(nodes: number, clients: number, linear: number, hasBackup: boolean, bounded: number) {
     this.#nodes = nodes;
     this.#clients = clients;
     this.hasBackup = hasBackup;
     this.backup = this.linear(linear);
-    this.losses = this.backup + (hasBackup ? 1 : 0);
+    this.firings = this.backup + (hasBackup ? 1 : 0);
+    this.losses = this.firings + bounded;
     this.failure = this.losses + 1;
     this.width = this.failure + 1;
   }

@@ -5,7 +5,7 @@
  */
 import type { AppModel } from "./app-model.ts";
 import { AppView } from "./app-view.ts";
-import type { SearchRules } from "../tables/model.ts";
+import type { SearchRules, StepTaken } from "../tables/model.ts";
 import { PredicateMemory } from "./predicate-memory.ts";
 import { wrongStep } from "../../sim/world/value-words.ts";
 import {
@@ -17,6 +17,9 @@ import {
   type StepProperty,
   noHandlerThrows,
 } from "../../sim/world/world-definition.ts";
+import { lookAhead, stepsAhead } from "./look-ahead.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import { placeOfUse } from "../verdict/program-place.ts";
 
 /** Is notified of each state, in order, to check liveness properties. */
 export interface PathWatch {
@@ -32,13 +35,15 @@ export class WorldRules implements SearchRules {
   readonly stepsFrom: SearchRules["stepsFrom"];
   readonly #model: AppModel;
   readonly #paths: PathWatch | undefined;
+  readonly #view: AppView;
   readonly #memory: PredicateMemory;
   readonly #hasLiveness: boolean;
   readonly #always: readonly StateProperty[];
   /** The `sometimes` properties that have not held yet. */
   #unreached: readonly StateProperty[];
   readonly #steps: readonly StepProperty[];
-  #looked = 0;
+  /** Gives the path to a state by its number, where the search keeps paths. */
+  pathTo: ((state: number) => readonly StepTaken[]) | undefined;
   /**
    * The first state in which somebody waits for ever. A liveness property of the world says better what is wrong there,
    * so the search goes on if there are any.
@@ -61,14 +66,11 @@ export class WorldRules implements SearchRules {
       if (property.kind === "step" || property.kind === "linearizable") return [];
       return property.kind === "leadsTo" ? [property.from, property.holds] : [property.holds];
     });
-    this.#memory = new PredicateMemory(
-      new AppView(model, model.initial()[0]!),
-      constraint === undefined ? predicates : [...predicates, constraint],
-    );
+    this.#view = new AppView(model, model.initial()[0]!);
+    this.#memory = new PredicateMemory(this.#view, constraint === undefined ? predicates : [...predicates, constraint]);
   }
 
-  violation(state: Int32Array): string | undefined {
-    this.#looked++;
+  violation(state: Int32Array, number = 0): string | undefined {
     const failure = this.#model.failureIn(state);
     if (failure !== undefined) {
       this.#paths?.skip();
@@ -77,10 +79,15 @@ export class WorldRules implements SearchRules {
     const memory = this.#memory;
     memory.turnTo(state);
     this.#paths?.look(memory);
-    for (const { name, holds } of this.#always) if (!memory.holds(holds)) return this.#broke(name, memory.wrong(holds));
+    for (const { name, holds } of this.#always) {
+      this.#view.reader = name;
+      if (!memory.holds(holds) && !this.#isEarly(name, holds, state)) return this.#broke(name, memory.wrong(holds));
+    }
+    this.#view.reader = "";
     for (const property of this.#unreached) {
       if (!memory.holds(property.holds)) continue;
-      this.#model.notes.note("reached", property.name);
+      this.#model.notes.reached.add(property.name);
+      this.#model.witnesses.push(() => this.pathTo?.(number) ?? [{ state: this.#model.initial()[0]!, action: 0 }]);
       this.#unreached = this.#unreached.filter((each) => each !== property);
     }
     const { linear } = this.#model.clients;
@@ -88,19 +95,49 @@ export class WorldRules implements SearchRules {
       const unexplained = linear[property]!.violation(state[this.#model.layout.linear(property)]!);
       if (unexplained !== undefined) return this.#broke(linear[property]!.name, unexplained);
     }
-    const what = this.#model.waitsForEver(state);
+    const what = this.#waitsForEver(state);
     if (what === undefined) return undefined;
     if (this.#hasLiveness) {
-      this.stuck ??= { state: this.#looked - 1, what };
+      this.stuck ??= { state: number, what };
       return undefined;
     }
     return this.#broke(everythingEnds, what);
   }
 
+  /** Whether the predicate fails only because the world is quiet, and periodic timers would still make it true. */
+  #isEarly(name: string, predicate: Predicate, state: Int32Array): boolean {
+    const model = this.#model;
+    if (!model.isQuiet(state) || !model.hasPeriodic(state)) return false;
+    const view = new AppView(model, state);
+    view.isRestless = true;
+    if (predicate(view) !== true) return false;
+    view.isRestless = false;
+    const outlook = lookAhead(model, state, (later) => model.isQuiet(later) && predicate(view.turnTo(later)) === true);
+    if (outlook === "unknown") model.notes.gap("quiet", name, model.askingForQuiet.get(name));
+    return outlook !== "never";
+  }
+
+  #waitsForEver(state: Int32Array): string | undefined {
+    const model = this.#model;
+    const who = model.waiting(state);
+    if (who === undefined) return undefined;
+    if (!model.hasPeriodic(state)) return `nothing more can happen, and these still wait: ${who}`;
+    const outlook = lookAhead(model, state, (later) => model.isQuiet(later) && model.waiting(later) === undefined);
+    if (outlook === "unknown") model.notes.gap("quiet", everythingEnds, undefined);
+    if (outlook !== "never") return undefined;
+    return `only periodic timers are left, and after ${stepsAhead} more turns these still wait: ${who}`;
+  }
+
+  /** Whether the search has stopped a timer in this state that may still make the predicate true. */
+  isExcused(predicate: Predicate, state: Int32Array): boolean {
+    const model = this.#model;
+    return model.stopsTimerIn(state) && lookAhead(model, state, (later) => this.holds(predicate, later)) !== "never";
+  }
+
   #stepsFrom(from: Int32Array): (to: Int32Array) => string | undefined {
     const read = (state: Int32Array): unknown[] => {
       const view = new AppView(this.#model, state);
-      return this.#steps.map((property) => property.read(view));
+      return this.#steps.map((property) => ownCopy(property.read(view)));
     };
     const before = read(from);
     return (to) => {
@@ -132,6 +169,10 @@ export class WorldRules implements SearchRules {
     const { constraint } = this.#model.definition;
     if (constraint === undefined) return true;
     this.#memory.turnTo(state);
-    return this.#memory.holds(constraint);
+    if (this.#memory.holds(constraint)) return true;
+    const { notes } = this.#model;
+    if (!notes.has("constraint") && !this.#model.isOver(state))
+      notes.gap("constraint", undefined, placeOfUse(constraint));
+    return false;
   }
 }

@@ -1,6 +1,6 @@
 /** Describes the progress and the result of a search in words and a table. Prints nothing itself. */
 import { styleText } from "node:util";
-import type { CheckOptions, CheckResult, CheckProgress } from "../../check/check.ts";
+import type { CheckOptions, CheckResult, CheckProgress, Verdict } from "../../check/check.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { everythingEnds, type WorldDefinition, noHandlerThrows } from "../../sim/world/world-definition.ts";
@@ -13,6 +13,7 @@ export interface ReportFacts {
 
 /** Below this number, bytes per state mean nothing, because the checker's tables have a minimum size. */
 const fewStates = 10_000;
+const mostPlaces = 6;
 
 /**
  * The chance that two of this many states have the same 64-bit fingerprint, so that one of them was skipped: n squared
@@ -22,6 +23,13 @@ export function chanceHidden(states: number): number {
   return states ** 2 / 2 ** 65;
 }
 
+const headings: Readonly<Record<Verdict, string>> = {
+  holds: "holds",
+  "holds with gaps": "holds as far as explored",
+  incomplete: "no violation found",
+  violated: "violated",
+};
+
 export function reportOf(result: CheckResult, facts: ReportFacts): string {
   const { violation } = result;
   const paint = (style: "red" | "green" | "bold", text: string): string =>
@@ -29,7 +37,7 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
   const parts = [figures(result, facts)];
   if (violation === undefined) {
     parts.push(
-      `${result.end === "complete" ? paint("green", "holds") : paint("bold", "no violation found")}: ${endInWords(result, facts)}\n${propertyList(facts)}${limitsInWords(result, facts)}${growthInWords(result)}${unreachedInWords(result.unreached, result.neverRan)}`,
+      `${paint(result.verdict === "holds" ? "green" : "bold", headings[result.verdict])}: ${endInWords(result, facts)}\n${propertyList(facts)}${gapsInWords(result)}${growthInWords(result)}${unreachedInWords(result.unreached, result.neverRan)}`,
     );
   } else {
     const { property, what, trace, ...marks } = violation;
@@ -40,7 +48,8 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
       ...stack.map((line) => `  ${line}`),
     ].join("\n");
     parts.push(`${told}\n`);
-    if (trace.length === 0) return [...parts, unreachedInWords(result.unreached.slice(1), result.neverRan)].join("\n");
+    if (trace.length === 0)
+      return [...parts, gapsInWords(result) + unreachedInWords(result.unreached.slice(1), result.neverRan)].join("\n");
     parts.push(traceTable({ steps: trace, ...marks }));
     if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
       parts.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
@@ -54,18 +63,20 @@ function turns(count: number): string {
 }
 
 function endInWords(
-  { end, waiting, states, transitions, seconds }: CheckResult,
+  { end, verdict, waiting, states, transitions, seconds, stoppedIn }: CheckResult,
   { definition, options }: ReportFacts,
 ): string {
-  const open = `${whole(waiting)} states were found but not explored`;
+  const open = `${whole(waiting)} states were found but not explored${stoppedIn === undefined ? "" : `; ${stoppedIn} was running`}`;
   switch (end) {
     case "complete": {
-      const within = definition.constraint === undefined ? "" : " within the world's constraint";
       const alike =
-        definition.symmetric.length === 0 ? "" : "; states that differ only by swapping identical nodes count as one";
+        definition.symmetric.length === 0 || verdict === "incomplete"
+          ? ""
+          : "; states that differ only by swapping identical nodes count as one";
       const { faults = [], crashes = 1 } = options;
       const lost = faults.length === 0 ? "" : `; with up to ${crashes} ${faults.join(" or ")}`;
-      return `every reachable state${within} was visited${alike}${lost}`;
+      if (verdict === "holds") return `every reachable state was visited${alike}${lost}`;
+      return `${whole(states)} states, ${verdict === "incomplete" ? "which prove nothing about the world as it is declared" : "without what is listed below"}${alike}${lost}`;
     }
     case "states":
       return `stopped after ${whole(states)} states because of --max-states; ${open}`;
@@ -81,27 +92,24 @@ function endInWords(
 }
 
 /** What the verdict does not cover. */
-function limitsInWords({ coarse: { clock, random, order }, closer }: CheckResult, { options }: ReportFacts): string {
-  const lines: string[] = [];
-  if (random.length > 0)
-    lines.push(
-      `this.turn.random() returned only 0.25 and 0.75 (${random.join(", ")}); this.turn.choose tries every value`,
-    );
-  const differences = [
-    ...(clock.length === 0 ? [] : [`time that passes, which is read in ${clock.join(", ")}`]),
-    ...(order ? ["Maps and Sets with the same keys in another order"] : []),
-  ].join(", and ");
-  if (differences !== "" && options.closely !== true && closer?.isComplete !== true)
-    lines.push(
-      `${differences}: explored ${closer === undefined ? "not at all" : `in the first ${whole(closer.states)} states only`}; --closely explores all`,
-    );
-  return lines.length === 0 ? "" : `not fully explored:\n${lines.map((line) => `  ${line}\n`).join("")}`;
+function gapsInWords({ gaps, closer }: CheckResult): string {
+  if (gaps.length === 0) return "";
+  const lines = gaps.map(({ what, places, remedy }) => {
+    const more = places.length > mostPlaces ? ` and ${places.length - mostPlaces} more` : "";
+    const where = places.length === 0 ? "" : ` (${places.slice(0, mostPlaces).join(", ")}${more})`;
+    return `  ${what}${where}\n    ${remedy}\n`;
+  });
+  const looked =
+    closer?.isComplete === false
+      ? `  a closer search of the nearest ${whole(closer.states)} states found nothing either\n`
+      : "";
+  return `not fully explored:\n${lines.join("")}${looked}`;
 }
 
-function growthInWords({ grows = [] }: CheckResult): string {
-  return grows.length === 0
-    ? ""
-    : `what grows from state to state, and may have no end:\n${grows.map((line) => `  ${line}\n`).join("")}`;
+function growthInWords({ grows = [], repeats = [] }: CheckResult): string {
+  const list = (heading: string, lines: readonly string[]): string =>
+    lines.length === 0 ? "" : `${heading}:\n${lines.map((line) => `  ${line}\n`).join("")}`;
+  return list("what goes on for ever", repeats) + list("what grows from state to state, and may have no end", grows);
 }
 
 /** What the search should have seen, or might have. */

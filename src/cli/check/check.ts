@@ -24,8 +24,9 @@ export const command: CommandSpec = {
   description: [
     "Tries every order of turns and checks the world's properties in each state. If one is violated, prints a shortest trace that",
     "leads there and writes it to NAME.trace.json in the current folder, for `maceken replay`. Ctrl-C stops the search and prints",
-    "what it has found so far. Exit code 0: every reachable state was visited and nothing is violated;",
-    `${exitCode.violated}: a property is violated; ${exitCode.incomplete}: nothing was found, but some states were not visited.`,
+    "what it has found so far. Exit code 0: nothing is violated, and what was left out stands under `not fully explored`;",
+    `${exitCode.violated}: a property is violated; ${exitCode.incomplete}: nothing was found, but the search was stopped, the constraint has cut runs, or \`symmetric\``,
+    "does not hold.",
   ].join("\n"),
   arguments: [
     { name: "FILE", help: "the world's module, TypeScript or JavaScript, with world(…) as its default export" },
@@ -48,7 +49,13 @@ export const command: CommandSpec = {
     },
     closely: {
       type: "boolean",
-      help: "time passes, and the order of keys in Maps and Sets counts: many more states",
+      help: "the order of keys counts, restarted() runs, time passes, more random numbers: many more states",
+    },
+    strict: { type: "boolean", help: `exit code ${exitCode.incomplete} also if anything is not fully explored` },
+    firings: {
+      type: "string",
+      value: "N",
+      help: "how often a periodic timer fires if it would make the world endless; default 2",
     },
     "without-ken": { type: "boolean", help: "nodes can crash and then lose everything; for comparison only" },
     faults: {
@@ -60,7 +67,7 @@ export const command: CommandSpec = {
     crashes: {
       type: "string",
       value: "N",
-      help: "with --without-ken or --faults: how many of them to try, over all nodes; default 1",
+      help: "how many faults to try over all nodes, and how many restarts of each; default 1",
     },
     cores: {
       type: "string",
@@ -103,11 +110,16 @@ async function run(input: CommandInput): Promise<number> {
     directories.set(name, directory);
   }
   const exploring: CheckOptions = { ...options, from };
-  if (input.flags["explore"] === true) return exploreByHand(definition, exploring);
+  if (input.flags["explore"] === true)
+    return exploreByHand(definition, {
+      ...exploring,
+      refined: { restarts: true, ...(options.closely === true ? { order: true, time: true, chance: true } : {}) },
+    });
   const progress = progressLine(process.stderr);
   const found = await explore(definition, {
     ...exploring,
     signal: interrupted(),
+    heedsInterrupt: true,
     onProgress: (figures) => progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss())),
   });
   progress.clear();
@@ -121,7 +133,7 @@ async function run(input: CommandInput): Promise<number> {
     await printJson({
       ...result,
       violation: result.violation ?? null,
-      complete: result.end === "complete",
+      complete: result.verdict.startsWith("holds"),
       chanceHidden: chanceHidden(result.states),
       seed: options.walk?.seed ?? null,
     });
@@ -141,17 +153,22 @@ async function run(input: CommandInput): Promise<number> {
         directories,
         ...(options.persistence === undefined ? {} : { persistence: "none" }),
         ...(options.faults === undefined ? {} : { faults: options.faults }),
-        ...((options.persistence ?? options.faults) === undefined ? {} : { crashes: options.crashes ?? 1 }),
+        ...((options.persistence ?? options.faults ?? options.crashes) === undefined
+          ? {}
+          : { crashes: options.crashes ?? 1 }),
       });
       written.push(`the trace is in ${out}; to step through it: maceken replay ${out}`);
     }
     written.push(...(await writeExports(counterexample, input.values, basename(file))));
     if (!json) await print(`\n${written.map((line) => `${line}\n`).join("")}`);
   }
-  return exitOf(result);
+  return exitOf(result, input.flags["strict"] === true);
 }
 
-async function exploreByHand(definition: WorldDefinition, options: CheckOptions): Promise<number> {
+async function exploreByHand(
+  definition: WorldDefinition,
+  options: CheckOptions & Pick<PropertyViolation, "refined">,
+): Promise<number> {
   if (!process.stdin.isTTY || !process.stdout.isTTY) throw usage(command, "--explore needs a terminal");
   const [{ Explorer }, { stepThrough }] = await Promise.all([
     import("../../check/trace/replay.ts"),
@@ -162,9 +179,9 @@ async function exploreByHand(definition: WorldDefinition, options: CheckOptions)
   return exitCode.ok;
 }
 
-function exitOf({ end, violation }: CheckResult): number {
-  if (violation !== undefined) return exitCode.violated;
-  return end === "complete" ? exitCode.ok : exitCode.incomplete;
+function exitOf({ verdict }: CheckResult, isStrict: boolean): number {
+  if (verdict === "violated") return exitCode.violated;
+  return verdict === "holds" || (verdict === "holds with gaps" && !isStrict) ? exitCode.ok : exitCode.incomplete;
 }
 
 function countOf(input: CommandInput, name: string): number | undefined {
@@ -192,8 +209,7 @@ function optionsOf(input: CommandInput): CheckOptions {
   const unknown = faults.find((kind) => !isLoss(kind));
   if (unknown !== undefined)
     throw usage(command, `--faults must be one of ${lossKinds.join(", ")}, not ${JSON.stringify(unknown)}`);
-  if (crashes !== undefined && !withoutKen && faults.length === 0)
-    throw usage(command, "--crashes needs --without-ken or --faults: otherwise an app cannot notice a crash");
+  const firings = count("firings");
   if (input.flags["no-trace"] === true && input.values["trace"] !== undefined)
     throw usage(command, "--no-trace cannot be combined with --trace");
   return {
@@ -205,6 +221,7 @@ function optionsOf(input: CommandInput): CheckOptions {
     ...(withoutKen ? { persistence: "none" } : {}),
     ...(faults.length === 0 ? {} : { faults: faults.filter(isLoss) }),
     ...(crashes === undefined ? {} : { crashes }),
+    ...(firings === undefined ? {} : { firings }),
   };
 }
 

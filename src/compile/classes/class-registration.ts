@@ -135,6 +135,10 @@ function infoParts(state: ModuleState, contents: ClassContents, repeat: Repeat, 
     parts.push(
       `volatiles:{${volatiles.map((field, i) => `${JSON.stringify(field.key)}:function(){return ${assigned(state, field, texts[i]!)}}`).join(",")}}`,
     );
+    const privates = volatiles
+      .filter(({ isPrivate, table }) => isPrivate && table === undefined)
+      .map(({ key }) => `${JSON.stringify(key)}:{get:(o)=>o.${key},set(o,v){o.${key}=v}}`);
+    if (privates.length > 0) parts.push(`volatilePrivates:{${privates.join(",")}}`);
   }
   const declared = fields.filter(({ isAssigned, isMade }) => !isAssigned && isMade !== true);
   if (declared.length > 0) parts.push(`fields:${JSON.stringify(declared.map(({ key }) => key))}`);

@@ -118,6 +118,10 @@ export interface ClassInfo {
    * private fields, whose names include the "#", assign the value themselves.
    */
   readonly volatiles?: Readonly<Record<string, (this: object) => unknown>>;
+  /** Reads and writes the private ones that are not in a side table. */
+  readonly volatilePrivates?: Readonly<
+    Record<string, { get(object: object): unknown; set(object: object, value: unknown): void }>
+  >;
   /** The other instance fields whose names are not computed, in order. Names of private fields include the "#". */
   readonly fields?: readonly string[];
   /** Some instance fields have computed names, which may be symbols. */

@@ -32,6 +32,10 @@ export interface ClassMembers {
     | undefined;
   readonly methods?: Readonly<Record<string, (object: object) => (...args: never[]) => unknown>>;
   readonly volatiles?: Readonly<Record<string, Initialiser>>;
+  /** Reads and writes the private ones, for the model checker. */
+  readonly volatilePrivates?: Readonly<
+    Record<string, { get(object: object): unknown; set(object: object, value: unknown): void }>
+  >;
   /** Declared instance fields that persist, in order, private ones with "#". */
   readonly fields?: readonly string[] | undefined;
   /** Some fields have computed names, which may be symbols. */

@@ -17,5 +17,18 @@
  * }
  */
 export function volatile<T>(make: () => T): T {
+  listener?.();
   return make();
+}
+
+let listener: (() => void) | undefined;
+
+/** For the model checker, which names the lines of fields: `see` is called for each one that `run` makes. */
+export function whileMakingVolatiles(see: () => void, run: () => void): void {
+  listener = see;
+  try {
+    run();
+  } finally {
+    listener = undefined;
+  }
 }

@@ -28,6 +28,11 @@ export function runTrapped<T>(turn: TrappedTurn, run: () => T): T {
   }
 }
 
+/** For a turn that was ended from outside, so that no `finally` has run. */
+export function leaveTrapped(): void {
+  running = undefined;
+}
+
 /** Replaces the globals until the returned function is called. Calls may be nested. */
 export function installTraps(): () => void {
   if (installations++ === 0) remove = replaceAll();

@@ -102,7 +102,7 @@ export interface WorldView {
   readonly messages: readonly MessageView[];
   /** The answers that a client has got so far, in order. Errors: MK_WORLD_INVALID when the world has no such client. */
   answers(client: string): readonly Outcome<unknown>[];
-  /** Nothing is left to happen: no message, no timer, no deferred message, no call. */
+  /** Nothing is left to happen but periodic timers: no message, no other timer, no effect, no call. */
   readonly isQuiet: boolean;
 }
 
@@ -283,7 +283,7 @@ export interface WorldOptions {
   readonly effects?: Readonly<Record<string, (...args: readonly never[]) => readonly Outcome<unknown>[]>> | undefined;
   /**
    * For the model checker: states in which this does not hold are checked, but nothing is explored from them. This
-   * limits a world that would grow for ever.
+   * limits a world that would grow for ever. If it cuts a run, the verdict is "incomplete".
    */
   readonly constraint?: Predicate | undefined;
   /**

@@ -284,7 +284,8 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   // ---- this.turn
 
   facadeOf(service: object): Turn<Outside> {
-    return new TurnFacade(this, service) as unknown as Turn<Outside>;
+    const facade = new TurnFacade(this, service) as unknown as Turn<Outside>;
+    return this.ports.watched?.(facade) ?? facade;
   }
 
   outside(service: object, name: string, args: readonly unknown[], givenKey?: string): Reply<unknown> {

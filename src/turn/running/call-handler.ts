@@ -36,8 +36,10 @@ export function refuseThenable(value: unknown, what: string): void {
   throw new MaceKenError("MK_TURN_ASYNC", `${what} returned a promise`);
 }
 
+export type HookName = "born" | "restarted" | "upgraded";
+
 /** Runs a method that a service may have for its start. */
-export function callHook(service: object, name: "born" | "restarted" | "upgraded", ...args: unknown[]): void {
+export function callHook(service: object, name: HookName, ...args: unknown[]): void {
   const hook = methodOf(service, name);
   if (hook === undefined) return;
   refuseThenable(hook.apply(service, args), `${classOfService(service).name}.${name}`);

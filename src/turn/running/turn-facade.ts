@@ -55,15 +55,11 @@ export class TurnFacade {
   }
 
   now(): number {
-    const { now, ports } = this.#live;
-    ports.noteUse?.("clock", this.now);
-    return now;
+    return this.#live.now;
   }
 
   random(): number {
-    const { ports } = this.#live;
-    ports.noteUse?.("random", this.random);
-    return ports.random();
+    return this.#live.ports.random();
   }
 
   choose(values: readonly unknown[]): unknown {

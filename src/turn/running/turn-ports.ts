@@ -1,5 +1,6 @@
 /** What turns need from whoever runs them: the kernel, the model checker, or the reference run of a simulation. Only types. */
 import type { LetterLimits } from "../state/dead-letters.ts";
+import type { Outside, Turn } from "../../service/turn-context.ts";
 
 /**
  * Tells a driver which handler runs, and when its turn is over. The turn itself knows no time: the driver decides how
@@ -32,6 +33,11 @@ export interface TurnTracer {
   readonly current: string | undefined;
 }
 
+export interface AwakeServices {
+  has(service: object): boolean;
+  add(service: object): unknown;
+}
+
 export interface TurnClock {
   readonly now: number;
   readonly turnNumber: number;
@@ -43,8 +49,10 @@ export interface TurnPorts extends LetterLimits {
   random(): number;
   /** Returns an integer from 0 up to, but not including, `options`. Default: by `random`. */
   choose?(options: number): number;
-  /** Is notified when a handler reads the time or draws a random number. `used`: the function that it has called. */
-  noteUse?(what: "clock" | "random", used: (...args: never[]) => unknown): void;
+  /** Given by the model checker: what a handler gets in place of `this.turn`, so that each use is seen. */
+  watched?(turn: Turn<Outside>): Turn<Outside>;
+  /** The keyed services that have noticed the last restart. Default: none at first. */
+  readonly awake?: AwakeServices;
   /** The number of deferred messages at which a guard's "defer" becomes a rejection. */
   readonly maxDeferred: number;
   /** The number of suspended handlers at which the turn of one more is undone. */

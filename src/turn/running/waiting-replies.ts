@@ -26,6 +26,11 @@ export class WaitingReplies {
     if (!reply.claimed || this.#stateNow().calls.get(reply.call) === reply) this.#open.set(reply.call, reply);
   }
 
+  /** The model checker is about to load the replies of another state. */
+  forget(): void {
+    if (this.#open.size > 0) this.#open.clear();
+  }
+
   /** After the patch of the turn that sent the call is written. Returns whether something waits for the reply. */
   readonly sent = (reply: ReplyState): boolean => {
     if (!reply.claimed && !isPersistent(reply)) return false;

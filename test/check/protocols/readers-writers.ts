@@ -35,7 +35,11 @@ class Room extends Service {
         steps.push(() => this.readers.delete(actor) || this.writers.delete(actor));
     }
     const [first] = this.waiting;
-    if (first !== undefined && this.writers.size === 0 && (first[0] === "read" || this.readers.size === 0 || this.isHasty))
+    if (
+      first !== undefined &&
+      this.writers.size === 0 &&
+      (first[0] === "read" || this.readers.size === 0 || this.isHasty)
+    )
       steps.push(() => (first[0] === "read" ? this.readers : this.writers).add(this.waiting.shift()![1]));
     this.turn.choose(steps)();
   }

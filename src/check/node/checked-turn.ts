@@ -1,0 +1,119 @@
+/**
+ * What a handler gets in a search: `this.turn`, the clock and random numbers. Notes each use that the search does not cover,
+ * with its line, as the table in gaps.ts says.
+ */
+import { assert } from "../../base/assert.ts";
+import type { Outside, Turn } from "../../service/turn-context.ts";
+import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
+import { TimerState } from "../../turn/state/node-state.ts";
+import { type Coverage, type GapKind, turnCoverage } from "../verdict/gaps.ts";
+import { type ProgramPlace, programPlace, sourceOf } from "../verdict/program-place.ts";
+import type { SearchNotes } from "../verdict/search-notes.ts";
+import type { Chance } from "./chance.ts";
+
+/** So many uses in each handler are traced to their lines: a stack takes longer than many a handler. */
+const looksInHandler = 50;
+
+type Method = (...args: unknown[]) => unknown;
+
+export class CheckedTurn implements TrappedTurn {
+  /** Node time of the turn that runs, and its handler. */
+  now = 0;
+  handler = "";
+  /** Whether the program has read the clock since this was set to false. */
+  readsClock = false;
+  /** Lines that ask for an effect, by its name. */
+  readonly effectPlaces = new Map<string, Set<string>>();
+  /** Lines that set a periodic timer, by its method. */
+  readonly timerPlaces = new Map<string, Set<string>>();
+  readonly #notes: SearchNotes;
+  readonly #chance: Chance;
+  readonly #looks = new Map<string, number>();
+  readonly #searchedFiles = new Set<string>();
+  /** MaceKen's own code runs, whose libraries may look at the clock. */
+  #isInside = false;
+
+  constructor(notes: SearchNotes, chance: Chance) {
+    this.#notes = notes;
+    this.#chance = chance;
+  }
+
+  get wallMs(): number {
+    if (!this.#isInside && this.#isOfProgram()) this.#used("clock");
+    return this.now;
+  }
+
+  random(): number {
+    return this.#chance.random(programPlace());
+  }
+
+  /** The next time of a schedule is found by a library, outside of `this.turn`. */
+  #isOfProgram(): boolean {
+    return !/[/\\]croner[/\\]/.test(programPlace()?.file ?? "");
+  }
+
+  /** The handler sends a message to a node that the world does not have. */
+  sendsToAbsent(node: string): void {
+    this.#notes.gap("absent", node, this.#place(`to ${node}`)?.name);
+  }
+
+  readonly watched = (turn: Turn<Outside>): Turn<Outside> => new Proxy(turn, this.#traps);
+
+  readonly #traps: ProxyHandler<Turn<Outside>> = {
+    get: (turn, key) => {
+      const member: unknown = Reflect.get(turn, key);
+      if (!Object.hasOwn(Object.getPrototypeOf(turn) as object, key) || key === "constructor") return member;
+      const coverage = (turnCoverage as Readonly<Record<string | symbol, Coverage | undefined>>)[key];
+      assert(coverage !== undefined, `gaps.ts says how a search covers this.turn.${String(key)}`);
+      if (coverage !== "explored" && coverage !== "unseen" && !coverage.startsWith("sometimes"))
+        this.#used(coverage as GapKind);
+      return typeof member === "function"
+        ? (...args: unknown[]) => this.#call(turn, key as string, member as Method, args)
+        : member;
+    },
+  };
+
+  #call(turn: object, name: string, member: Method, args: unknown[]): unknown {
+    let result: unknown;
+    this.#isInside = true;
+    try {
+      result = member.apply(turn, args);
+    } finally {
+      this.#isInside = false;
+    }
+    if (result instanceof TimerState) this.#timerSet(result);
+    else if (name === "outside") {
+      const effect = typeof args[0] === "string" ? args[0] : (args[0] as { readonly effect: string }).effect;
+      addPlace(this.effectPlaces, effect, this.#place(effect));
+    }
+    return result;
+  }
+
+  #timerSet({ method, periodMs, timetable }: TimerState): void {
+    const place = this.#place(method);
+    if (periodMs !== 0) addPlace(this.timerPlaces, method, place);
+    if (timetable?.cron !== undefined) this.#notes.gap("calendar", JSON.stringify(timetable.cron), place?.name);
+    if (place === undefined || this.#searchedFiles.has(place.file)) return;
+    this.#searchedFiles.add(place.file);
+    // Reading a field cannot be noticed.
+    const line = sourceOf(place).findIndex((text) => /[tT]imer\w*[?!]?\.dueAt\b/.test(text));
+    if (line >= 0) this.#notes.gap("clock", undefined, place.name.replace(/\d+$/, String(line + 1)));
+  }
+
+  #used(kind: GapKind): void {
+    if (kind === "clock") this.readsClock = true;
+    this.#notes.gap(kind, undefined, this.#place(kind)?.name);
+  }
+
+  #place(what: string): ProgramPlace | undefined {
+    const key = `${this.handler} ${what}`;
+    const looks = this.#looks.get(key) ?? 0;
+    if (looks >= looksInHandler) return undefined;
+    this.#looks.set(key, looks + 1);
+    return programPlace();
+  }
+}
+
+function addPlace(places: Map<string, Set<string>>, name: string, place: ProgramPlace | undefined): void {
+  if (place !== undefined) places.set(name, (places.get(name) ?? new Set<string>()).add(place.name));
+}

@@ -1,0 +1,288 @@
+/**
+ * Keeps the states of a node, and puts its live objects into any of them. A state is a list of images, one for each object
+ * that can be reached. States share the images of what they have in common, so going from one to another writes only the
+ * objects that differ. Loading a snapshot for each turn took ten times as long as the turn.
+ *
+ * Every change can be taken back, because the heap refuses to freeze an object that persists.
+ */
+import { noteUndo } from "../../heap/changes/barrier.ts";
+import { forgetOrder } from "../../heap/changes/key-order.ts";
+import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { codecOf } from "../../codec/value-codec.ts";
+import { idOf, mark, shapeIn, unmark } from "../../heap/objects/mark.ts";
+import { restoreUsual } from "../../heap/objects/own-before.ts";
+import { nativeDefineProperty, nativeTrySetPrototypeOf } from "../../heap/objects/own-properties.ts";
+import { isFixed, type Shape } from "../../heap/objects/shapes.ts";
+import { ObjectForms } from "./canonical-form.ts";
+import { holdsOpaque, type KeptVolatile, volatileFieldsOf } from "./volatile-fields.ts";
+
+/** One live object. */
+export class Cell {
+  readonly object: object;
+  image: Image | undefined;
+  /** Equal to that of the node while the object is in the state that is shown. */
+  stamp = 0;
+  /** Its place in that state. */
+  place = 0;
+
+  constructor(object: object) {
+    this.object = object;
+  }
+}
+
+export interface Image {
+  readonly cell: Cell;
+  readonly id: number;
+  readonly shape: Shape | undefined;
+  readonly way: Way;
+  readonly content: readonly unknown[];
+  /** Only for `anyObject`: the attributes of its properties. */
+  readonly descriptors: readonly PropertyDescriptor[] | undefined;
+  /** Equal for objects with the same canonical form, not counting their children. */
+  readonly form: number;
+  /** Its keys, if they are not in the order in which the form has them. */
+  readonly order: string;
+  readonly children: readonly Cell[];
+  /** Its volatile fields, and those of them that are not part of the image. */
+  readonly volatiles: readonly KeptVolatile[];
+  readonly opaque: readonly KeptVolatile[];
+}
+
+/** How the content of one kind of object is read and written. */
+interface Way {
+  read(object: object): unknown[];
+  write(object: object, image: Image): void;
+}
+
+const none: readonly never[] = [];
+
+export class ObjectImages {
+  /** How many objects were looked at: a measure of work that is the same on every machine. */
+  work = 0;
+  readonly #cells = new WeakMap<object, Cell>();
+  readonly #root: Cell;
+  readonly #forms: ObjectForms;
+  readonly #numbers: Map<string, number>;
+  readonly #keepsOrder: boolean;
+  #stamp = 1;
+  #shown: readonly Image[] | undefined;
+
+  /** `numbers`: of the forms so far, for all nodes whose keys are compared. */
+  constructor(root: object, numbers: Map<string, number>, keepsOrder: boolean) {
+    this.#root = this.#cellOf(root);
+    this.#forms = new ObjectForms(root);
+    this.#numbers = numbers;
+    this.#keepsOrder = keepsOrder;
+  }
+
+  /** The state that the objects are in. Adds to `key` numbers that are the same for states with the same canonical form. */
+  take(key: number[]): readonly Image[] {
+    const stamp = ++this.#stamp;
+    const cells = [this.#root];
+    const images: Image[] = [];
+    this.#root.stamp = stamp;
+    for (let at = 0; at < cells.length; at++) {
+      const cell = cells[at]!;
+      const image =
+        cell.image !== undefined && isUnchanged(cell.image) ? cell.image : (cell.image = this.#imageOf(cell));
+      images.push(image);
+      key.push(image.form);
+      for (const child of image.children) {
+        if (child.stamp !== stamp) {
+          child.stamp = stamp;
+          child.place = cells.push(child) - 1;
+        }
+        key.push(child.place);
+      }
+    }
+    this.work += images.length;
+    return (this.#shown = images);
+  }
+
+  /** `isDoubtful`: something may have changed the objects since they were last shown or taken. */
+  show(images: readonly Image[], isDoubtful = false): void {
+    if (images === this.#shown && !isDoubtful) return;
+    const [before, stamp] = [isDoubtful || this.#shown === undefined ? -1 : this.#stamp, ++this.#stamp];
+    for (const image of images) {
+      const { cell } = image;
+      if (cell.image !== image || (cell.stamp !== before && !isUnchanged(image))) restore(image);
+      cell.stamp = stamp;
+    }
+    // Loops over collections find their places again.
+    noteUndo();
+    this.#shown = images;
+  }
+
+  /** The objects are about to change. */
+  leave(): void {
+    this.#shown = undefined;
+  }
+
+  #cellOf(object: object): Cell {
+    let cell = this.#cells.get(object);
+    if (cell === undefined) this.#cells.set(object, (cell = new Cell(object)));
+    return cell;
+  }
+
+  #imageOf(cell: Cell): Image {
+    const { object } = cell;
+    const [id, shape] = [idOf(object), shapeIn(object)];
+    const way = wayOf(object, id > 0 ? shape : undefined);
+    const record = way === anyObject ? classOfInstance(object) : undefined;
+    const volatiles = record === undefined || record.volatiles.size === 0 ? none : volatileFieldsOf(record);
+    const opaque = volatiles.filter(
+      ({ access }) => access === undefined || record!.name.startsWith("maceken#") || holdsOpaque(access.get(object)),
+    );
+    const kept = volatiles.filter((field) => !opaque.includes(field));
+    const { text, order, children } = this.#forms.describe(
+      object,
+      kept.map(({ name, access }) => [name, access!.get(object)]),
+    );
+    const whole = this.#keepsOrder ? text + order : text;
+    let form = this.#numbers.get(whole);
+    if (form === undefined) this.#numbers.set(whole, (form = this.#numbers.size));
+    return {
+      cell,
+      id,
+      shape,
+      way,
+      content: way.read(object),
+      descriptors:
+        way === anyObject ? keysOf(object).map((key) => Object.getOwnPropertyDescriptor(object, key)!) : undefined,
+      form,
+      order,
+      children: children.map((child) => this.#cellOf(child)),
+      volatiles,
+      opaque,
+    };
+  }
+}
+
+function isUnchanged({ cell: { object }, shape, way, content }: Image): boolean {
+  if (shapeIn(object) !== shape) return false;
+  // Most tables of a node are empty.
+  if (way === plainMap && content.length === 0) return (object as Map<unknown, unknown>).size === 0;
+  const now = way === plainArray ? (object as unknown[]) : way.read(object);
+  if (now.length !== content.length) return false;
+  for (let at = 0; at < now.length; at++) if (!Object.is(now[at], content[at])) return false;
+  return true;
+}
+
+function restore(image: Image): void {
+  const { cell, id, shape, way } = image;
+  const { object } = cell;
+  // Without its mark, the barrier lets it be written.
+  if (shapeIn(object) !== undefined) unmark(object);
+  way.write(object, image);
+  if (shape !== undefined) mark(object, id, shape);
+  forgetOrder(object);
+  cell.image = image;
+}
+
+function wayOf(object: object, shape: Shape | undefined): Way {
+  if (shape === undefined) return codecOf(object) === undefined ? anyObject : unchanging;
+  if (shape.isUsual && !shape.hasPrivates && Object.values(object).length === shape.keys.length) return usualObject;
+  if (!isFixed(shape)) return anyObject;
+  return shape.kind === "denseArray"
+    ? plainArray
+    : shape.kind === "map"
+      ? plainMap
+      : shape.kind === "set"
+        ? plainSet
+        : anyObject;
+}
+
+const unchanging: Way = { read: () => [], write: () => {} };
+
+const usualObject: Way = {
+  read: (object) => Object.values(object),
+  write: (object, { content, shape }) => restoreUsual(object, content, shape!),
+};
+
+const plainArray: Way = {
+  read: (object) => (object as unknown[]).slice(),
+  write(object, { content }) {
+    const array = object as unknown[];
+    for (let at = 0; at < content.length; at++) array[at] = content[at];
+    array.length = content.length;
+  },
+};
+
+const plainMap: Way = {
+  read(object) {
+    const content: unknown[] = [];
+    Map.prototype.forEach.call(object, (value, key) => void content.push(key, value));
+    return content;
+  },
+  write: (object, { content }) => writeMap(object, content, 0),
+};
+
+const plainSet: Way = {
+  read(object) {
+    const content: unknown[] = [];
+    Set.prototype.forEach.call(object, (value) => void content.push(value));
+    return content;
+  },
+  write: (object, { content }) => writeSet(object, content, 0),
+};
+
+function writeMap(map: object, content: readonly unknown[], from: number): void {
+  Map.prototype.clear.call(map);
+  for (let at = from; at < content.length; at += 2) Map.prototype.set.call(map, content[at], content[at + 1]);
+}
+
+function writeSet(set: object, content: readonly unknown[], from: number): void {
+  Set.prototype.clear.call(set);
+  for (let at = from; at < content.length; at++) Set.prototype.add.call(set, content[at]);
+}
+
+/** The bytes of a view are in its buffer. */
+function keysOf(object: object): (string | symbol)[] {
+  if (ArrayBuffer.isView(object)) return [];
+  const keys = Reflect.ownKeys(object);
+  const isTracked =
+    object instanceof Map || object instanceof Set || object instanceof Date || object instanceof RegExp;
+  return isTracked ? keys.filter((key) => !isTrackingMethod(Reflect.get(object, key))) : keys;
+}
+
+/** Its prototype, each property with its value, private fields, and last what a built-in has inside. */
+const anyObject: Way = {
+  read(object) {
+    const content: unknown[] = [Object.getPrototypeOf(object)];
+    for (const key of keysOf(object)) content.push(key, (object as Record<string | symbol, unknown>)[key]);
+    const record = classOfInstance(object);
+    if (record !== undefined) {
+      for (const { info } of record.withPrivates) content.push(...info!.privates!.get(object));
+      if (record.volatiles.size > 0)
+        for (const { access } of volatileFieldsOf(record)) content.push(access?.get(object));
+    }
+    if (object instanceof Map) return content.concat(plainMap.read(object));
+    if (object instanceof Set) return content.concat(plainSet.read(object));
+    if (object instanceof Date) content.push(Date.prototype.getTime.call(object));
+    else if (object instanceof ArrayBuffer) content.push(Buffer.from(object).toString("latin1"));
+    return content;
+  },
+  write(object, { content, descriptors = none, volatiles }) {
+    if (Object.getPrototypeOf(object) !== content[0]) nativeTrySetPrototypeOf(object, content[0] as object | null);
+    const keys = keysOf(object);
+    let same = 0;
+    while (same < descriptors.length && keys[same] === content[1 + 2 * same]) same++;
+    for (let at = keys.length - 1; at >= same; at--) Reflect.deleteProperty(object, keys[at]!);
+    // The program may have frozen what is only in a volatile field.
+    if (!Object.isFrozen(object))
+      for (const [at, descriptor] of descriptors.entries())
+        nativeDefineProperty(object, content[1 + 2 * at] as string, descriptor);
+    let at = 1 + 2 * descriptors.length;
+    for (const { info } of classOfInstance(object)?.withPrivates ?? none)
+      info!.privates!.set(object, content.slice(at, (at += info!.privates!.names.length)));
+    for (const { name, access } of volatiles) {
+      if (name.startsWith("#")) access?.set(object, content[at]);
+      at++;
+    }
+    if (object instanceof Map) writeMap(object, content, at);
+    else if (object instanceof Set) writeSet(object, content, at);
+    else if (object instanceof Date) Date.prototype.setTime.call(object, content[at] as number);
+    else if (object instanceof ArrayBuffer) Buffer.from(object).write(content[at] as string, "latin1");
+  },
+};

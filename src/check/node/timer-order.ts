@@ -1,0 +1,217 @@
+/**
+ * Which timer of a node can fire next. A node fires its timers in the order in which they are due, and any time may pass
+ * between two turns. So a search keeps no times, but bounds on their differences: a zone (Dill 1989).
+ *
+ * A timer of a second beside one of a day would make 86,400 zones. So a timer that is far from due is not counted down,
+ * unless the search is exact. That allows orders which cannot happen, and never hides one that can.
+ */
+import type { TimerState } from "../../turn/state/node-state.ts";
+import { nextTime } from "../../turn/state/timetable.ts";
+
+/** A timer is far from due if another one can fire more than so many times before it. */
+const horizon = 10;
+/** Of more timers than these, only the order in which they were set is kept. */
+const mostTimers = 24;
+/** Times are whole milliseconds. `x < c` is kept as `x <= c - strict`. */
+const strict = 0.5;
+
+/** A timer after a turn. */
+export interface TimerChange {
+  /** Its place before the turn; -1 if the turn has set it. */
+  readonly from: number;
+  /** The least and the most time from one firing to the next; 0 if it fires once. */
+  readonly least: number;
+  readonly most: number;
+  /** If the turn has set it: when it is due, from now; undefined for a time of day. */
+  readonly delay: number | undefined;
+  /** Of timers that are due together, the one with the lowest rank fires first. */
+  readonly rank: number;
+}
+
+interface Known {
+  readonly rank: number;
+  /** The most time that it can be from due. */
+  readonly span: number;
+  readonly period: number;
+  /** Periodic timers that one turn has set keep in step: the place of the first of them. */
+  readonly start: number;
+}
+
+export class TimerOrder {
+  /** Equal zones have the same. */
+  readonly number: number;
+  readonly timers: readonly Known[];
+  /**
+   * Row i, column j: the most by which time i is later than time j. Time 0 is now, the others are when the timers are
+   * due. Empty if there are too many timers.
+   */
+  readonly bounds: readonly number[];
+  /** The places of the timers that can fire next. */
+  readonly due: readonly number[];
+  /** By what a turn has done to the timers. */
+  readonly next = new Map<string, TimerOrder>();
+
+  constructor(number: number, timers: readonly Known[], bounds: readonly number[]) {
+    this.number = number;
+    this.timers = timers;
+    this.bounds = bounds;
+    const size = timers.length + 1;
+    let soonest = Infinity;
+    this.due = [...timers.keys()].filter((at) => {
+      if (bounds.length > 0)
+        return timers.every(
+          (_, other) => other === at || bounds[(other + 1) * size + at + 1]! + tie(timers, at, other) >= 0,
+        );
+      const { span, period } = timers[at]!;
+      const isDue = span < soonest || period !== 0;
+      soonest = Math.min(soonest, span);
+      return isDue;
+    });
+  }
+}
+
+/** The most by which a timer that fires first is due after the other. */
+function tie(timers: readonly Known[], first: number, other: number): number {
+  return timers[first]!.rank < timers[other]!.rank ? 0 : -strict;
+}
+
+function sum(one: number, other: number): number {
+  return one % 1 !== 0 && other % 1 !== 0 ? one + other + strict : one + other;
+}
+
+/** The zones of one node. */
+export class TimerOrders {
+  /** Whether a zone allows more than is possible. */
+  isLoose = false;
+  readonly #isExact: boolean;
+  readonly #all = new Map<string, TimerOrder>();
+  readonly none = this.#intern([], [0]);
+
+  constructor(isExact: boolean) {
+    this.#isExact = isExact;
+  }
+
+  /** `fired`: the place of the timer whose turn it was; -1 for none. */
+  after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
+    let key = `${fired}`;
+    for (const { from, least, most, delay, rank } of changes)
+      key += from < 0 ? ` ${delay} ${least} ${most} ${rank},` : ` ${from} ${rank},`;
+    let after = before.next.get(key);
+    if (after === undefined) before.next.set(key, (after = this.#after(before, fired, changes)));
+    return after;
+  }
+
+  #after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
+    const startOf = ({ from, delay, most }: TimerChange, at: number): number =>
+      from >= 0 ? before.timers[from]!.start : most !== 0 && delay === most ? -1 : -2 - at;
+    const starts = changes.map(startOf);
+    const timers = changes.map(({ from, least, most, delay, rank }, at) => ({
+      rank,
+      span: from >= 0 && from !== fired ? before.timers[from]!.span : from >= 0 ? most : (delay ?? most),
+      period: least === most ? most : Infinity,
+      start: starts.indexOf(starts[at]!),
+    }));
+    if (changes.length > mostTimers || before.bounds.length === 0)
+      return this.#intern(timers, changes.length === 0 ? [0] : []);
+    // Now, the timers before the turn, and those after it.
+    const old = before.timers.length + 1;
+    const size = old + changes.length;
+    const all: number[] = Array.from({ length: size * size }, (_, at) => {
+      const [row, column] = [Math.floor(at / size), at % size];
+      return row < old && column < old ? before.bounds[row * old + column]! : row === column ? 0 : Infinity;
+    });
+    const atMost = (time: number, other: number, by: number): void => {
+      all[time * size + other] = Math.min(all[time * size + other]!, by);
+    };
+    if (fired >= 0) {
+      atMost(fired + 1, 0, 0);
+      for (const other of before.timers.keys())
+        if (other !== fired) atMost(fired + 1, other + 1, tie(before.timers, fired, other));
+    }
+    for (const [at, { from, least, most, delay }] of changes.entries()) {
+      const time = old + at;
+      if (from !== fired && from >= 0) {
+        atMost(time, from + 1, 0);
+        atMost(from + 1, time, 0);
+        continue;
+      }
+      atMost(time, 0, from < 0 ? (delay ?? most) : most);
+      atMost(0, time, from < 0 && delay !== undefined ? -delay : -strict);
+      if (from < 0) continue;
+      // Periods that were missed are joined, so it is due at one of its own times: also one of each timer in step whose
+      // period divides its own.
+      atMost(from + 1, time, -least);
+      const { start, period } = before.timers[from]!;
+      for (const [other, each] of before.timers.entries())
+        if (each.start === start && period % each.period === 0) atMost(other + 1, time, 0);
+    }
+    close(all, size);
+    const kept = [0, ...changes.map((_, at) => old + at)];
+    // Any time may pass before the next turn.
+    const bounds = kept.flatMap((row) =>
+      kept.map((column) => (row === 0 && column !== 0 ? Infinity : all[row * size + column]!)),
+    );
+    if (fired >= 0 && !this.#isExact) this.#loosen(bounds, timers, horizon * before.timers[fired]!.span);
+    return this.#intern(timers, bounds);
+  }
+
+  /** Forgets how much of their time has passed, for timers that are more than `far` from due. */
+  #loosen(bounds: number[], timers: readonly Known[], far: number): void {
+    const size = timers.length + 1;
+    for (const [at, { span }] of timers.entries()) {
+      const row = (at + 1) * size;
+      if (far === 0 || bounds[row]! <= far) continue;
+      this.isLoose = true;
+      bounds[row] = span;
+      for (let column = 1; column < size; column++) if (bounds[row + column]! > far) bounds[row + column] = Infinity;
+    }
+  }
+
+  #intern(timers: readonly Known[], bounds: readonly number[]): TimerOrder {
+    const key = `${timers.map(({ rank, span, period, start }) => `${rank} ${span} ${period} ${start}`).join()} ${bounds.join()}`;
+    let order = this.#all.get(key);
+    if (order === undefined) this.#all.set(key, (order = new TimerOrder(this.#all.size, timers, bounds)));
+    return order;
+  }
+}
+
+/** Makes each bound as tight as the others allow (Floyd and Warshall). */
+function close(bounds: number[], size: number): void {
+  for (let via = 0; via < size; via++)
+    for (let row = 0; row < size; row++) {
+      const first = bounds[row * size + via]!;
+      if (first === Infinity) continue;
+      for (let column = 0; column < size; column++)
+        bounds[row * size + column] = Math.min(bounds[row * size + column]!, sum(first, bounds[via * size + column]!));
+    }
+}
+
+/** What a turn at `now` has made of the timers that had these ids. */
+export function timerChanges(before: readonly number[], timers: readonly TimerState[], now: number): TimerChange[] {
+  const places = before.length > mostTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
+  return timers.map((timer) => {
+    const [least, most] = periodsOf(timer, now);
+    let rank = 0;
+    if (timers.length <= mostTimers) for (const { id } of timers) if (id < timer.id) rank++;
+    const from = places === undefined ? before.indexOf(timer.id) : (places.get(timer.id) ?? -1);
+    const delay = timer.timetable?.cron === undefined ? Math.ceil(timer.dueAt - now) : undefined;
+    return { from, least, most, delay, rank };
+  });
+}
+
+/** So many times of a schedule are compared. */
+const samples = 32;
+const periodsOfSchedules = new Map<string, readonly [number, number]>();
+
+function periodsOf({ periodMs, timetable }: TimerState, now: number): readonly [least: number, most: number] {
+  const cron = timetable?.cron;
+  if (cron === undefined) return [Math.ceil(periodMs), Math.ceil(periodMs)];
+  let periods = periodsOfSchedules.get(cron);
+  if (periods !== undefined) return periods;
+  const times = [nextTime({ cron }, now)];
+  while (times.length < samples) times.push(nextTime({ cron }, times.at(-1)!));
+  const all = times.slice(1).map((time, at) => time - times[at]!);
+  periods = [Math.min(...all), Math.max(...all)];
+  periodsOfSchedules.set(cron, periods);
+  return periods;
+}

@@ -1,0 +1,108 @@
+/**
+ * A client can also wait for ever while something goes on: a retry that cannot succeed, or a heartbeat beside a deadlock. That
+ * needs the graph of all states, which a search does not keep. So it is built afterwards, from the turns that are known, and
+ * only if runs can go in circles at all.
+ */
+import { everythingEnds } from "../../sim/world/world-definition.ts";
+import { StateGraph } from "../tables/state-graph.ts";
+import { strongComponents } from "../tables/strong-components.ts";
+import type { AppModel } from "../world/app-model.ts";
+import { BreadthFirst, type SearchEnd } from "./breadth-first.ts";
+import { backwards } from "./liveness.ts";
+import type { Found } from "./trace-walk.ts";
+
+/** The graph takes about 100 bytes a state. */
+const mostStates = 300_000;
+
+interface Repeatable {
+  readonly from: number;
+  readonly to: number;
+  /** -1 for a turn that consumes no message. */
+  readonly consumes: number;
+  readonly sent: readonly number[];
+}
+
+/**
+ * False if no run can come back to a state. In a circle, each node comes back to its state, and each message that is consumed
+ * is also sent.
+ */
+export function mayGoInCircles(model: AppModel): boolean {
+  let turns = model.nodes.map(({ turns }) =>
+    [...turns.all()].flatMap(([from, number, effects]): Repeatable[] => {
+      const event = model.events.all[number]!;
+      if (event.kind === "call" || event.kind === "lost" || event.kind === "restart") return [];
+      const consumes = event.kind === "message" ? model.messages.numberOf(event.payload) : -1;
+      return effects.map(({ to, sent }) => ({ from, to, consumes, sent }));
+    }),
+  );
+  for (let count = Infinity; ; ) {
+    turns = turns.map(inCircles);
+    const sent = new Set(turns.flat().flatMap((turn) => turn.sent.filter((_, at) => at % 2 === 1)));
+    turns = turns.map((own) => own.filter(({ consumes }) => consumes < 0 || sent.has(consumes)));
+    const left = turns.flat().length;
+    if (left === 0 || left === count) return left > 0;
+    count = left;
+  }
+}
+
+function inCircles(turns: readonly Repeatable[]): Repeatable[] {
+  const graph = new StateGraph();
+  for (const { from, to } of turns.toSorted((a, b) => a.from - b.from)) {
+    graph.begin(from);
+    graph.add(to, 0);
+  }
+  const components = new Map<number, readonly number[]>();
+  for (const component of strongComponents(
+    graph,
+    turns.map(({ from }) => from),
+    () => true,
+  ))
+    for (const state of component) components.set(state, component);
+  return turns.filter(({ from, to }) => components.get(from) === components.get(to));
+}
+
+export class EndlessWaits {
+  readonly #model: AppModel;
+  readonly #graph = new StateGraph();
+  readonly #search: BreadthFirst;
+  /** By client, the states in which it waits, unless the search has stopped a timer there. */
+  readonly #waits: readonly Set<number>[];
+
+  constructor(model: AppModel, isExpanded: (state: Int32Array) => boolean) {
+    this.#model = model;
+    const { clients, layout } = model;
+    const waits = (this.#waits = clients.names.map(() => new Set<number>()));
+    const violation = (state: Int32Array, number = 0): undefined => {
+      if (model.stopsTimerIn(state)) return;
+      for (const [client, states] of waits.entries())
+        if (clients.states.isWaiting(state[layout.client(client)]!)) states.add(number);
+    };
+    this.#search = new BreadthFirst(model, { violation, isExpanded }, { maxStates: mostStates }, this.#graph);
+  }
+
+  run(states: number): SearchEnd | undefined {
+    const end = this.#search.run(states);
+    if (end === "states") this.#model.notes.gap("circles", undefined, undefined);
+    return end;
+  }
+
+  /** The nearest state after which a client cannot get its answer, whatever happens. */
+  found(): Found | undefined {
+    const [graph, { clients, layout }] = [this.#graph, this.#model];
+    for (const [client, waits] of this.#waits.entries()) {
+      if (waits.size === 0) continue;
+      const canEnd = backwards(
+        graph,
+        this.#search.visited.count,
+        (state) => !waits.has(state) || !graph.isExpanded(state),
+      );
+      const stuck = [...waits].find((state) => !canEnd.has(state));
+      if (stuck === undefined) continue;
+      const steps = this.#search.trace(stuck);
+      const { node, service, method } = clients.awaited(client, steps.at(-1)!.state[layout.client(client)]!)!.call;
+      const what = `turns go on, but whatever happens next, client ${clients.names[client]} waits for ${node}/${service}.${method}`;
+      return { property: everythingEnds, what, steps, criticalAt: steps.length - 1 };
+    }
+    return undefined;
+  }
+}

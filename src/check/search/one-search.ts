@@ -1,0 +1,166 @@
+/**
+ * One search of a world, as closely as its refinements say. If it turns out that other refinements are needed, it starts again
+ * with these: when periodic timers make the world endless, when a symmetry does not hold, and when a violation may only be due to
+ * time that stands still.
+ */
+import { seededChance } from "../../sim/time/choices.ts";
+import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
+import type { Refinements } from "../tables/refinements.ts";
+import { AppModel, type ModelOptions } from "../world/app-model.ts";
+import { WorldRules } from "../world/world-rules.ts";
+import type { SearchEnd, SearchFigures } from "./breadth-first.ts";
+import { EndlessWaits, mayGoInCircles } from "./endless-waits.ts";
+import { EveryState } from "./every-state.ts";
+import { endlessTimers, type WorldGrowth, growthAfter } from "./growth.ts";
+import type { SearchWatch } from "./search-watch.ts";
+import { type Found, walkAlike } from "./trace-walk.ts";
+import { Walks } from "./walks.ts";
+
+/** After so many states, or so much work on the objects of nodes, it is first asked whether the world is endless. */
+const firstLook = { states: 5_000, work: 400_000 } as const;
+
+export interface SearchOptions extends ModelOptions {
+  readonly maxStates?: number | undefined;
+  readonly maxDepth?: number | undefined;
+  /** The search ends after so much work on the objects of nodes. Periodic timers are not stopped then. */
+  readonly maxWork?: number | undefined;
+  readonly closely?: boolean | undefined;
+  readonly walk?:
+    | {
+        readonly steps: number;
+        readonly seed: number;
+        readonly maxSteps?: number | undefined;
+        readonly shrink?: boolean | undefined;
+      }
+    | undefined;
+}
+
+export interface SearchOutcome {
+  readonly model: AppModel;
+  readonly end: SearchEnd | "walked" | "stopped";
+  readonly figures: SearchFigures;
+  readonly found: Found | undefined;
+  /** Given if the search has not come to its end. */
+  readonly growth: WorldGrowth | undefined;
+  /** The handler in the middle of which the search was stopped. */
+  readonly stoppedIn: string | undefined;
+}
+
+/** The caller releases the model. `tell` is called several times a second. */
+export async function searchWorld(
+  definition: WorldDefinition,
+  options: SearchOptions,
+  watch: SearchWatch,
+  tell: (model: AppModel, figures: SearchFigures) => void,
+): Promise<SearchOutcome> {
+  let before: AppModel | undefined;
+  for (let { refined = {} } = options; ; ) {
+    const model = new AppModel(definition, { ...options, refined });
+    // The only gap that the next search would not note itself.
+    if (before !== undefined) model.notes.take(before.notes, "symmetry");
+    try {
+      const result = await searchModel(model, options, watch, tell);
+      const more = "end" in result ? doubtsAbout(result, options) : result;
+      if (more === undefined) return result as SearchOutcome;
+      refined = { ...refined, ...more };
+    } catch (error) {
+      model.release();
+      throw error;
+    }
+    model.release();
+    before = model;
+  }
+}
+
+async function searchModel(
+  model: AppModel,
+  { walk, maxStates = Infinity, maxDepth = Infinity, maxWork, closely }: SearchOptions,
+  watch: SearchWatch,
+  tell: (model: AppModel, figures: SearchFigures) => void,
+): Promise<SearchOutcome | Refinements> {
+  const search =
+    walk === undefined
+      ? new EveryState(model, { maxStates, maxDepth })
+      : new Walks(model, { ...walk, maxSteps: walk.maxSteps ?? 1000, choose: seededChance(walk.seed) });
+  const { refined, notes } = model;
+  const isExpanded = (state: Int32Array): boolean => search.rules.isExpanded(state);
+  let looks = 0;
+  let found: Found | undefined;
+  const step = (): SearchOutcome["end"] | Refinements | undefined => {
+    const end = search.run();
+    if (refined.asymmetric !== true && notes.has("symmetry")) return { asymmetric: true };
+    if (closely === true && refined.time !== true && notes.has("clock")) return { time: true };
+    if (end !== undefined) {
+      found = search.found();
+      return end;
+    }
+    if (!(search instanceof EveryState)) return undefined;
+    const { work } = model;
+    if (maxWork !== undefined) return work > maxWork ? "states" : undefined;
+    const share = Math.max(search.states / firstLook.states, work / firstLook.work);
+    if (share < 4 ** looks) return undefined;
+    const endless = endlessTimers(model, search.last(), isExpanded, ++looks);
+    return endless.length === 0 ? undefined : { bounded: [...(refined.bounded ?? []), ...endless] };
+  };
+  const told = (): void => tell(model, search.figures());
+  let end = await watch.run(step, told);
+  if (typeof end === "object") return end;
+  if (end === "complete" && model.hasWaited && !model.definition.mayWaitForever && mayGoInCircles(model)) {
+    const waits = new EndlessWaits(model, isExpanded);
+    const look = (): true | undefined => {
+      if (waits.run(16) === undefined) return undefined;
+      found = waits.found();
+      return true;
+    };
+    if ((await watch.run(look, told)) === "stopped") end = "stopped";
+  }
+  const stoppedIn = model.endTurns();
+  let growth: WorldGrowth | undefined;
+  if (found === undefined && end !== "complete" && end !== "walked" && maxWork === undefined) {
+    growth = { grows: [], repeats: [] };
+    const explain = (): void => void (growth = growthAfter(model, search.last(), isExpanded));
+    if (end === "stopped") watch.briefly(explain);
+    else explain();
+    model.endTurns();
+  }
+  return { model, end: found === undefined ? end : "violated", figures: search.figures(), found, growth, stoppedIn };
+}
+
+/**
+ * The refinements with which the search has to start again, because what it has found may not be possible: a violation, or a
+ * state that makes a `sometimes` property true. Undefined if it is.
+ */
+function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): Refinements | undefined {
+  const { definition, refined } = model;
+  const isLoose = model.nodes.some(({ states }) => states.ports.orders.isLoose);
+  const paths = found === undefined ? model.witnesses.map((path) => path()) : [found.steps];
+  const actions = paths.map((steps) =>
+    steps.slice(1).map(({ action }, at) => [...model.actions(steps[at]!.state)][action]!),
+  );
+  const [taken = []] = actions;
+  const readsAfterTimer =
+    found !== undefined &&
+    refined.time !== true &&
+    taken.some(
+      ({ effect, node }, at) =>
+        effect.readsClock && taken.slice(0, at + 1).some((each) => each.kind === "timer" && each.node === node),
+    );
+  if (readsAfterTimer && found.circleFrom !== undefined) return { time: true };
+  if (paths.length === 0 || !(isLoose || readsAfterTimer)) return undefined;
+  const more: Refinements = { ...(isLoose ? { exactTimers: true } : {}), ...(readsAfterTimer ? { time: true } : {}) };
+  model.release();
+  const exact = new AppModel(definition, { ...options, refined: { ...refined, ...more, asymmetric: true } });
+  try {
+    const again = paths.map((steps, at) => walkAlike(exact, steps[0]!.action, actions[at]!));
+    if (again.some((steps, at) => steps.length < paths[at]!.length)) return more;
+    if (!readsAfterTimer) return undefined;
+    const [rules, steps] = [new WorldRules(exact), again[0]!];
+    const { state } = steps.at(-1)!;
+    const property = definition.properties.find(({ name }) => name === found.property);
+    if (property !== undefined && isLiveness(property)) return more;
+    if (steps.length < 2 || rules.stepsFrom?.(steps.at(-2)!.state)(state) === undefined) rules.violation(state);
+    return rules.broken === found.property ? undefined : more;
+  } finally {
+    exact.release();
+  }
+}

@@ -1,0 +1,72 @@
+/** Runs a search in slices: reports its progress, and stops it when time is up or it is asked to, even inside a handler. */
+import { createContext, Script } from "node:vm";
+import { leaveTrapped } from "../../sim/time/turn-traps.ts";
+
+const sliceMs = 200;
+/** A slice that is not over so long after the time limit is ended from outside. */
+const patienceMs = 300;
+
+export interface WatchOptions {
+  readonly maxSeconds?: number | undefined;
+  readonly signal?: { readonly aborted: boolean } | undefined;
+  /** Ctrl-C stops the search, wherever it is. */
+  readonly heedsInterrupt?: boolean | undefined;
+}
+
+export class SearchWatch {
+  readonly #options: WatchOptions;
+  readonly #begun = performance.now();
+  #isEnded = false;
+  #guarded: { readonly script: Script; readonly context: { run?: () => void } } | undefined;
+
+  constructor(options: WatchOptions) {
+    this.#options = options;
+  }
+
+  get seconds(): number {
+    return (performance.now() - this.#begun) / 1000;
+  }
+
+  get isOver(): boolean {
+    const { signal, maxSeconds = Infinity } = this.#options;
+    return this.#isEnded || signal?.aborted === true || this.seconds >= maxSeconds;
+  }
+
+  /** Calls `step` until it returns something. `tell` is called several times a second. */
+  async run<End>(step: () => End | undefined, tell: () => void): Promise<End | "stopped"> {
+    let end: End | undefined;
+    const leftMs = (): number => ((this.#options.maxSeconds ?? Infinity) - this.seconds) * 1000;
+    const slice = (): void => {
+      const until = performance.now() + Math.min(sliceMs, leftMs());
+      do end = step();
+      while (end === undefined && performance.now() < until);
+    };
+    for (;;) {
+      this.#guard(slice, leftMs());
+      if (end !== undefined) return end;
+      tell();
+      await new Promise((resolve) => setImmediate(resolve));
+      if (this.isOver) return "stopped";
+    }
+  }
+
+  /** Runs something after the search was stopped, and gives it little time. */
+  briefly(run: () => void): void {
+    this.#guard(run, 0);
+  }
+
+  #guard(run: () => void, leftMs: number): void {
+    const breakOnSigint = this.#options.heedsInterrupt === true;
+    if (leftMs === Infinity && !breakOnSigint) return run();
+    const { script, context } = (this.#guarded ??= { script: new Script("run()"), context: createContext({}) });
+    context.run = run;
+    const timeout = Math.min(2 ** 31 - 1, Math.ceil(Math.max(0, leftMs)) + patienceMs);
+    try {
+      script.runInContext(context, { breakOnSigint, ...(leftMs === Infinity ? {} : { timeout }) });
+    } catch (error) {
+      if (!String((error as { code?: unknown } | undefined)?.code).startsWith("ERR_SCRIPT_EXECUTION_")) throw error;
+      this.#isEnded = true;
+      leaveTrapped();
+    }
+  }
+}

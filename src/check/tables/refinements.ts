@@ -1,0 +1,24 @@
+/** What one search tells apart beyond the order of turns. A trace keeps it, so that a replay takes the same steps. */
+
+/**
+ * How closely a search has looked.
+ * @group Supporting types
+ */
+export interface Refinements {
+  /** The order of keys counts. */
+  readonly order?: true;
+  /** Nodes that have `restarted()` restart. */
+  readonly restarts?: true;
+  /** Time passes. */
+  readonly time?: true;
+  /** More random numbers are tried. */
+  readonly chance?: true;
+  /** Timers are counted down even when they are far from due. */
+  readonly exactTimers?: true;
+  /** `symmetric` is not used. */
+  readonly asymmetric?: true;
+  /** The periodic timers that fire only `firings` times, such as `shop/reports.write`. */
+  readonly bounded?: readonly string[];
+  /** How often each of them fires. */
+  readonly firings?: number;
+}

@@ -1,0 +1,236 @@
+/**
+ * The one place that decides what a verdict may say. A *gap* is something that the program uses and the search has not
+ * covered. The tables at the end have a row for everything that a program or a world can use, and the compiler demands one
+ * for each new feature.
+ */
+import type { EffectOptions } from "../../service/effect.ts";
+import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
+import type { AppOptions } from "../../service/app.ts";
+import type { Outside, Timer, Turn } from "../../service/turn-context.ts";
+import type { WorldOptions } from "../../sim/world/world-definition.ts";
+import type { HookName } from "../../turn/running/call-handler.ts";
+
+/**
+ * What a search can leave out.
+ * @group Supporting types
+ */
+export type GapKind =
+  | "constraint"
+  | "symmetry"
+  | "order"
+  | "restart"
+  | "volatile"
+  | "module"
+  | "clock"
+  | "calendar"
+  | "firings"
+  | "chance"
+  | "effect"
+  | "absent"
+  | "restore"
+  | "quiet"
+  | "circles";
+
+/**
+ * Something that the program uses and the search has not covered.
+ * @group Supporting types
+ */
+export interface CheckGap {
+  /** Which kind of thing it is. */
+  readonly kind: GapKind;
+  /** What was left out, in words. */
+  readonly what: string;
+  /** Lines of the program that use it, such as `shop.ts:12`. */
+  readonly places: readonly string[];
+  /** How to cover it. */
+  readonly remedy: string;
+}
+
+/**
+ * "holds": every reachable state was visited, and nothing was left out. "holds with gaps": the search has come to its end, but has left out what its
+ * `gaps` say. "incomplete": nothing was found, but the search was stopped, runs were cut by the constraint, or `symmetric` does not hold.
+ * @group Supporting types
+ */
+export type Verdict = "holds" | "holds with gaps" | "incomplete" | "violated";
+
+interface GapRule {
+  /** `names`: the fields, timers, effects or nodes that it is about. */
+  what(names: string): string;
+  readonly remedy: string;
+  /** With this gap, no verdict says "holds". */
+  readonly isFatal?: true;
+  /** Which closer search looks into it: one that can cover it, or one that can only try more cases. */
+  readonly closer?: "covers" | "samples";
+}
+
+/** In the order in which they are listed. */
+const rules: Readonly<Record<GapKind, GapRule>> = {
+  constraint: {
+    what: () => "runs were cut by the constraint, so nothing is known about how they go on",
+    remedy: "Let the clients or the services stop by themselves, and remove the constraint.",
+    isFatal: true,
+  },
+  symmetry: {
+    what: (why) => `\`symmetric\` does not hold: ${why}`,
+    remedy: "Remove `symmetric` from the world, or treat all its members alike.",
+    isFatal: true,
+  },
+  order: {
+    what: (paths) => `the order of keys in ${paths}: states that differ only in it were taken for one`,
+    remedy: "--closely tries each order.",
+    closer: "covers",
+  },
+  restart: {
+    what: (hooks) => `restarts: ${hooks} may run at any time, and any number of times`,
+    remedy: "--closely restarts each node once at any time, with --crashes N more often.",
+    closer: "covers",
+  },
+  volatile: {
+    what: (fields) => `volatile fields whose content cannot be copied were made again for each turn: ${fields}`,
+    remedy: "Keep caches in Maps, arrays and plain objects, or use `maceken simulate`.",
+  },
+  module: {
+    what: (names) => `variables outside of services are not part of the states: ${names}`,
+    remedy: "Keep them in fields of a service, volatile ones for caches.",
+  },
+  clock: {
+    what: () => "time: the program reads the clock, which showed only a few times and times of day",
+    remedy: "Use timers for what depends on time, or let time pass in a test.",
+    closer: "samples",
+  },
+  calendar: {
+    what: (schedules) =>
+      `time of day: ${schedules} fired in any order with other timers, but not at each date and hour`,
+    remedy: "Try the dates that matter in a test.",
+  },
+  firings: {
+    what: (timers) => `periodic timers would make the world endless, and were stopped after a few firings: ${timers}`,
+    remedy: "--firings N lets each fire N times (default 2).",
+    closer: "samples",
+  },
+  chance: {
+    what: () => "chance: random() returned only a few numbers",
+    remedy: "this.turn.choose([…]) and this.turn.random() < p are explored whole.",
+    closer: "samples",
+  },
+  effect: {
+    what: (names) => `effects that may fail have only succeeded: ${names}`,
+    remedy: "List a failure among their outcomes in the world's `effects`.",
+  },
+  absent: {
+    what: (nodes) => `messages to nodes that the world does not have were never delivered: ${nodes}`,
+    remedy: "Add these nodes to the world.",
+  },
+  restore: {
+    what: () => "restores: this.turn.restoredAt never changed",
+    remedy: "Use `maceken simulate` with the fault `restored backup`.",
+  },
+  quiet: {
+    what: (names) => `the world never came to rest, so what these say about the end (isQuiet) was not tested: ${names}`,
+    remedy: "Let timers that set themselves again stop, or use `eventually`.",
+    closer: "samples",
+  },
+  circles: {
+    what: () => "runs that go in circles while a client waits were looked for only in the nearest states",
+    remedy: "Say with `eventually` that the clients get their answers.",
+  },
+};
+
+export const gapKinds = Object.keys(rules) as readonly GapKind[];
+
+/** More names or places are only counted. */
+const mostListed = 6;
+
+export function gapOf(kind: GapKind, names: Iterable<string>, places: Iterable<string>): CheckGap {
+  const all = [...names];
+  const more = all.length > mostListed ? ` and ${all.length - mostListed} more` : "";
+  const { what, remedy } = rules[kind];
+  return { kind, what: what(all.slice(0, mostListed).join(", ") + more), places: [...places], remedy };
+}
+
+export function wantsCloser(gaps: readonly CheckGap[], closer: NonNullable<GapRule["closer"]>): boolean {
+  return gaps.some(({ kind }) => rules[kind].closer === closer);
+}
+
+export function isFatal({ kind }: CheckGap): boolean {
+  return rules[kind].isFatal === true;
+}
+
+/** `isComplete`: the search has run out of states. */
+export function verdictOf(isViolated: boolean, isComplete: boolean, gaps: readonly CheckGap[]): Verdict {
+  if (isViolated) return "violated";
+  if (!isComplete || gaps.some(isFatal)) return "incomplete";
+  return gaps.length === 0 ? "holds" : "holds with gaps";
+}
+
+// ---- what a program can use
+
+/**
+ * "explored": the search runs it as a node does, in every way. "unseen": it changes nothing that a handler or a property can
+ * see in one version of a program. A kind of gap: each use is named. "sometimes …": the search decides for each use.
+ */
+export type Coverage = "explored" | "unseen" | GapKind | `sometimes ${GapKind}`;
+
+/** checked-turn.ts watches `this.turn` by this table, and refuses a member without a row. */
+export const turnCoverage: Readonly<Record<keyof Turn<Outside>, Coverage>> = {
+  now: "clock",
+  random: "sometimes chance",
+  choose: "explored",
+  restoredAt: "restore",
+  sender: "explored",
+  self: "explored",
+  log: "unseen",
+  when: "explored",
+  schedule: "explored",
+  every: "sometimes calendar",
+  sleep: "explored",
+  within: "explored",
+  send: "explored",
+  deferReply: "explored",
+  end: "explored",
+  event: "explored",
+  cancel: "explored",
+  outside: "sometimes effect",
+};
+
+/** Nothing reads these rows: they make whoever adds a feature decide, and write the code that notes its gap. */
+export const otherCoverage: {
+  readonly timer: Record<keyof Timer, Coverage>;
+  readonly hook: Record<HookName, Coverage>;
+  readonly service: Record<Exclude<keyof ServiceClass, "name" | "prototype">, Coverage>;
+  readonly message: Record<keyof MessageEntry, Coverage>;
+  readonly effect: Record<keyof EffectOptions, Coverage>;
+  readonly app: Record<keyof AppOptions, Coverage>;
+  readonly world: Record<keyof WorldOptions, Coverage>;
+} = {
+  timer: { cancel: "explored", dueAt: "clock" },
+  hook: { born: "explored", restarted: "sometimes restart", upgraded: "unseen" },
+  service: { messages: "explored", aspects: "explored", exclusive: "explored" },
+  message: {
+    args: "explored",
+    answer: "unseen",
+    guard: "explored",
+    otherwise: "explored",
+    from: "explored",
+    failure: "explored",
+    readOnly: "explored",
+  },
+  effect: {
+    tries: "sometimes effect",
+    timeoutMs: "sometimes effect",
+    retryDelayMs: "unseen",
+    maxRetryDelayMs: "unseen",
+    concurrency: "explored",
+    spacingMs: "unseen",
+  },
+  app: { version: "unseen", removed: "unseen", missingMethods: "unseen", retired: "unseen", failure: "explored" },
+  world: {
+    nodes: "sometimes absent",
+    clients: "sometimes circles",
+    properties: "sometimes quiet",
+    effects: "sometimes effect",
+    constraint: "sometimes constraint",
+    symmetric: "sometimes symmetry",
+    mayWaitForever: "explored",
+  },
+};

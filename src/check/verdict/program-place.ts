@@ -1,0 +1,99 @@
+/** Finds the line of the program that uses something, from the stack. */
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+
+export interface ProgramPlace {
+  /** Such as `shop.ts:12`. */
+  readonly name: string;
+  readonly file: string;
+  readonly line: number;
+}
+
+/** Enough to get from a use through MaceKen's own functions to the program. */
+const frames = 14;
+
+const withoutScheme = (file: string): string => file.replace(/^file:\/\//, "").replaceAll("\\", "/");
+const ownFolder = withoutScheme(import.meta.url).replace(/\/(?:bundle|check\/verdict)\/[^/]*$/, "/");
+
+/** The services of `maceken/services` count as a program. */
+function isOwn(file: string): boolean {
+  const path = withoutScheme(file);
+  if (path.startsWith("node:") || path === "") return true;
+  return path.startsWith(ownFolder) && !/^(?:library\/|bundle\/services)/.test(path.slice(ownFolder.length));
+}
+
+/** By the position in the code that runs. Formatting a stack reads source maps, so it is done once for each. */
+const known = new Map<string, ProgramPlace | undefined>();
+
+/** The innermost line of the program on the stack. */
+export function programPlace(): ProgramPlace | undefined {
+  const sites = stackAs((_, sites) => sites) as unknown as readonly NodeJS.CallSite[];
+  const at = sites.findIndex((site) => !isOwn(site.getFileName() ?? ""));
+  if (at < 0) return undefined;
+  const key = `${sites[at]!.getFileName()}:${sites[at]!.getPosition()}`;
+  if (!known.has(key)) known.set(key, placeIn(framesOf(stackAs(Error.prepareStackTrace))[at]));
+  return known.get(key);
+}
+
+function stackAs(format: typeof Error.prepareStackTrace): string {
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  const trace: { stack?: string } = {};
+  Error.prepareStackTrace = format;
+  Error.stackTraceLimit = frames;
+  try {
+    Error.captureStackTrace(trace);
+    return trace.stack!;
+  } finally {
+    Error.prepareStackTrace = prepareStackTrace;
+    Error.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+function framesOf(stack: string): string[] {
+  return stack.split("\n").filter((line) => /^\s*at /.test(line));
+}
+
+function placeIn(frame = ""): ProgramPlace | undefined {
+  const [, file, line] = /(?:\(|at )([^()]+):(\d+):\d+\)?$/.exec(frame) ?? [];
+  if (file === undefined) return undefined;
+  const path = file.startsWith("file:") ? fileURLToPath(file) : file;
+  return { name: `${path.replace(/^.*[/\\]/, "")}:${line}`, file: path, line: Number(line) };
+}
+
+/** The innermost line of the program in the stack of an error. */
+export function placeOfError({ stack = "" }: Error): ProgramPlace | undefined {
+  return framesOf(stack)
+    .map((frame) => placeIn(frame))
+    .find((place) => place !== undefined && !isOwn(place.file));
+}
+
+/** Calls a function of the program with an object that ends it at the first use, and returns the line of that use. */
+export function placeOfUse(use: (trap: never) => unknown): string | undefined {
+  let place: ProgramPlace | undefined;
+  const stop = (): never => {
+    place ??= programPlace();
+    throw new Error("the place is found");
+  };
+  try {
+    use(new Proxy({}, { get: stop, set: stop }) as never);
+  } catch (error) {
+    // A private field is not asked of a proxy.
+    if (error instanceof Error) place ??= placeOfError(error);
+  }
+  return place?.name;
+}
+
+const sources = new Map<string, readonly string[]>();
+
+/** The lines of the file; none if it cannot be read. */
+export function sourceOf({ file }: ProgramPlace): readonly string[] {
+  let lines = sources.get(file);
+  if (lines !== undefined) return lines;
+  try {
+    lines = readFileSync(file, "utf8").split(/\r?\n/);
+  } catch {
+    lines = [];
+  }
+  sources.set(file, lines);
+  return lines;
+}

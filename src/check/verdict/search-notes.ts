@@ -1,0 +1,51 @@
+/**
+ * Collects what a verdict says besides "holds" or "violated": which handlers have run, which `sometimes` properties were
+ * reached, and the gaps (gaps.ts).
+ */
+import { type CheckGap, type GapKind, gapKinds, gapOf } from "./gaps.ts";
+
+interface NotedGap {
+  readonly names: Set<string>;
+  readonly places: Set<string>;
+}
+
+export class SearchNotes {
+  readonly ran = new Set<string>();
+  readonly reached = new Set<string>();
+  readonly #gaps = new Map<GapKind, NotedGap>();
+
+  /** `name`: the field, timer, effect or node that it is about. `place`: a line of the program. */
+  gap(kind: GapKind, name: string | undefined, place: string | undefined): void {
+    let noted = this.#gaps.get(kind);
+    if (noted === undefined) this.#gaps.set(kind, (noted = { names: new Set(), places: new Set() }));
+    if (name !== undefined) noted.names.add(name);
+    if (place !== undefined) noted.places.add(place);
+  }
+
+  has(kind: GapKind, name?: string): boolean {
+    const noted = this.#gaps.get(kind);
+    return noted !== undefined && (name === undefined || noted.names.has(name));
+  }
+
+  /** Takes in what another search of the same world has noted. `withGaps`: also what that one has left out. */
+  add(other: SearchNotes, withGaps: boolean): void {
+    for (const handler of other.ran) this.ran.add(handler);
+    for (const property of other.reached) this.reached.add(property);
+    if (withGaps) for (const kind of other.#gaps.keys()) this.take(other, kind);
+  }
+
+  take(other: SearchNotes, kind: GapKind): void {
+    const noted = other.#gaps.get(kind);
+    if (noted === undefined) return;
+    this.gap(kind, undefined, undefined);
+    for (const name of noted.names) this.gap(kind, name, undefined);
+    for (const place of noted.places) this.gap(kind, undefined, place);
+  }
+
+  get gaps(): CheckGap[] {
+    return gapKinds.flatMap((kind) => {
+      const noted = this.#gaps.get(kind);
+      return noted === undefined ? [] : [gapOf(kind, noted.names, noted.places)];
+    });
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * What periodic timers would still do. They do not keep a world from being quiet, and a search may stop them after a few
+ * firings. So before such a state is held against a program, random walks from there give them their chance: a timer that
+ * sweeps every minute may be all that is needed.
+ */
+import { seededChance } from "../../sim/time/choices.ts";
+import type { AppModel } from "./app-model.ts";
+
+const walks = 3;
+export const stepsAhead = 500;
+
+/** "unknown": turns on the way read the clock, which stands still in this search. */
+export type Outlook = "comes true" | "never" | "unknown";
+
+export function lookAhead(model: AppModel, from: Int32Array, isTrue: (state: Int32Array) => boolean): Outlook {
+  const choose = seededChance(1);
+  let readsClock = false;
+  for (let walk = 0; walk < walks; walk++) {
+    let state = from;
+    for (let step = 0; step < stepsAhead; step++) {
+      const next = model.stepFreely(state, choose, { mayBeLate: true });
+      if (next === undefined || next.effect.failure !== undefined) break;
+      ({ state } = next);
+      readsClock ||= next.effect.readsClock;
+      if (isTrue(state)) return "comes true";
+    }
+  }
+  return readsClock && model.refined.time !== true ? "unknown" : "never";
+}
