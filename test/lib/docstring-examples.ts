@@ -166,7 +166,15 @@ export const passes = "1 min";`;
 }
 
 /** Of the entries, the first that has a name counts. */
-const order = ["maceken", "maceken/testing", "maceken/sim", "maceken/check", "maceken/services", "maceken/postgres"];
+const order = [
+  "maceken",
+  "maceken/testing",
+  "maceken/sim",
+  "maceken/check",
+  "maceken/services",
+  "maceken/postgres",
+  "maceken/browser",
+];
 
 function importsFor(body: string, entries: readonly Entry[]): string {
   const code = body.replaceAll(/"(?:[^"\\\n]|\\.)*"|\/\/.*$/gm, "");
