@@ -44,7 +44,7 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   archive: ["base", "codec", "kernel", "log"],
   node: nodeAndBelow,
   sim: driverAndBelow,
-  check: [...kernelAndBelow, "log", "transport", "observe", "sim"],
+  check: [...kernelAndBelow, "log", "transport", "compile", "observe", "sim"],
   testing: [...nodeAndBelow, "node", "sim"],
   library: [],
   postgres: ["base", "codec", "service", "node", "library"],
@@ -60,7 +60,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "@aws-sdk/client-s3": ["archive"],
   "@jridgewell/remapping": ["compile"],
   "@opentelemetry/api": ["node"],
-  "@standard-schema/spec": ["service", "turn", "node"],
+  "@standard-schema/spec": ["service", "turn", "node", "check"],
   asn1js: ["transport"],
   croner: ["turn"],
   // The public interface, by its name: the library is a program like any other.

@@ -159,6 +159,9 @@ export interface TraceFile extends Counterexample {
   readonly maceken: string;
   /** The path of the world's file, relative to the folder of the trace, with `/` between folders. */
   readonly world: string;
+  /** If the world was made of apps: their paths by node, like `world`, and the calls (made-world/scenario.ts). */
+  readonly apps?: Readonly<Record<string, string>>;
+  readonly scenario?: string;
   /** As in CheckOptions. */
   readonly persistence?: "none";
   readonly faults?: readonly ("lost disk" | "restored backup")[];
@@ -240,6 +243,8 @@ const fields: Readonly<Record<string, Test>> = {
   closely: maybe((value) => value === true),
   refined: maybe(record({ bounded: maybe(list(isText)), firings: maybe(isCount) })),
   from: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
+  apps: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
+  scenario: maybe(isText),
   steps: list(isRecord),
 };
 

@@ -10,8 +10,7 @@ import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { chanceHidden, reportOf, inOneLine } from "./check-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { demandFile } from "../command/load-app.ts";
-import { loadWorld } from "../command/load-world.ts";
+import { loadApps, loadWorld } from "../command/load-world.ts";
 import { print, printJson, printStyled } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
@@ -29,7 +28,11 @@ export const command: CommandSpec = {
     "does not hold.",
   ].join("\n"),
   arguments: [
-    { name: "FILE", help: "the world's module, TypeScript or JavaScript, with world(…) as its default export" },
+    {
+      name: "FILE",
+      help: "a module with world(…) as its default export; or apps, named as for `maceken dev`, of which a world is made",
+      multiple: true,
+    },
   ],
   options: {
     "max-states": { type: "string", value: "N", help: "stop after this many states" },
@@ -78,6 +81,7 @@ export const command: CommandSpec = {
       type: "boolean",
       help: "search nothing: show what can happen, and take one turn after the other yourself",
     },
+    "print-world": { type: "boolean", help: "for apps without a world: print one, to keep and to add properties to" },
     trace: { type: "string", value: "OUT.json", help: "write the trace to this file instead of NAME.trace.json" },
     "no-trace": { type: "boolean", help: "do not write the trace to a file" },
     ...exportOptions,
@@ -91,14 +95,18 @@ const lossKinds: readonly NonNullable<CheckOptions["faults"]>[number][] = ["lost
 const isLoss = (kind: string): kind is (typeof lossKinds)[number] => (lossKinds as readonly string[]).includes(kind);
 
 async function run(input: CommandInput): Promise<number> {
-  const file = input.arguments["FILE"]!;
+  const files = input.lists["FILE"]!;
+  const file = files[0]!;
   const json = input.flags["json"] === true;
   const options = optionsOf(input);
   countOf(input, "cores");
-  demandFile(file);
   demandWritable(input.values);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { explore } = await import("../../check/explore.ts");
+  const { checkApps } = await import("./check-apps.ts");
+  const apps = await loadApps(command, files);
+  if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interrupted() });
+  if (input.flags["print-world"] === true) throw usage(command, `--print-world is for apps, and ${file} exports none`);
   const definition = await loadWorld(file);
   const directories = new Map<string, string>();
   const from = new Map<string, ReturnType<typeof readDirectory>>();

@@ -9,7 +9,7 @@ import { traceTable } from "../../check/trace/trace-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { demandFile } from "../command/load-app.ts";
-import { loadWorld } from "../command/load-world.ts";
+import { loadApps, loadWorld } from "../command/load-world.ts";
 import { print, printJson } from "../command/output.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import { stepThrough } from "./step-through.ts";
@@ -36,7 +36,10 @@ async function run(input: CommandInput): Promise<number> {
   demandWritable(input.values);
   const folder = dirname(resolve(file));
   const { replayTrace } = await import("../../check/trace/replay.ts");
-  const definition = await loadWorld(join(folder, trace.world));
+  const { worldOfTrace } = await import("../../check/made-world/scenario.ts");
+  const named = Object.entries(trace.apps ?? {}).map(([name, path]) => `${name}=${join(folder, path)}`);
+  const apps = named.length === 0 ? undefined : await loadApps(command, named);
+  const definition = apps === undefined ? await loadWorld(join(folder, trace.world)) : worldOfTrace(apps, trace);
   const from = new Map(
     Object.entries(trace.from ?? {}).map(([node, directory]) => [node, readDirectory(join(folder, directory))]),
   );

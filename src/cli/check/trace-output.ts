@@ -16,16 +16,18 @@ export const exportOptions = {
   shiviz: { type: "string", value: "OUT.log", help: "write the trace as a log with vector clocks, for ShiViz" },
 } as const satisfies Readonly<Record<string, OptionSpec>>;
 
-export interface TraceOrigin extends Pick<TraceFile, "persistence" | "faults" | "crashes"> {
+export interface TraceOrigin extends Pick<TraceFile, "persistence" | "faults" | "crashes" | "scenario"> {
   readonly world: string;
   readonly directories: ReadonlyMap<string, string>;
+  /** By node, the modules of the apps of which the world was made. */
+  readonly apps?: ReadonlyMap<string, string>;
 }
 
 /** Errors: MK_USAGE. */
 export function writeTraceFile(
   out: string,
   counterexample: Counterexample,
-  { world, directories, ...rest }: TraceOrigin,
+  { world, directories, apps, ...rest }: TraceOrigin,
 ): void {
   const seenFrom = (path: string): string =>
     relative(dirname(resolve(out)), resolve(path))
@@ -39,6 +41,9 @@ export function writeTraceFile(
       format: traceFormat,
       maceken: version(),
       world: seenFrom(world),
+      ...(apps === undefined
+        ? {}
+        : { apps: Object.fromEntries([...apps].map(([node, path]) => [node, seenFrom(path)])) }),
       ...rest,
       ...(directories.size === 0 ? {} : { from }),
       ...counterexample,

@@ -1,8 +1,10 @@
-/** Loads the file of a declared world in the same way as an app. */
+/** Loads the file of a declared world in the same way as an app, or the apps of which a world is to be made. */
+import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
 import { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
-import { loadDefault } from "./load-app.ts";
+import { AppDefinition } from "../../service/app.ts";
+import { loadApp, loadDefault, type NamedApp, namedApps } from "./load-app.ts";
 
 const remedy = "Export the world as the module's default: export default world({ nodes, clients, properties }).";
 
@@ -17,4 +19,26 @@ export async function loadWorld(file: string): Promise<WorldDefinition> {
     });
   }
   throw new MaceKenError("MK_WORLD_INVALID", `the default export of ${file} is not a world`, { remedy });
+}
+
+export interface LoadedApp extends NamedApp {
+  readonly app: AppDefinition;
+}
+
+/**
+ * The apps that arguments of the form APP or NAME=APP name; undefined for a single file that exports no app, and so should
+ * export a world. Errors: those of `loadApp`, MK_USAGE.
+ */
+export async function loadApps(
+  command: { readonly name: string },
+  texts: readonly string[],
+): Promise<LoadedApp[] | undefined> {
+  const [only = ""] = texts;
+  if (texts.length === 1 && existsSync(only)) {
+    const found = await loadDefault(only);
+    if (!(found instanceof AppDefinition || isOfAnotherCopy(found, AppDefinition))) return undefined;
+  }
+  const apps: LoadedApp[] = [];
+  for (const named of namedApps(command, texts)) apps.push({ ...named, app: await loadApp(named.path) });
+  return apps;
 }

@@ -22,7 +22,8 @@ export class Declarations {
     for (const statement of program["body"] as Node[]) {
       const declared: Node = statement["declaration"] ?? statement;
       for (const each of (declared["declarations"] ?? [declared]) as Node[]) {
-        const name = each["id"]?.name as string | undefined;
+        const name: string | undefined =
+          each["id"]?.name ?? (statement.type === "ExportDefaultDeclaration" ? "default" : undefined);
         if (name !== undefined && !this.#values.has(name)) this.#values.set(name, each["init"] ?? each);
       }
     }

@@ -1,0 +1,74 @@
+/** `maceken check` for apps without a world: makes one, searches it, and reports what it was and what was found. */
+import { basename } from "node:path";
+import type { CheckOptions } from "../../check/check.ts";
+import { findRaces } from "../../check/made-world/find-races.ts";
+import { counterexampleOf, scenarioAsText } from "../../check/made-world/scenario.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import type { LoadedApp } from "../command/load-world.ts";
+import { print, printJson, printStyled } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { jsonOfSearch, reportOfSearch } from "./made-world-report.ts";
+import { worldAsModule } from "./made-world-module.ts";
+import { exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
+
+const defaultSeconds = 20;
+const understood = new Set([
+  "max-states",
+  "max-seconds",
+  "cores",
+  "strict",
+  "print-world",
+  "trace",
+  "no-trace",
+  "json",
+  ...Object.keys(exportOptions),
+]);
+
+/** Returns the exit code. */
+export async function checkApps(
+  command: CommandSpec,
+  input: CommandInput,
+  apps: readonly LoadedApp[],
+  { maxStates, maxSeconds = defaultSeconds, signal }: CheckOptions,
+): Promise<number> {
+  const { flags, values, lists } = input;
+  const isGiven = (name: string): boolean =>
+    flags[name] === true || values[name] !== undefined || (lists[name]?.length ?? 0) > 0;
+  const other = Object.keys(command.options).find((name) => isGiven(name) && !understood.has(name));
+  if (other !== undefined) throw usage(command, `--${other} needs a world; --print-world writes one for these apps`);
+  const json = flags["json"] === true;
+  if (json && flags["print-world"] === true) throw usage(command, "--print-world cannot be combined with --json");
+
+  const begun = performance.now();
+  const seconds = (): number => (performance.now() - begun) / 1000;
+  const search = await findRaces(apps, { maxStates, maxSeconds, signal, heedsInterrupt: true });
+  if (flags["print-world"] === true) {
+    await print(worldAsModule(apps, search));
+    return exitCode.ok;
+  }
+  const { finding, offers, isWhole, leftOut, gaps } = search;
+  const counterexample = finding && counterexampleOf(apps, offers, finding);
+  if (json) await printJson(jsonOfSearch(apps, search, counterexample, seconds()));
+  else await printStyled(reportOfSearch(apps, search, counterexample, seconds()));
+  if (finding === undefined || counterexample === undefined)
+    return isWhole && (flags["strict"] !== true || leftOut.length + gaps.length === 0)
+      ? exitCode.ok
+      : exitCode.incomplete;
+
+  const [{ name, path }] = apps as [LoadedApp];
+  const written: string[] = [];
+  const out = values["trace"] ?? (json || flags["no-trace"] === true ? undefined : `${name}.trace.json`);
+  if (out !== undefined) {
+    writeTraceFile(out, counterexample, {
+      world: path,
+      directories: new Map(),
+      apps: new Map(apps.map((each) => [each.name, each.path])),
+      scenario: scenarioAsText(finding.scenario),
+    });
+    written.push(`the trace is in ${out}; to step through it: maceken replay ${out}`);
+  }
+  written.push(...(await writeExports(counterexample, values, basename(path))));
+  if (!json) await print(`\n${written.map((line) => `${line}\n`).join("")}`);
+  return exitCode.violated;
+}

@@ -1,0 +1,114 @@
+/** Describes a world that `check` has made, and what was found in it, in words or as JSON. Prints nothing itself. */
+import type { RaceSearch } from "../../check/made-world/find-races.ts";
+import { asIfOneAtATime, callInWords } from "../../check/made-world/one-at-a-time.ts";
+import type { Counterexample } from "../../check/trace/counterexample.ts";
+import { traceTable } from "../../check/trace/trace-table.ts";
+import { valuesInWords } from "../../sim/world/value-words.ts";
+import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
+import type { LoadedApp } from "../command/load-world.ts";
+
+const properties = [noHandlerThrows, everythingEnds, asIfOneAtATime];
+/** Of one argument. */
+const mostShown = 6;
+
+const block = (title: string, lines: readonly string[]): string =>
+  lines.length === 0 ? "" : `${title}\n${lines.map((line) => `  ${line}\n`).join("")}`;
+
+function choices(values: readonly unknown[]): string {
+  const all = [...new Set(values.map((each) => valuesInWords([each])))];
+  return [...all.slice(0, mostShown), ...(all.length > mostShown ? [`${all.length - mostShown} more`] : [])].join(
+    " | ",
+  );
+}
+
+/** A line for each message, with the values that each argument had. */
+export function callsInWords({ calls }: RaceSearch): string[] {
+  return Array.from(calls, ([name, made]) => {
+    const { args, user } = made[0]!;
+    const values = args.map((_, at) => choices(made.map((call) => call.args[at])));
+    const keys = name.includes("/*.") ? ` for the keys ${choices(made.map(({ service }) => service))}` : "";
+    return `${name}(${values.join(", ")})${keys}${user === undefined ? "" : ` as ${choices(made.map((call) => call.user))}`}`;
+  });
+}
+
+export function reportOfSearch(
+  apps: readonly LoadedApp[],
+  search: RaceSearch,
+  found: Counterexample | undefined,
+  seconds: number,
+): string {
+  const { offers, leftOut, scenarios, situations, states, finding } = search;
+  const effects = Array.from(
+    offers.results,
+    ([name, results]) => `the effect ${name} returns ${choices(results)}, or fails`,
+  );
+  const gaps = search.gaps.map(({ what, places }) => (places.length === 0 ? what : `${what} (${places.join(", ")})`));
+  const made = [
+    block(
+      `made a world of ${apps.map(({ name }) => name).join(", ")}, in which ann and ben make one call each, from these:`,
+      [...(search.calls.size === 0 ? ["no calls"] : callsInWords(search)), ...effects],
+    ),
+    block(
+      "left out:",
+      leftOut.map(({ what, why }) => `${what}: ${why}`),
+    ),
+    `${scenarios.toLocaleString("en")} small searches from ${situations} prepared ${situations === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
+  ].join("");
+  if (found === undefined)
+    return `${made}\n${block(`no violation found: ${endInWords(search)}`, properties)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
+  const { setup } = finding!.scenario;
+  const before =
+    setup.length > mostShown
+      ? [...setup.slice(0, 3).map(callInWords), `and ${setup.length - 3} more calls`]
+      : setup.map(callInWords);
+  return [
+    made,
+    block(`violated: ${found.property}`, [
+      ...(setup.length === 0 ? [] : [`after ${before.join(", ")}:`]),
+      ...found.what.split("\n"),
+    ]),
+    traceTable(found),
+  ].join("\n");
+}
+
+function endInWords({ end, isWhole, scenarios, stoppedIn }: RaceSearch): string {
+  if (stoppedIn !== undefined)
+    return `the search was stopped before its end, in ${stoppedIn}; --max-seconds gives it more time`;
+  if (end === "stopped") return "the search was stopped before its end; --max-seconds gives it more time";
+  if (scenarios === 0) return "no calls could be made to overlap, so next to nothing was checked";
+  return isWhole
+    ? "in every order of turns, for the calls that were tried"
+    : "but only a part of the world was searched";
+}
+
+export function jsonOfSearch(
+  apps: readonly LoadedApp[],
+  search: RaceSearch,
+  found: Counterexample | undefined,
+  seconds: number,
+): object {
+  const { end, isWhole, calls, offers, leftOut, situations, scenarios, states, finding } = search;
+  return {
+    end,
+    verdict: found !== undefined ? "violated" : isWhole ? "no violation found" : "incomplete",
+    complete: isWhole,
+    gaps: search.gaps,
+    states,
+    seconds,
+    violation: found === undefined ? null : { property: found.property, what: found.what, trace: found.steps },
+    madeWorld: {
+      nodes: apps.map(({ name }) => name),
+      properties,
+      calls: [...calls.values()].flat().map(callInWords),
+      effects: Object.fromEntries(
+        Array.from(offers.results, ([name, results]) => [name, results.map((each) => valuesInWords([each]))]),
+      ),
+      leftOut,
+      bounds: search.bounds,
+      situations,
+      scenarios,
+      setup: finding?.scenario.setup.map(callInWords) ?? null,
+      overlapping: finding?.scenario.calls.map(callInWords) ?? null,
+    },
+  };
+}
