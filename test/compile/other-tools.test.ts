@@ -75,6 +75,44 @@ test("another loader may come before or after ours, in every run", () => {
   }
 });
 
+test("a loader before ours may turn each ES module that is required into CommonJS, also our compiler", () => {
+  const folder = program({
+    "package.json": '{ "name": "shop", "type": "module" }',
+    // As tsx does.
+    "other.cjs": `const { transformSync } = require(${JSON.stringify(join(repository, "node_modules/esbuild"))});
+const load = require.extensions[".js"];
+require.extensions[".js"] = (module, file) => {
+  if (!file.includes("/dist/bundle/")) return load(module, file);
+  const define = { "import.meta.url": JSON.stringify("file://" + file) };
+  module._compile(transformSync(require("node:fs").readFileSync(file, "utf8"), { format: "cjs", define }).code, file);
+};`,
+    "five.cjs": `module.exports = { five: 5 }; // not in the cache: ${root}`,
+    "main.js": 'import "maceken";\nimport five from "./five.cjs";\nconsole.log(five.five);',
+  });
+  assert.equal(run(folder, "--import", "./other.cjs", "--import", register, "main.js"), "5\n");
+});
+
+test("a bundle runs whose sources have members and functions without a body", () => {
+  const source = `abstract class Base { abstract say(): string; abstract accessor late: number; declare note: string; [key: string]: unknown; }
+    declare class Elsewhere { constructor(); say(): string }
+    function pick(x: string): string; function pick(x: unknown) { return x; }
+    class Loud extends Base {
+      #times = 0;
+      constructor(); constructor(_?: number) { super(); }
+      say(): string; say(x?: string) { return pick("works") + ++this.#times; }
+      maybe?(): void;
+    }
+    console.log(new Loud().say());`;
+  const { code } = transformSync(source, {
+    loader: "ts",
+    minify: true,
+    sourcemap: "inline",
+    sourcefile: "main.ts",
+    target: "es2022",
+  });
+  assert.equal(run(program({ "main.cjs": code }), "--import", register, "main.cjs"), "works1\n");
+});
+
 const source = `interface Box { last?: string }
 
 // A comment that the compilers remove.

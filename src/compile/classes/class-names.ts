@@ -154,7 +154,8 @@ function classIn(value: Node): Node | undefined {
 /** In sources: `value` of `value as Type` and the like, so that a class has the name that it has without types. */
 function withoutType(node: Node): Node {
   const inner = bare(node);
-  return inner.type.startsWith("TS") && inner["expression"] !== undefined ? withoutType(inner["expression"]) : inner;
+  // A method without a body has `expression: false`.
+  return inner.type.startsWith("TS") && inner["expression"]?.type ? withoutType(inner["expression"]) : inner;
 }
 
 /** Finds out what the source had in the place of names that a compiler has made. */
