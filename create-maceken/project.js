@@ -2,12 +2,18 @@
  * Copies the template into a new folder, and says there where the package comes from. Installs nothing, asks nothing, and changes no file that
  * is there.
  */
-import { cpSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Makes a project in the folder `given`, and returns the exit code. `program` is the path with which this process was started. */
-export function makeProject(given, program) {
+/** Each has a folder in with/, which adds to with/shared. */
+export const frameworks = ["next", "express", "hono"];
+
+/**
+ * Makes a project in the folder `given`, and returns the exit code. `program` is the path with which this process was started. `framework` is one of
+ * `frameworks`, or undefined.
+ */
+export function makeProject(given, program, framework) {
   const folder = resolve(given);
   if (existsSync(folder) && readdirSync(folder).some((name) => name !== ".git")) {
     console.error(`${given} is not empty, so nothing was done. Name a new folder.`);
@@ -15,16 +21,20 @@ export function makeProject(given, program) {
   }
   const here = fileURLToPath(new URL(".", import.meta.url));
   const source = sourceFor(folder, here, program);
-  cpSync(join(here, "template"), folder, { recursive: true });
-  // npm leaves files called .gitignore out of packages.
-  renameSync(join(folder, "gitignore"), join(folder, ".gitignore"));
+  copyFiles(here, folder, framework);
   const manifest = readManifest(folder);
+  const { dependencies, devDependencies } = readManifest(join(here, "template"));
+  manifest.dependencies = { ...dependencies, ...manifest.dependencies };
+  manifest.devDependencies = { ...devDependencies, ...manifest.devDependencies };
   manifest.name =
     basename(folder)
       .toLowerCase()
       .replace(/[^a-z0-9.-]+/g, "-")
       .replace(/^[.-]+/, "") || manifest.name;
   if (source !== undefined) manifest.dependencies.maceken = source;
+  // npm would only link a folder, and Next.js cannot leave a linked package out of its bundles.
+  if (framework === "next" && source?.startsWith("file:") && !/\.t(?:gz|ar|ar\.gz)$/.test(source))
+    writeFileSync(join(folder, ".npmrc"), "install-links=true\n");
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
 
   const manager = /^(?:pnpm|yarn|bun)(?=\/)/.exec(process.env.npm_config_user_agent ?? "")?.[0] ?? "npm";
@@ -39,6 +49,25 @@ export function makeProject(given, program) {
   if (path !== "") steps.unshift(`cd ${/^[\w./-]+$/.test(path) ? path : `"${path}"`}`);
   console.log(`A new project is in ${folder}. Start it:\n\n${steps.map((step) => `  ${step}\n`).join("")}`);
   return 0;
+}
+
+function copyFiles(here, folder, framework) {
+  const copy = (from, to = "") => cpSync(join(here, from), join(folder, to), { recursive: true });
+  if (framework === undefined) copy("template");
+  else {
+    for (const name of ["gitignore", "tsconfig.json"]) copy(`template/${name}`, name);
+    for (const name of ["shared", framework]) copy(`with/${name}`);
+  }
+  // npm leaves files called .gitignore out of packages.
+  renameSync(join(folder, "gitignore"), join(folder, ".gitignore"));
+  if (framework === "next") {
+    appendFileSync(join(folder, ".gitignore"), ".next/\nnext-env.d.ts\n*.tsbuildinfo\n");
+    return copy("page/page.css", "app/page.css");
+  }
+  copy("page", "public");
+  // Both services are in the node of the web server.
+  const page = join(folder, "public/index.html");
+  if (framework !== undefined) writeFileSync(page, readFileSync(page, "utf8").replace(/"\/nodes\/\w+"/g, '"/api"'));
 }
 
 /**

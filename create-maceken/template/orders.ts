@@ -2,7 +2,7 @@ import { app, ref, Service, type Messages, type Ref } from "maceken";
 import type { Item, Stock } from "./stock.ts";
 
 export class Orders extends Service {
-  static readonly messages: Messages<Orders> = { place: true, list: true }; // what others may call
+  static readonly messages: Messages<Orders> = { place: true, list: { readOnly: true } }; // what others may call
   readonly stock: Ref<Stock> = ref<Stock>("stock/stock"); // node and service, on any machine
   readonly placed: { item: Item; count: number }[] = []; // fields are durable
 

@@ -3,7 +3,7 @@ import { app, Rejection, Service, type Messages } from "maceken";
 export type Item = "apples" | "pears";
 
 export class Stock extends Service {
-  static readonly messages: Messages<Stock> = { take: true, left: true };
+  static readonly messages: Messages<Stock> = { take: true, left: { readOnly: true } };
   readonly items = new Map<Item, number>([["apples", 100], ["pears", 50]]);
 
   take(item: Item, count: number): number {

@@ -3,7 +3,8 @@
  * them, beside the package.json in which they note the source. That the commands work as printed is seen to by test/docs/readme-commands.long.test.ts.
  */
 import assert from "node:assert/strict";
-import { cpSync, existsSync, readFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, mock, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -77,4 +78,30 @@ test("Yarn finds a project of its own, with packages in folders", async () => {
   process.env["npm_config_user_agent"] = agent ?? "";
   assert.ok(existsSync(join(root, "three/yarn.lock")));
   assert.equal(readFileSync(join(root, "three/.yarnrc.yml"), "utf8"), "nodeLinker: node-modules\n");
+});
+
+test("`npm create` takes a framework in each way that npm passes it on, and refuses others", () => {
+  const ways: readonly (readonly [args: string[], kept: string | undefined, dependency: string | undefined])[] = [
+    [["shop", "--with", "next"], undefined, "next"],
+    [["--with=hono", "shop"], undefined, "hono"],
+    [["shop", "express"], "true", "express"],
+    [["shop"], "hono", "hono"],
+    [["shop", "--with", "../template"], undefined, undefined],
+    [["shop", "--with"], undefined, undefined],
+    [["shop"], "true", undefined],
+  ];
+  for (const [at, [args, kept, dependency]] of ways.entries()) {
+    const cwd = join(root, `create ${at}`);
+    mkdirSync(cwd);
+    const env = { ...process.env, npm_config_with: kept };
+    const { status } = spawnSync(process.execPath, [join(repository, "create-maceken/create.js"), ...args], {
+      cwd,
+      env,
+    });
+    assert.deepEqual([status, existsSync(join(cwd, "shop"))], dependency ? [0, true] : [2, false], args.join(" "));
+    if (dependency === undefined) continue;
+    const { dependencies } = JSON.parse(readFileSync(join(cwd, "shop/package.json"), "utf8")) as Manifest;
+    assert.ok(dependency in dependencies && dependencies.maceken.startsWith("file:"));
+    assert.equal(existsSync(join(cwd, "shop/.npmrc")), dependency === "next");
+  }
 });

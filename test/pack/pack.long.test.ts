@@ -44,14 +44,14 @@ describe("the tarball", () => {
     );
     const strange = tarball.paths.filter(
       (path) =>
-        !/^(?:package\.json|LICENSE|(?:README|CHANGELOG)\.md|create-maceken\/(?:(?:create|project)\.js|template\/[\w.]+)|dist\/bundle\/(?:[\w-]+\.c?js|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/turn\.svg|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
+        !/^(?:package\.json|LICENSE|(?:README|CHANGELOG)\.md|create-maceken\/(?:(?:create|project)\.js|(?:template|page)\/[\w.]+|with\/[\w./[\]]+)|dist\/bundle\/(?:[\w-]+\.c?js|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/turn\.svg|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
           path,
         ),
     );
     assert.deepEqual(strange, []);
     assert.deepEqual(
       tarball.paths.filter(
-        (path) => /\.test\./.test(path) && !/^(?:examples\/tutorial|create-maceken\/template)\//.test(path),
+        (path) => /\.test\./.test(path) && !/^(?:examples\/tutorial|create-maceken\/(?:template|with))\//.test(path),
       ),
       [],
     );

@@ -12,6 +12,9 @@ import { type Stats, unwatchFile, watchFile } from "node:fs";
 const leastPauseMs = 100;
 const mostPauseMs = 10_000;
 
+/** The pause after `kill`: long enough to see on a page. */
+const shownPauseMs = 2_000;
+
 const lookMs = 200;
 /** Several files that are saved together are one change. */
 const settleMs = 50;
@@ -102,6 +105,13 @@ export class DevProcess {
     if (this.#closed !== undefined) return;
     if (this.#child === undefined) this.start();
     else this.#end(this.#child);
+  }
+
+  /** As `kill -9` does, but it stays away a little longer. */
+  kill(): void {
+    if (this.#state !== "ready") return;
+    this.#pauseMs = shownPauseMs;
+    this.#child!.kill();
   }
 
   /** Ends the process for good, and resolves when it has ended. */

@@ -2,12 +2,13 @@
  * `maceken dev`: runs the nodes of a program while it is being written. Each is a process of its own (dev-process.ts);
  * here they get names, ports, keys and each other's addresses, and share one terminal.
  */
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { styleText } from "node:util";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName } from "../command/dashboards-file.ts";
+import { type PageNode, servePage } from "./dev-page.ts";
 import { DevProcess } from "./dev-process.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { nodeKey } from "./key.ts";
@@ -18,6 +19,7 @@ import { stopRequested } from "./stop-request.ts";
 
 const defaultHttpPort = 8080;
 const defaultPeerPort = 7101;
+const defaultPagePort = 3000;
 const mostPort = 65_535;
 const colours = ["cyan", "magenta", "green", "yellow", "blue"] as const;
 
@@ -46,6 +48,11 @@ export const command: CommandSpec = {
       most: mostPort,
       help: `the same for the ports on which the nodes reach each other, and then for their dashboards. Default ${defaultPeerPort}`,
     },
+    page: {
+      type: "string",
+      value: "DIR",
+      help: `serve this folder's index.html and other files, on the first free port from ${defaultPagePort} on. There, /nodes/NAME leads to a node, DELETE on it kills the node for two seconds, and /maceken/browser.js is the client`,
+    },
   },
   example: "maceken dev orders.ts stock.ts",
   run,
@@ -61,13 +68,31 @@ async function run(input: CommandInput): Promise<number> {
   const nodes = nodesOf(input.lists["APP"]!, input.values["data"] ?? "data");
   const first = { http: input.numbers["http"] ?? defaultHttpPort, listen: input.numbers["listen"] ?? defaultPeerPort };
   const stopping = stopRequested().then(() => "stop");
+  const running = new Map<string, PageNode>();
+  const page = await startPage(input.values["page"], running);
   for (;;) {
     let portTaken: (why: string) => void;
     const taken = new Promise<string>((resolve) => (portTaken = resolve));
-    const processes = await startAll(nodes, first, () => portTaken("ports"));
+    const processes = await startAll(nodes, first, { running, pageUrl: page?.url }, () => portTaken("ports"));
     const why = await Promise.race([stopping, taken]);
     await Promise.all(processes.map((each) => each.close()));
-    if (why === "stop") return exitCode.ok;
+    if (why === "stop") break;
+  }
+  page?.stop();
+  return exitCode.ok;
+}
+
+async function startPage(
+  folder: string | undefined,
+  running: ReadonlyMap<string, PageNode>,
+): Promise<{ readonly url: string; stop(): void } | undefined> {
+  if (folder === undefined) return undefined;
+  if (!existsSync(join(folder, "index.html")))
+    throw usage(command, `--page: there is no ${join(folder, "index.html")}`);
+  for (let port = defaultPagePort; ; port++) {
+    [port] = (await freePorts(port, 1, [])) as [number];
+    const stop = await servePage(folder, port, (name) => running.get(name));
+    if (stop !== undefined) return { url: `http://localhost:${port}`, stop };
   }
 }
 
@@ -75,10 +100,13 @@ function nodesOf(apps: readonly string[], parent: string): DevNode[] {
   return namedApps(command, apps).map(({ name, file }) => ({ name, file, data: join(parent, name) }));
 }
 
-/** `onPortTaken`: another process took one of the ports before the node did. All nodes then need new addresses. */
+/**
+ * Enters the nodes in `running`. `onPortTaken`: another process took one of the ports before the node did. All nodes then need new addresses.
+ */
 async function startAll(
   nodes: readonly DevNode[],
   first: Readonly<Record<"http" | "listen", number>>,
+  { running, pageUrl }: { readonly running: Map<string, PageNode>; readonly pageUrl: string | undefined },
   onPortTaken: () => void,
 ): Promise<DevProcess[]> {
   const http = await freePorts(first.http, nodes.length, []);
@@ -124,12 +152,17 @@ async function startAll(
         }
         if (isPortTaken || !processes.every(({ isSettled }) => isSettled)) return;
         const fresh = processes.flatMap(({ calls }) => calls).filter((call) => !shownCalls.has(call));
+        const open = pageUrl === undefined || shownCalls.size > 0 ? "" : `Open ${pageUrl}\n\n`;
         for (const call of fresh) shownCalls.add(call);
         if (fresh.length > 0) void print(`\nIn another terminal:\n${fresh.map((call) => `${call}\n`).join("")}\n`);
+        if (open !== "") void print(open);
       },
     });
   });
-  for (const each of processes) each.start();
+  for (const [i, each] of processes.entries()) {
+    running.set(nodes[i]!.name, { port: http[i]!, kill: () => each.kill() });
+    each.start();
+  }
   return processes;
 }
 

@@ -5,15 +5,24 @@ import { packageFile } from "../command/package-files.ts";
 
 export const command: CommandSpec = {
   name: "new",
-  summary: "make a project with two services, tests and settings",
+  summary: "make a project with two services, a live page, tests and settings",
   arguments: [{ name: "FOLDER", help: "where; new or empty" }],
-  options: {},
+  options: {
+    with: {
+      type: "string",
+      value: "FRAMEWORK",
+      choices: ["next", "express", "hono"],
+      help: "run the services in a web server of this framework",
+    },
+  },
   example: "maceken new shop",
   run,
 };
 
 async function run(input: CommandInput): Promise<number> {
   const program = pathToFileURL(packageFile("create-maceken/project.js")).href;
-  const { makeProject } = (await import(program)) as { makeProject(folder: string, startedAs: string): number };
-  return makeProject(input.arguments["FOLDER"]!, process.argv[1]!);
+  const { makeProject } = (await import(program)) as {
+    makeProject(folder: string, startedAs: string, framework?: string): number;
+  };
+  return makeProject(input.arguments["FOLDER"]!, process.argv[1]!, input.values["with"]);
 }

@@ -1,0 +1,4 @@
+// Starts the node with the server, so that timers and suspended calls do not wait for a request.
+export async function register(): Promise<void> {
+  if (process.env.NEXT_RUNTIME === "nodejs") await (await import("./node.ts")).node.started();
+}

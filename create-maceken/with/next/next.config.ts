@@ -1,0 +1,3 @@
+import { withMaceKen } from "maceken/next";
+
+export default withMaceKen({});
