@@ -181,6 +181,9 @@ async function bundle() {
   await bundleInto(outdir, bundleEntries.shared, true);
   for (const entries of bundleEntries.alone) await bundleInto(outdir, entries, false);
   await bundleCommonJs(outdir);
+  // Next.js makes each module asynchronous that imports an ES module from outside, and does not let CommonJS require one.
+  writeFileSync(join(outdir, "runtime.cjs"), 'require("./runtime.js");\n');
+  writeFileSync(join(outdir, "next-layer.cjs"), 'require("maceken/runtime");\nmodule.exports = {};\n');
 }
 
 /** One file for test runners that cannot load ES modules, as most dependencies are, without blanks: nobody reads it. */

@@ -39,6 +39,7 @@ export type {
   TurnLogger as TurnLog,
 } from "./service/turn-context.ts";
 export { startNode } from "./node/start-node.ts";
+export { sharedNode, type SharedNode } from "./node/shared-node.ts";
 export type { MaceNode } from "./node/clients/mace-node.ts";
 export type { NodeOptions } from "./node/running/node-options.ts";
 export { client, type ClientOptions } from "./node/clients/client.ts";

@@ -108,7 +108,8 @@ export function encodeValue(codec: ValueCodec, value: object): unknown {
       `an instance of ${given === back ? "another class " : ""}${given}, which ${called("decode", codec)} would bring back as ${back}`,
     );
   }
-  if (findCodec(codec.contentName) !== codec)
+  // It may be that of another instance of the class's module.
+  if (findCodec(codec.contentName) === undefined)
     throw new CodecFailure(
       `an instance of one of several classes with the name ${shortTypeName(codec.contentName)} for which persistent(…) was called: give each its own \`persistentName\``,
     );

@@ -3,6 +3,7 @@
  * sources give classes the same names and can open each other's data. The plugins contain everything that is specific
  * to a bundler.
  */
+import { relative } from "node:path";
 import { isRuntimeFile } from "./loader/runtime-files.ts";
 import { type CompiledModule, type CompileInput, compileModule } from "./module/compile-module.ts";
 import { detectFormat } from "./module/detect-format.ts";
@@ -20,7 +21,7 @@ export const runtimeModule = "maceken/runtime";
  */
 export const ownPackage = /^maceken(?:\/|$)/;
 
-export type BundlerOptions = Pick<CompileInput, "typesGone" | "runtimeModule">;
+export type BundlerOptions = Pick<CompileInput, "typesGone" | "runtimeModule" | "layerModule">;
 
 /** Undefined for files that are not compiled. Throws MK_COMPILE_FAILED. */
 export function compileForBundler(
@@ -38,6 +39,7 @@ export function compileForBundler(
     filename,
     format,
     classPath: classPathOf(filename),
+    file: JSON.stringify(relative(process.cwd(), filename)),
     isMisread: isMisread(filename, source),
     decorators: decoratorsOf(filename, source),
   });

@@ -33,6 +33,12 @@ export class Callers<Caller> {
     return this.#first + at;
   }
 
+  has(request: number): boolean {
+    const at = request - this.#first;
+    if (at < 0 || at >= this.#count) return false;
+    return at >= this.#count - places ? this.#latest[at % places] !== undefined : this.#earlier.has(at);
+  }
+
   /** Undefined if nobody waits here for the answer to this request. */
   take(request: number): Caller | undefined {
     const at = request - this.#first;

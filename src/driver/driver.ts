@@ -159,6 +159,11 @@ export class Driver {
     else answer(outcome);
   }
 
+  /** Whether a caller of this process waits for the answer to this request. */
+  awaits(request: number): boolean {
+    return this.#callers.has(request);
+  }
+
   /** Feeds one input. `more`: similar inputs may come in the same round of the event loop, so the group stays open. */
   step(input: KernelInput, more = false): void {
     this.#inputs.push(input);
@@ -491,12 +496,14 @@ export class Driver {
     return this.#callers.size;
   }
 
-  stop(): void {
+  /** `keepsCallers`: they go on waiting, for `answer` or another call of this. */
+  stop(keepsCallers = false): void {
     this.#failed = true;
     const { scheduler } = this.#ports;
     scheduler.cancel(this.#alarm);
     scheduler.cancel(this.#markTimer);
     this.#audit?.stop();
+    if (keepsCallers) return;
     for (const answer of this.#callers.takeAll())
       answer({ ok: false, error: new MaceKenError("MK_CLIENT_STOPPED", "the node stopped before the answer arrived") });
   }

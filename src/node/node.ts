@@ -49,8 +49,20 @@ export function nodeInternals(node: object): RunningNode {
   return running.get(node)!;
 }
 
-/** What `opened` has is to be closed if this throws. Errors: see startNode. */
-export async function start<S>(options: CheckedOptions, opened: OpenedParts): Promise<MaceNode<S>> {
+/** Lets `nodeInternals` accept an object that stands for a node. */
+export function standFor(handle: object, node: object): void {
+  running.set(handle, nodeInternals(node));
+}
+
+/**
+ * What `opened` has is to be closed if this throws. `earlier`: the drivers of earlier starts in this process, whose
+ * callers still wait. Errors: see startNode.
+ */
+export async function start<S>(
+  options: CheckedOptions,
+  opened: OpenedParts,
+  earlier: readonly Driver[],
+): Promise<MaceNode<S>> {
   const { onNote, listen, peers } = options;
   const { name, app, durable } = options.kernel;
 
@@ -75,7 +87,10 @@ export async function start<S>(options: CheckedOptions, opened: OpenedParts): Pr
     peers,
     random: Math.random,
     ownership: storage.log,
-    answerElsewhere: (request, outcome) => old?.answer(request, outcome),
+    answerElsewhere(request, outcome) {
+      old?.answer(request, outcome);
+      earlier.find((each) => each.awaits(request))?.answer(request, outcome);
+    },
     onFatal: (error) => node.failed(error),
   });
   storage.log?.whenLost((error) => driver.fail(error));

@@ -6,6 +6,7 @@ import { fileInStack } from "../async/passages.ts";
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { keyOfName, nameOfKey } from "../base/service-key.ts";
+import { type CodeMoment, takeMoment } from "../heap/classes/module-instances.ts";
 import { checkedHttpOptions, type HttpOptions } from "./http-options.ts";
 import type { FailureRule } from "./messages.ts";
 import { checkedMetrics, type Metrics } from "./metric-options.ts";
@@ -104,6 +105,9 @@ export interface AppOptions {
   readonly failure?: FailureRule | undefined;
 }
 
+/** Called with each app that is made, also with those to which more is still added. */
+export const appWatchers = new Set<(app: AppDefinition) => void>();
+
 /** An app as the kernel reads it. */
 export class AppDefinition {
   readonly version: number;
@@ -113,6 +117,9 @@ export class AppDefinition {
   readonly failure: FailureRule;
   /** The file in which `app` was called; empty when no module is retired. */
   readonly file: string;
+  /** Which instances of the program's modules there were when the app was made, and when it got its last service. */
+  readonly madeAt: CodeMoment;
+  readonly servicesAt: CodeMoment;
   readonly factories: ReadonlyMap<string, (made: object) => unknown>;
   /** Makes the service of a key. Undefined if the app names its services. */
   readonly perKey: ((key: string) => unknown) | undefined;
@@ -123,7 +130,7 @@ export class AppDefinition {
   readonly metricReaders: Metrics<object>;
 
   constructor(
-    options: AppOptions & { readonly file?: string },
+    options: AppOptions & Partial<Pick<AppDefinition, "file" | "madeAt" | "servicesAt" | "factories" | "perKey">>,
     factories: ReadonlyMap<string, (made: object) => unknown> = new Map(),
     effects: Outside = {},
     perKey?: (key: string) => unknown,
@@ -136,11 +143,15 @@ export class AppDefinition {
     this.retired = options.retired ?? [];
     this.failure = options.failure ?? "answer";
     this.file = options.file ?? "";
+    this.madeAt = takeMoment(options.madeAt);
+    const hasSameServices = options.factories === factories && options.perKey === perKey;
+    this.servicesAt = (hasSameServices ? options.servicesAt : undefined) ?? this.madeAt;
     this.factories = factories;
     this.effects = effects;
     this.perKey = perKey;
     this.httpOptions = httpOptions;
     this.metricReaders = metricReaders;
+    for (const watcher of appWatchers) watcher(this);
   }
 
   /** Whether a node with this app has, or makes, a service of this name. */

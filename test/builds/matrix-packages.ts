@@ -58,12 +58,28 @@ const groups = {
     valibot: "1",
     zod: "4",
   },
-  next: { "@types/node": "20", "@types/react": "19", next: "16", react: "19", "react-dom": "19", typescript: "5.9" },
+  // `npm test` uses these, so Next.js has a fixed version. The last three are for `maceken new --with`.
+  next: {
+    "@types/node": "20",
+    "@types/react": "19",
+    "@types/react-dom": "19",
+    next: "16.5.3",
+    react: "19",
+    "react-dom": "19",
+    typescript: "5.9",
+    "@hono/node-server": "latest",
+    express: "5",
+    hono: "4",
+  },
 } as const;
 
 export type Group = keyof typeof groups;
 
 let tarball: string | undefined;
+
+export function isInstalled(group: Group): boolean {
+  return existsSync(join(matrixFolder, group, "node_modules/.package-lock.json"));
+}
 
 /** The folder of a group, with its packages and the newest build of maceken. */
 export function install(group: Group): string {
@@ -81,7 +97,7 @@ export function install(group: Group): string {
   rmSync(join(folder, "data"), { recursive: true, force: true });
   // npm takes a tarball with the same name and version for the one that it has.
   rmSync(join(folder, "node_modules/maceken"), { recursive: true, force: true });
-  if (!existsSync(join(folder, "node_modules/.package-lock.json"))) npm("install");
+  if (!isInstalled(group)) npm("install");
   npm("install", "--no-save", "--prefer-offline", tarball);
   return folder;
 }

@@ -12,14 +12,18 @@ import { allBundles } from "./more-bundlers.ts";
 import { jest, jestSettings, runtime, vitest } from "./runners.ts";
 import { countThroughKills, logins, servers } from "./servers.ts";
 
-const { words: given } = campaignOptions({
+const { words: given, install: only } = campaignOptions({
   command: "npm run matrix",
   about: "Runs the same service with everything that people build, test and run with, over two releases and kill -9.",
-  options: {},
+  options: { install: { default: "", value: "GROUP", help: "only install this group of tools, such as next" } },
   words: "only what has one of these words in its name",
   again:
     "The first run installs the tools, which takes minutes. $MACEKEN_MATRIX says where to; default: the temporary directory.",
 });
+if (only !== "") {
+  install(only as Group);
+  process.exit(0);
+}
 const words = given.map((word) => word.toLowerCase());
 const installed = new Map<Group, string>();
 
@@ -40,7 +44,7 @@ function check(name: string, group: Group, work: (folder: string) => Promise<voi
 for (const build of allBuilds)
   if (isMeant(build.name)) void test(build.name, () => simulateReleases(build, builds[0]!));
 for (const build of allBundles) check(build.name, "builds", (folder) => runThroughReleases(folder, build));
-for (const server of servers) check(server.name, server.group, (folder) => countThroughKills(folder, server));
+for (const server of servers) check(server.name, "servers", (folder) => countThroughKills(folder, server));
 check("Logins, errors and the dashboard in Express, Fastify, Hono and NestJS", "servers", logins);
 check("OpenAPI: a generated client", "openapi", generatedClient);
 for (const setting of Object.keys(jestSettings) as (keyof typeof jestSettings)[])

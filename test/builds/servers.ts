@@ -1,7 +1,7 @@
 /** The examples in examples/frameworks, each as a server that counts visits, is killed, and goes on counting. */
 import assert from "node:assert/strict";
 import { execFileSync, spawn, type ChildProcess } from "node:child_process";
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePorts } from "../lib/free-ports.ts";
@@ -13,13 +13,12 @@ const patienceMs = 120_000;
 
 export interface Server {
   readonly name: string;
-  readonly group: "servers" | "next";
-  /** Returns the command that starts it. `release` counts its builds. */
-  build(folder: string, release: number): Promise<readonly string[]>;
+  /** Returns the command that starts it. */
+  build(folder: string): Promise<readonly string[]>;
 }
 
 function fromSources(name: string, file: string): Server {
-  return { name, group: "servers", build: async () => [...register, file] };
+  return { name, build: async () => [...register, file] };
 }
 
 type Compile = (source: string) => string;
@@ -27,7 +26,6 @@ type Compile = (source: string) => string;
 function nest(builder: string, compilerOf: (folder: string) => Promise<Compile>): Server {
   return {
     name: `NestJS, built with ${builder}`,
-    group: "servers",
     async build(folder) {
       const compile = await compilerOf(folder);
       for (const name of ["nest", "visits"])
@@ -64,39 +62,19 @@ export const servers: readonly Server[] = [
     };
     return (source) => transformSync(source, { jsc, module: { type: "commonjs" } }).code;
   }),
-  {
-    name: "Next.js",
-    group: "next",
-    async build(folder, release) {
-      cpSync(join(examples, "next"), folder, { recursive: true });
-      // A new private field in front gets the name that the minifier gave to the first one before.
-      const source = readFileSync(join(examples, "visits.ts"), "utf8");
-      const newer = source
-        .replace("readonly #pages", "#most = 1000;\n  readonly #pages")
-        .replace("+ 1;", "+ (this.#most > 0 ? 1 : 2);");
-      writeFileSync(join(folder, "visits.ts"), release === 1 ? source : newer);
-      writeFiles(folder, {
-        "app/layout.tsx": "export default ({ children }: any) => <html><body>{children}</body></html>;",
-      });
-      const next = join(folder, "node_modules/next/dist/bin/next");
-      const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1" };
-      execFileSync(process.execPath, [next, "build"], { cwd: folder, env, stdio: ["ignore", "ignore", "inherit"] });
-      return [...register, next, "start", "--hostname", "127.0.0.1"];
-    },
-  },
 ];
 
 /**
  * Two visits in each of three runs, one to a route of the program and one to the node that it has mounted; the server is
  * built anew before the last one.
  */
-export async function countThroughKills(folder: string, { build, group }: Server): Promise<void> {
+export async function countThroughKills(folder: string, { build }: Server): Promise<void> {
   rmSync(join(folder, "data"), { recursive: true, force: true });
-  for (const name of group === "next" ? [] : ["express", "fastify", "hono", "nest", "visits"])
+  for (const name of ["express", "fastify", "hono", "nest", "visits"])
     cpSync(join(examples, `${name}.ts`), join(folder, `${name}.ts`));
-  let command = await build(folder, 1);
+  let command = await build(folder);
   for (const restarts of [0, 1, 2]) {
-    if (restarts === 2) command = await build(folder, 2);
+    if (restarts === 2) command = await build(folder);
     const [port] = await freePorts(1);
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const child = spawn(process.execPath, command, {

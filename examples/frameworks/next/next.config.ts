@@ -1,5 +1,5 @@
-// next build, then: node --import maceken/register node_modules/next/dist/bin/next start
+import { withMaceKen } from "maceken/next";
 import type { NextConfig } from "next";
 
-const config: NextConfig = { serverExternalPackages: ["maceken"] };
-export default config;
+const config: NextConfig = {}; // what you have
+export default withMaceKen(config);

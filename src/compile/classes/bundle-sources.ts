@@ -6,7 +6,7 @@ import { SourceMap, type SourceMapPayload } from "node:module";
 import { dirname, extname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseSync } from "oxc-parser";
-import { forEachChild, type Node } from "../text/ast.ts";
+import { forEachChild, isFunction, type Node } from "../text/ast.ts";
 import { classPathOf, nearestPackage } from "../text/class-path.ts";
 import { earlierMapOf } from "../text/earlier-map.ts";
 import { Lines } from "../text/lines.ts";
@@ -17,6 +17,13 @@ interface OriginalPlace {
   readonly source: string;
   readonly line: number;
   readonly column: number;
+}
+
+export interface OriginalName {
+  readonly name: string;
+  readonly former?: string;
+  /** As the map calls it. Undefined if a function makes the class, so that it says nothing about the module's start. */
+  readonly source?: string;
 }
 
 export class BundleSources {
@@ -54,17 +61,21 @@ export class BundleSources {
   }
 
   /** The name under which the class would be registered if its source were compiled. */
-  nameOf(definition: Node): { readonly name: string; readonly former?: string } | undefined {
+  nameOf(definition: Node): OriginalName | undefined {
     // Terser maps an anonymous class by its parts only.
     const keys = (definition["body"].body as Node[]).map(({ key }) => key);
     let place: OriginalPlace | undefined;
     for (const part of [definition, definition["id"], definition["superClass"], ...keys])
       if (part) place ??= this.#placeOf(part.start);
-    const found = place && this.#classesOf(place.source)?.nameAt(place.line, place.column);
+    const found = place && this.#classesOf(place.source)?.classAt(place.line, place.column);
     if (place === undefined || found === undefined) return undefined;
-    const { name, former } = found;
+    const { name, former } = found.name;
     const path = classPathOf(this.#fileOf(place.source));
-    return { name: `${path}#${name}`, ...(former === name ? {} : { former: `${path}#${former}` }) };
+    return {
+      name: `${path}#${name}`,
+      ...(former === name ? {} : { former: `${path}#${former}` }),
+      ...(found.isLocal ? {} : { source: place.source }),
+    };
   }
 
   /** The private name of the class member of which the node was made. */
@@ -116,6 +127,8 @@ interface OriginalClass {
   readonly start: number;
   readonly end: number;
   readonly name: ClassName;
+  /** It is inside of a function or another class. */
+  readonly isLocal: boolean;
 }
 
 /** The classes of one source, with the names that the compiler would give them. */
@@ -130,25 +143,27 @@ class OriginalClasses {
     const lang = /^\.[cm]?ts$/.test(extname(filename)) ? "ts" : filename.endsWith(".jsx") ? "jsx" : "tsx";
     const program = parseSync(filename, text, { lang }).program as unknown as Node;
     const names = classNamesOf(program, text, "");
-    const visit = (node: Node, start: number): void => {
+    const visit = (node: Node, start: number, isLocal: boolean): void => {
       const name = names.get(node);
       if (name !== undefined)
         this.#classes.push({
           start: Math.min(start, ...(node["decorators"] as Node[]).map((each) => each.start)),
           end: node.end,
           name,
+          isLocal,
         });
       const isExport = node.type === "ExportNamedDeclaration" || node.type === "ExportDefaultDeclaration";
-      forEachChild(node, (child) => visit(child, isExport ? node.start : child.start));
+      const isInside = isLocal || name !== undefined || isFunction(node);
+      forEachChild(node, (child) => visit(child, isExport ? node.start : child.start, isInside));
     };
-    if (names.size > 0) visit(program, 0);
+    if (names.size > 0) visit(program, 0, false);
   }
 
-  /** The name of the innermost class around a place. */
-  nameAt(line: number, column: number): ClassName | undefined {
+  /** The innermost class around a place. */
+  classAt(line: number, column: number): OriginalClass | undefined {
     const at = this.#lines.offsetOf(line, column);
     // Outer classes come first.
-    return this.#classes.findLast(({ start, end }) => start <= at && at < end)?.name;
+    return this.#classes.findLast(({ start, end }) => start <= at && at < end);
   }
 
   /** The private name, without "#", of the class member that begins at a place. */

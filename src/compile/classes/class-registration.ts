@@ -83,7 +83,11 @@ export class ClassRegistration {
     const name = note.name ?? `${this.#classPath}#${names.name}`;
     const parts = infoParts(state, contents, repeat, isLocal);
     const info = withNote(parts, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
-    block.text = `static{${state.use("r")}(this,${JSON.stringify(name)}${info === undefined ? "" : `,${info}`});${staticText}}`;
+    const [path, source] = [name.slice(0, name.lastIndexOf("#")), `bundled:${note.source}`].map((text) =>
+      JSON.stringify(text),
+    );
+    const begin = note.source === undefined ? "" : `${state.use("n")}(${path},()=>({}),${source});`;
+    block.text = `static{${begin}${state.use("r")}(this,${JSON.stringify(name)}${info === undefined ? "" : `,${info}`});${staticText}}`;
   }
 
   #contentsOf(definition: Node, names: ClassName, note: ClassNote): ClassContents {

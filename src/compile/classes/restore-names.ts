@@ -15,6 +15,8 @@ export interface ClassNote {
   readonly name?: string;
   /** The name that earlier versions of MaceKen took from the source map, if it differs. */
   readonly former?: string;
+  /** For the first class of a module in the bundle, its source: a new instance of the module begins here. */
+  readonly source?: string | undefined;
   /** Names that a minifier has chosen: of the class, and of private members, with "#". */
   readonly minified?: readonly string[];
   /** The private names in the bundle that now have others, with "#". */
@@ -54,6 +56,7 @@ export function restoreNames(input: BundleInput): StrippedModule | undefined {
   }));
   const output = new MagicString(input.code);
   const taken = new Set<string>();
+  const begun = new Set<string | undefined>();
   for (const { definition, name, written, original, privates, members } of classes) {
     const isKnown = original !== undefined && !taken.has(original.name);
     if (isKnown) taken.add(original.name);
@@ -62,12 +65,14 @@ export function restoreNames(input: BundleInput): StrippedModule | undefined {
     if (!isKnown && name === undefined) minified.unshift(definition["id"]?.name ?? "class");
     const note: ClassNote = {
       ...(isKnown ? original : name === undefined ? {} : { name: `${input.classPath}#${name}` }),
+      ...(begun.has(original?.source) ? { source: undefined } : {}),
       ...(minified.length > 0 ? { minified } : {}),
       ...(members.size > 0
         ? { renamed: Object.fromEntries([...members].map(([from, to]) => [`#${from}`, `#${to}`])) }
         : {}),
       ...(Object.keys(tables).length > 0 ? { tables } : {}),
     };
+    if (isKnown) begun.add(original.source);
     if (isKnown || minified.length > 0 || name !== written)
       output.appendRight(definition["body"].start + 1, `static{${JSON.stringify(noteStart + JSON.stringify(note))}}`);
   }

@@ -26,6 +26,7 @@ export function installCommonJs(compiler: SourceCompiler): void {
   internals.prototype._compile = function (content, filename, format) {
     if (!isAbsolute(filename) || !isCompilable(filename) || isRuntimeFile(filename))
       return compile.call(this, content, filename, format);
+    if (filename.endsWith("[turbopack]_runtime.js")) refuseUpdatesByEval();
     // Without a format the text decides, whatever the file's name says: tools such as Next.js compile their own text so.
     const compiled = compiler.compile(filename, content, knownFormat(format));
     return compile.call(this, compiled.code, filename, compiled.format);
@@ -52,6 +53,14 @@ export function installCommonJs(compiler: SourceCompiler): void {
       throw error;
     }
   };
+}
+
+/**
+ * `next dev` passes edited modules to a global function of Turbopack, which runs them with `eval`, where no loader sees
+ * them. If there is no such function, it loads their files again.
+ */
+function refuseUpdatesByEval(): void {
+  Object.defineProperty(globalThis, "__turbopack_server_hmr_apply__", { configurable: true, get() {}, set() {} });
 }
 
 function knownFormat(format: string | undefined): ModuleFormat | undefined {

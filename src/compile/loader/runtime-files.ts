@@ -1,15 +1,15 @@
 /**
  * The files that the loader does not compile: this package's own build, which implements the barrier and must not
  * run through it, and the packages that the compiler uses. The service library is part of the build, which has already
- * compiled it.
+ * compiled it. Nor Next.js, whose many megabytes would take longer than all else, and never get to see a node's state.
  */
 import { fileURLToPath } from "node:url";
 import { buildUrl } from "../../base/package-place-node.ts";
 
 const ownBuild = fileURLToPath(buildUrl);
-const compilerPackages =
-  /[\\/]node_modules[\\/](?:oxc-parser|oxc-transform|@oxc-(?:parser|transform|project)|magic-string|@jridgewell)[\\/]/;
+const leftOut =
+  /[\\/]node_modules[\\/](?:oxc-parser|oxc-transform|@oxc-(?:parser|transform|project)|magic-string|@jridgewell|next[\\/]dist)[\\/]/;
 
 export function isRuntimeFile(filename: string): boolean {
-  return filename.startsWith(ownBuild) || compilerPackages.test(filename);
+  return filename.startsWith(ownBuild) || leftOut.test(filename);
 }

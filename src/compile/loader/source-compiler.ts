@@ -82,6 +82,8 @@ export class SourceCompiler {
         sourceMap,
         isRetired,
         decorators,
+        // Not the path itself: the cache does not depend on where the program is.
+        file: decided === "module" ? "import.meta.url" : "__filename",
         isMisread: isOwn && isMisread(filename, source),
       });
     } catch (error) {

@@ -18,6 +18,10 @@ import { assignmentTarget, deleteTarget, patternTargets, updateTarget } from "..
 export interface BarrierInput extends RegisteredModule {
   readonly code: string;
   readonly format: ModuleFormat;
+  /** An expression for the module's file, if it is to announce its instances. */
+  readonly file?: string | undefined;
+  /** A module that exports the layer: see CompileInput. */
+  readonly layerModule?: string | undefined;
 }
 
 /** Puts the barrier's edits into `edits`; returns the prelude, which belongs before the statement at `preludeAt`. */
@@ -30,17 +34,20 @@ export function writeBarrier(
   const walker = new BarrierWalker(state, input, scope.writes);
   const variables = walker.walkProgram(input.program);
   const body: readonly Node[] = input.program["body"];
-  const statements = registration(state, input.classPath, scope.constants) + walker.constructorsIn(input.program);
+  const constructors = walker.constructorsIn(input.program);
+  const { layer, statement } = registration(state, input, scope.constants);
+  const statements = statement + constructors;
   const prelude = preludeText({
     names: state.names,
     used: state.used,
     variables,
     statements,
     mayRunEarly: mayRunEarly(input),
+    keepsStandIns: input.layerModule !== undefined,
   });
   const first = body.find((statement) => typeof statement["directive"] !== "string");
   return {
-    prelude,
+    prelude: layer + prelude,
     preludeAt: first?.start ?? input.code.length,
     warnings: input.owner === "library" ? [] : state.warnings,
   };
@@ -57,11 +64,25 @@ function mayRunEarly({ program, format }: BarrierInput): boolean {
   return imports && body.some((statement) => (statement["declaration"] ?? statement).type === "FunctionDeclaration");
 }
 
-/** Makes known what may be a constant. It is read when the heap needs it. */
-function registration(state: ModuleState, classPath: string, constants: ReadonlyMap<string, string>): string {
-  if (constants.size === 0) return "";
+/**
+ * `statement` makes known what may be a constant, which is read when the heap needs it, and announces the module's
+ * instance. `layer` loads the layer for it.
+ */
+function registration(
+  state: ModuleState,
+  { classPath, format, owner, file, layerModule }: BarrierInput,
+  constants: ReadonlyMap<string, string>,
+): { readonly layer: string; readonly statement: string } {
+  const isOwn = file !== undefined && owner === "program";
+  const hasLayer = layerModule !== undefined && (isOwn || constants.size > 0 || state.used.size > 0);
+  if (constants.size === 0 && !isOwn && !hasLayer) return { layer: "", statement: "" };
   const variables = [...constants].map(([name, expression]) => `${name}:()=>${expression}`).join(",");
-  return `${state.use("n")}(${JSON.stringify(classPath)},()=>({${variables}}));`;
+  const given = [JSON.stringify(classPath), `()=>({${variables}})`];
+  const name = `${state.names.n}Layer`;
+  if (isOwn || hasLayer) given.push(isOwn ? file : '""', ...(hasLayer ? [name] : []));
+  const from = JSON.stringify(layerModule);
+  const layer = format === "module" ? `import ${name} from ${from};` : `const ${name}=require(${from});`;
+  return { layer: hasLayer ? layer : "", statement: `${state.use("n")}(${given.join(",")});` };
 }
 
 const none: readonly ModuleWrite[] = [];

@@ -51,6 +51,16 @@ export interface CompileInput {
   readonly runtimeModule?: string;
   /** A CommonJS module loads `runtimeModule` as well. Default false: the bundle's first module has loaded it. */
   readonly requiresRuntime?: boolean;
+  /**
+   * An expression for a text that identifies the file. With it, a module of the program tells the runtime each time it
+   * begins, so that it can be loaded again (heap/classes/module-instances.ts). Default none.
+   */
+  readonly file?: string;
+  /**
+   * For a bundler that makes several instances of each module: a CommonJS module that it bundles with each set of them.
+   * It loads the runtime, and exports an object. Default none.
+   */
+  readonly layerModule?: string;
 }
 
 export interface CompiledModule {
@@ -84,6 +94,8 @@ export function compileModule({
   decorators,
   runtimeModule,
   requiresRuntime = false,
+  file,
+  layerModule,
 }: CompileInput): CompiledModule {
   const text = code.charCodeAt(0) === 0xfeff ? code.slice(1) : code;
   refuseUtf16(filename, text);
@@ -121,7 +133,7 @@ export function compileModule({
     place(durableMap === undefined ? offset : originalOffset(typeless, script, offset, durableMap));
   const owner = isRetired || isRestored ? "unknown" : isOwnModule(filename, typeless) ? "program" : "library";
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, placeInScript, () =>
-    writeBarrier({ code: script, format, classPath, owner, ...parsed }, edits),
+    writeBarrier({ code: script, format, classPath, owner, file, layerModule, ...parsed }, edits),
   );
   const loadRuntime =
     barrier.prelude === "" || runtimeModule === undefined

@@ -44,18 +44,27 @@ export interface PreludeContent {
    * When the prelude runs, it replaces them with the runtime's own functions.
    */
   readonly mayRunEarly: boolean;
+  /** These functions are not replaced. Turbopack removes an unused one, but would keep the assignment to it. */
+  readonly keepsStandIns?: boolean;
 }
 
-export function preludeText({ names, used, variables, statements, mayRunEarly }: PreludeContent): string {
+export function preludeText({
+  names,
+  used,
+  variables,
+  statements,
+  mayRunEarly,
+  keepsStandIns,
+}: PreludeContent): string {
   let text = "";
   if (used.size > 0) {
-    const bindings = [...used].map((name) => `${name}:${names[name]}`).join(",");
-    if (mayRunEarly) {
-      for (const name of used) text += standIn(name, names[name]);
-      text += `({${bindings}}=${barrierName});`;
-    } else {
-      text += `const {${bindings}}=${barrierName};`;
-    }
+    // `v` is no function, and only the prelude itself calls `n`.
+    const kept: RuntimeName[] =
+      mayRunEarly && keepsStandIns === true ? [...used].filter((name) => name !== "v" && name !== "n") : [];
+    const bindings = [...used].flatMap((name) => (kept.includes(name) ? [] : [`${name}:${names[name]}`]));
+    const isAssigned = mayRunEarly && keepsStandIns !== true;
+    for (const name of isAssigned ? used : kept) text += standIn(name, names[name]);
+    text += isAssigned ? `({${bindings}}=${barrierName});` : `const {${bindings}}=${barrierName};`;
   }
   if (variables.length > 0) text += `var ${variables.join(",")};`;
   return text + statements;

@@ -7,6 +7,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { builtInOfPrototype } from "../../codec/built-in.ts";
 import type { ValueCodec } from "../../codec/value-codec.ts";
+import type { ModuleInstance } from "./module-instances.ts";
 
 export type Class = (abstract new (
   ...args: never[]
@@ -81,6 +82,8 @@ export class ClassRecord {
   readonly number: number;
   /** Whether a heap of this process has had instances of the class. */
   isStored = false;
+  /** The instance of its module, if that has announced itself. */
+  instance: ModuleInstance | undefined;
   #base: Base | undefined;
   #isPlain: boolean | undefined;
   #assignsFields: boolean | undefined;

@@ -5,8 +5,10 @@
  */
 import { compileRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { partsOfClassName } from "../../base/frame-class.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { type Class, type ClassMembers, ClassRecord, recordOfPrototype, shortName } from "./class-record.ts";
+import { changesOfUse, isUsed, latestInstance, type ModuleInstance } from "./module-instances.ts";
 import { candidatesFor, candidatesWithoutEnding, moved, packageOf } from "./renamed-classes.ts";
 
 let classes = 0;
@@ -21,24 +23,39 @@ const index = {
   byFormerName: new Map<string, ClassRecord>(),
 };
 /** Constructor functions have no names among the classes, so that they make no name of a class ambiguous. */
-const functionsByName = new Map<string, [ClassRecord]>();
+const functionsByName = new Map<string, ClassRecord[]>();
+/** Classes of module instances that are not in use (module-instances.ts). */
+let unused: ClassRecord[] = [];
+let changesSeen = 0;
 
 // ---- registering
 
 /** Called for each class as it is defined. */
 export function registerClass(type: Class, name: string, info?: ClassMembers): void {
   const record = new ClassRecord(type, name, info, classes++);
+  record.instance = latestInstance(partsOfClassName(name)[0]);
   recordOfPrototype.set(type.prototype, record);
   unindexed.push(record);
   newClasses.push(record);
 }
 
-/** Makes a constructor function known as a class, unless there is one with this name. */
-export function registerConstructor(type: Class, name: string): void {
-  if (functionsByName.has(name)) return;
+/** Makes a constructor function known as a class, unless its module's instance has one with this name. */
+export function registerConstructor(type: Class, name: string, instance?: ModuleInstance): void {
+  const known = functionsByName.get(name)?.filter(isKept) ?? [];
+  if (known.some((each) => each.instance === instance)) return;
   const record = new ClassRecord(type, name);
+  record.instance = instance;
   recordOfPrototype.set(type.prototype, record);
-  functionsByName.set(name, [record]);
+  functionsByName.set(name, [...known, record]);
+}
+
+/** False for a class of a module instance that the running node's app was not made with. */
+export function isInUse({ compiledName, instance }: ClassRecord): boolean {
+  return instance === undefined || isUsed(partsOfClassName(compiledName)[0], instance);
+}
+
+function isKept({ instance }: ClassRecord): boolean {
+  return instance?.isForgotten !== true;
 }
 
 /** How many classes were defined so far. */
@@ -46,10 +63,10 @@ export function classCount(): number {
   return classes;
 }
 
-/** The classes that were defined since the last call. */
+/** The classes in use that no earlier call has returned. */
 export function takeNewClasses(): readonly ClassRecord[] {
-  const taken = newClasses;
-  newClasses = [];
+  const taken = newClasses.filter(isInUse);
+  newClasses = newClasses.filter((record) => isKept(record) && !isInUse(record));
   return taken;
 }
 
@@ -94,7 +111,19 @@ export function classOfInstance(object: object): ClassRecord | undefined {
 
 /** Classes are entered when a name is first needed, because `persistentName` is known only after the static fields ran. */
 function indexed(): typeof index {
+  if (changesSeen !== changesOfUse()) {
+    changesSeen = changesOfUse();
+    unindexed = [...index.byName.values(), unused, unindexed].flat().filter(isKept);
+    unindexed.sort((a, b) => a.number - b.number);
+    unused = [];
+    index.byName.clear();
+    index.byFormerName.clear();
+  }
   for (const record of unindexed) {
+    if (!isInUse(record)) {
+      unused.push(record);
+      continue;
+    }
     // The content class of another copy of maceken, which the loader has compiled. This copy has its own.
     if (record.info?.codec === undefined && isContentName(record.name)) continue;
     const namesakes = index.byName.get(record.name);
@@ -124,9 +153,10 @@ export function resolveClass(name: string): ClassRecord | { readonly candidates:
   const { byName, byFormerName } = indexed();
   const exact = byName.get(name) ?? [];
   if (exact.length > 1) throw new MaceKenError("MK_CLASS_AMBIGUOUS", `${exact.length} classes are called ${name}`);
-  const known = exact[0] ?? byFormerName.get(name) ?? functionsByName.get(name)?.[0];
+  const known = exact[0] ?? byFormerName.get(name) ?? functionsByName.get(name)?.find(isInUse);
   if (known !== undefined) return known;
-  const found = candidatesFor(name, byName, functionsByName);
+  const functions = Array.from(functionsByName, ([each, all]) => [each, all.filter(isInUse).slice(0, 1)] as const);
+  const found = candidatesFor(name, byName, new Map(functions));
   return found.length === 1 ? found[0]! : { candidates: found.map((record) => record.name) };
 }
 

@@ -17,14 +17,12 @@ import { writePrimitive } from "../../codec/primitive.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { Writer } from "../../codec/writer.ts";
 import { ClassRecord } from "./class-record.ts";
-import { classOfInstance, resolveClass } from "./class-registry.ts";
+import { classOfInstance, isInUse, resolveClass } from "./class-registry.ts";
 import { isGenuine } from "./genuine.ts";
+import { beginInstance, changesOfUse, type ModuleVariables, usedVariables } from "./module-instances.ts";
 import { unusualness } from "./unusual-objects.ts";
 
 type Properties = Record<string, unknown>;
-
-/** The objects that the variables of a module hold, by name. Reading one throws before the module has reached it. */
-export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
 
 interface StaticField {
   readonly record: ClassRecord;
@@ -40,13 +38,15 @@ interface Instance {
 
 const modules = new Map<string, ModuleVariables>();
 let newModules: string[] = [];
+let changesSeen = 0;
 /** Static fields that hold objects, by name. */
 const statics = new Map<string, StaticField & { readonly value: object }>();
 const instances = new WeakMap<object, Instance>();
 const classesWithInstances = new WeakSet<ClassRecord>();
 
-/** Called by compiled modules as they begin. */
-export function registerModule(path: string, variables: ModuleVariables): void {
+/** Called by compiled modules as they begin. `file` and `layer`: see ModuleInstance. */
+export function registerModule(path: string, variables: ModuleVariables, file?: string, layer?: object): void {
+  if (file !== undefined) beginInstance(path, variables, file, layer);
   modules.set(path, variables);
   newModules.push(path);
   frozen = undefined;
@@ -66,7 +66,10 @@ export function* noteInstances(classes: readonly ClassRecord[]): Iterable<object
         yield value;
     }
   }
-  const paths = new Set(newModules);
+  const hasOthers = changesSeen !== changesOfUse();
+  changesSeen = changesOfUse();
+  if (hasOthers) frozen = undefined;
+  const paths = new Set(hasOthers ? modules.keys() : newModules);
   newModules = [];
   for (const path of paths)
     for (const [name, value] of objectsOfModule(path))
@@ -200,12 +203,13 @@ function isSingle(object: object): boolean {
 
 /** Everything that the program holds by name: the variables of modules, and the static fields of classes. */
 export function* namedObjects(): Iterable<readonly [name: string, object: object]> {
-  for (const place of statics.values()) yield [nameOfStatic(place), place.value];
+  for (const place of statics.values()) if (isInUse(place.record)) yield [nameOfStatic(place), place.value];
   for (const path of modules.keys()) yield* objectsOfModule(path);
 }
 
 function* objectsOfModule(path: string): Iterable<readonly [name: string, object: object]> {
-  for (const [name, read] of Object.entries(modules.get(path)!())) {
+  const variables = usedVariables(path) ?? modules.get(path)!;
+  for (const [name, read] of Object.entries(variables())) {
     let value: unknown;
     try {
       value = read();

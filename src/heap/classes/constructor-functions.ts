@@ -6,14 +6,15 @@
 import { builtInOfPrototype } from "../../codec/built-in.ts";
 import { recordOfPrototype } from "./class-record.ts";
 import { registerConstructor } from "./class-registry.ts";
+import { latestInstance, type ModuleInstance } from "./module-instances.ts";
 
 type Declared = () => Readonly<Record<string, unknown>>;
 
-let noted: (readonly [classPath: string, declared: Declared])[] = [];
+let noted: (readonly [classPath: string, declared: Declared, instance: ModuleInstance | undefined])[] = [];
 
 /** `declared` returns the functions and prototypes by name. */
 export function noteConstructors(classPath: string, declared: Declared): void {
-  noted.push([classPath, declared]);
+  noted.push([classPath, declared, latestInstance(classPath)]);
 }
 
 /**
@@ -27,13 +28,17 @@ export function registerConstructors(): boolean {
   if (noted.length === 0) return false;
   const each = noted;
   noted = [];
-  for (const [classPath, declared] of each) {
+  for (const [classPath, declared, instance] of each) {
     if (numbered.test(classPath)) continue;
     for (const [name, value] of Object.entries(evaluated(declared))) {
       const prototype = typeof value === "function" ? (value.prototype as unknown) : value;
       if (typeof prototype !== "object" || prototype === null) continue;
       if (builtInOfPrototype(prototype) !== undefined || recordOfPrototype.get(prototype) !== undefined) continue;
-      registerConstructor(typeof value === "function" ? (value as never) : typeWith(prototype), `${classPath}#${name}`);
+      registerConstructor(
+        typeof value === "function" ? (value as never) : typeWith(prototype),
+        `${classPath}#${name}`,
+        instance,
+      );
     }
   }
   return true;

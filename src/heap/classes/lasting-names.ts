@@ -3,6 +3,7 @@
  * classes and fields, which would then get these objects' content. Those that a minifier has chosen are refused. Classes
  * of a module that share a name are distinguished by their order, and the operator gets a note.
  */
+import { isInNext, nextRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { ClassRecord } from "./class-record.ts";
 import { isClassName } from "./class-registry.ts";
@@ -28,8 +29,9 @@ export function demandLastingNames(record: ClassRecord): void {
       "MK_VALUE_NOT_PERSISTENT",
       `the class ${each.name} was minified, and the next build may give its ${what} to others`,
       {
-        remedy:
-          'Let the bundler write a source map beside the bundle (esbuild, Vite, Rolldown: `sourcemap: true`; webpack: `devtool: "source-map"`), which has the real names; or do not minify names; or build with MaceKen\'s plugin. A class without private members can have a `static persistentName` instead.',
+        remedy: isInNext()
+          ? nextRemedy
+          : 'Let the bundler write a source map beside the bundle (esbuild, Vite, Rolldown: `sourcemap: true`; webpack: `devtool: "source-map"`), which has the real names; or do not minify names; or build with MaceKen\'s plugin. A class without private members can have a `static persistentName` instead.',
         details: { class: each.name, names },
       },
     );

@@ -179,6 +179,16 @@ export async function demandUnlocked(directory: string): Promise<void> {
 }
 
 function locked(directory: string, owner: LockOwner): MaceKenError {
+  if (owner.pid === process.pid)
+    return new MaceKenError(
+      "MK_DIRECTORY_LOCKED",
+      `${directory} is in use by process ${owner.pid}, which is this one`,
+      {
+        details: { pid: owner.pid },
+        remedy:
+          "Stop the first node before you start another. If a framework loads the module that starts it more than once, call `sharedNode` instead of `startNode`.",
+      },
+    );
   return new MaceKenError("MK_DIRECTORY_LOCKED", `${directory} is in use by ${nameOfOwner(owner, "another process")}`, {
     details: owner.pid === null ? {} : { pid: owner.pid },
   });

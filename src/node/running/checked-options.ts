@@ -116,7 +116,7 @@ export function checkedOptions(
   };
 }
 
-function isUnderTest(): boolean {
+export function isUnderTest(): boolean {
   return ["NODE_TEST_CONTEXT", "VITEST", "JEST_WORKER_ID"].some((variable) => process.env[variable] !== undefined);
 }
 

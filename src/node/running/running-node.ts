@@ -247,8 +247,11 @@ export class RunningNode {
     }
   }
 
-  /** Accepts no more requests, sends the answers that are ready, and closes everything. */
-  async stop(): Promise<void> {
+  /**
+   * Accepts no more requests, sends the answers that are ready, and closes everything. With `keepsCallers`, the callers
+   * of suspended calls go on waiting: this process starts the node again.
+   */
+  async stop(keepsCallers = false): Promise<void> {
     const { kernel, driver } = this;
     // The other process still answers clients that are connected here.
     if (this.#phase === "moved") await waitUntil(() => driver.unanswered === 0, 8_000, 2);
@@ -258,7 +261,8 @@ export class RunningNode {
     driver.end();
     // Then their outputs have been released.
     await waitUntil(() => kernel.durable >= kernel.executed, 2_000, 2);
-    driver.stop();
+    // The next start knows nothing of requests that have had no turn.
+    driver.stop(keepsCallers && kernel.waitingRequests === 0);
     await this.#parts.opened.close();
   }
 

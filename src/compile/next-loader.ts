@@ -1,0 +1,71 @@
+/**
+ * The loader that next-config.ts gives to Turbopack and webpack. It runs before Next.js' own compiler, so classes and
+ * suspended calls get the same names as under `maceken run`. It decides which modules stay as they are.
+ */
+import { readFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { fileURLToPath } from "node:url";
+import { parseSync } from "oxc-parser";
+import { MaceKenError } from "../base/error.ts";
+import { buildUrl } from "../base/package-place-node.ts";
+import { compileForBundler } from "./compile-for-bundler.ts";
+import { afterDirectives, type Node } from "./text/ast.ts";
+import { nearestPackage } from "./text/class-path.ts";
+import { isDependency } from "./text/module-format.ts";
+
+interface LoaderContext {
+  readonly resourcePath: string;
+  callback(error: unknown, code?: string, map?: unknown): void;
+}
+
+/** Written by scripts/build.mjs. Imported by its path, it is bundled, although the rest of maceken is not. */
+const layerFile = fileURLToPath(new URL("bundle/next-layer.cjs", buildUrl));
+
+const importsMaceken = /\b(?:from|import)\s*["']maceken(?!\/browser)["'/]/;
+const declaresState =
+  /\bimport\s*\{[^}]*\b(?:Service|app|durable|persistent|volatile)\b[^}]*\}\s*from\s*["']maceken["']/;
+
+/** Called for each module of the server. */
+export default function load(this: LoaderContext, source: string, map?: unknown): void {
+  const filename = this.resourcePath;
+  const layerModule = `./${relative(dirname(filename), layerFile).replaceAll("\\", "/")}`;
+  const isForMaceken = declaresState.test(source);
+  try {
+    // Next.js does more with JSX than our compiler would leave it to do.
+    const isLeftOut = !isForMaceken && (filename.endsWith("x") || isForReact(filename));
+    const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule });
+    if (compiled !== undefined)
+      return this.callback(null, compiled.code, compiled.map ? { ...compiled.map, sourcesContent: [source] } : map);
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) return this.callback(error);
+    // Next.js accepts more, such as JSX in a .js file, and reports what it does not accept.
+    if (isForMaceken || error.code !== "MK_COMPILE_FAILED")
+      return this.callback(Object.assign(new Error(`${error.code}: ${error.message}\n${error.remedy}`), { stack: "" }));
+  }
+  this.callback(null, importsMaceken.test(source) ? withFirstImport(filename, source, layerModule) : source, map);
+}
+
+/** The layer loads maceken with `require`, which Node refuses while an `import` of it is under way. */
+function withFirstImport(filename: string, source: string, module: string): string {
+  const { body } = parseSync(filename, source, /\.[cm]?ts$/.test(filename) ? {} : { lang: "tsx" }).program;
+  const at = afterDirectives(body as unknown as Node[], 0);
+  return `${source.slice(0, at)};import ${JSON.stringify(module)};${source.slice(at)}`;
+}
+
+const forReact = new Map<string, boolean>();
+
+/** Whether the file belongs to a library of components, which are often large. */
+function isForReact(filename: string): boolean {
+  if (!isDependency(filename)) return false;
+  let found = nearestPackage(dirname(filename));
+  while (found !== undefined && found.name === undefined) found = nearestPackage(dirname(found.directory));
+  if (found === undefined) return false;
+  if (!forReact.has(found.directory)) {
+    const { peerDependencies: peers = {}, peerDependenciesMeta: meta = {} } = JSON.parse(
+      readFileSync(join(found.directory, "package.json"), "utf8").trimStart(),
+    ) as Partial<Record<"peerDependencies" | "peerDependenciesMeta", Record<string, { optional?: boolean }>>>;
+    const needs = (name: string): boolean => name in peers && meta[name]?.optional !== true;
+    forReact.set(found.directory, needs("react") || needs("next"));
+  }
+  return forReact.get(found.directory)!;
+}

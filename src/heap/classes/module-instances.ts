@@ -1,0 +1,126 @@
+/**
+ * A process may run one module several times: a development server loads it again after an edit, and Next.js loads it
+ * once for pages and once for routes. Each such instance has classes and constants of its own, under the same names.
+ * While a node runs, these names mean the instances that its app was made with.
+ */
+
+/** The objects that the variables of a module hold, by name. Reading one throws before the module has reached it. */
+export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
+
+export interface ModuleInstance {
+  /** The same for all instances of one file. Empty for a library, which nobody edits. */
+  readonly file: string;
+  /** How many instances began before. */
+  readonly number: number;
+  /** Stands for a set of modules that import only each other. Undefined if the process has only one. */
+  readonly layer: object | undefined;
+  readonly variables: ModuleVariables;
+  /** No node can start with it any more. */
+  isForgotten: boolean;
+}
+
+/** Which instances there were when `app()` was called. */
+export interface CodeMoment {
+  readonly count: number;
+  /** The instance that began last: usually the one that has called. */
+  readonly last: ModuleInstance | undefined;
+  /** How many apps were made since it began. */
+  readonly appsBefore: number;
+  /** The files that were loaded for this app: since the app before it. */
+  readonly files: ReadonlySet<string>;
+}
+
+/** Older instances of a file are forgotten when a node starts, so that a day of edits does not fill the memory. */
+const keptOfFile = 8;
+
+const byPath = new Map<string, ModuleInstance[]>();
+let count = 0;
+let last: ModuleInstance | undefined;
+let appsSinceLast = 0;
+let files = new Set<string>();
+let hasRepeated = false;
+/** Of the nodes that run. The last one counts. */
+const moments: CodeMoment[] = [];
+let changes = 0;
+
+/** `path`: that of the module's classes. */
+export function beginInstance(path: string, variables: ModuleVariables, file: string, layer: object | undefined): void {
+  // An import with a query is how Node loads a module again.
+  last = { file: file.replace(/^(file:[^?#]*).*/, "$1"), number: count++, layer, variables, isForgotten: false };
+  if (appsSinceLast > 0) files = new Set();
+  appsSinceLast = 0;
+  files.add(last.file);
+  const known = byPath.get(path);
+  if (known === undefined) byPath.set(path, [last]);
+  else known.push(last);
+  hasRepeated ||= known !== undefined || layer !== undefined;
+}
+
+/** The instance to which a class of this path belongs that is being defined. */
+export function latestInstance(path: string): ModuleInstance | undefined {
+  return byPath.get(path)?.at(-1);
+}
+
+/** Call it for each app. `before`: the moment of the app from which it is derived. */
+export function takeMoment(before?: CodeMoment): CodeMoment {
+  return before?.count === count ? before : { count, last, appsBefore: appsSinceLast++, files };
+}
+
+/** Lets names mean the instances of this moment, until the returned function is called. */
+export function useInstancesOf(moment: CodeMoment): () => void {
+  const change = (): void => void (changes += hasRepeated ? 1 : 0);
+  moments.push(moment);
+  if (hasRepeated) forget((each, all) => !isInUse(each, all) && laterOfFile(each, all).length >= keptOfFile);
+  change();
+  return () => {
+    moments.splice(moments.lastIndexOf(moment), 1);
+    change();
+  };
+}
+
+/** For files that were deleted or renamed: their classes are then found where they have moved to. */
+export function forgetFiles(isGone: (file: string) => boolean): void {
+  forget(({ file }) => file !== "" && isGone(file));
+  changes++;
+}
+
+function forget(isMeant: (instance: ModuleInstance, ofPath: readonly ModuleInstance[]) => boolean): void {
+  for (const [path, all] of byPath) {
+    for (const each of all.filter((one) => isMeant(one, all))) each.isForgotten = true;
+    byPath.set(
+      path,
+      all.filter(({ isForgotten }) => !isForgotten),
+    );
+  }
+}
+
+function laterOfFile({ file, number }: ModuleInstance, all: readonly ModuleInstance[]): readonly ModuleInstance[] {
+  return all.filter((each) => each.file === file && each.number > number);
+}
+
+/** Grows whenever `isUsed` may give other answers than before. */
+export function changesOfUse(): number {
+  return changes;
+}
+
+/** Whether the names of this path mean this instance. While no node runs, they mean all. */
+export function isUsed(path: string, instance: ModuleInstance): boolean {
+  return hasRepeated ? isInUse(instance, byPath.get(path)!) : !instance.isForgotten;
+}
+
+/** Those of the instance that is in use, if any is. Undefined if the module has not announced itself. */
+export function usedVariables(path: string): ModuleVariables | undefined {
+  const all = byPath.get(path);
+  return all && (all.findLast((each) => isUsed(path, each))?.variables ?? (() => ({})));
+}
+
+function isInUse(instance: ModuleInstance, all: readonly ModuleInstance[]): boolean {
+  const moment = moments.at(-1);
+  if (instance.isForgotten || moment === undefined) return !instance.isForgotten;
+  const layer = moment.last?.layer;
+  if (layer !== undefined && instance.layer !== undefined && instance.layer !== layer) return false;
+  if (instance.file === "") return true;
+  const same = all.filter((each) => each.file === instance.file && each.layer === instance.layer);
+  // A module that was loaded only after the app is used as it was first.
+  return instance === (same.findLast(({ number }) => number < moment.count) ?? same[0]);
+}

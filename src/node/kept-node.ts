@@ -1,0 +1,202 @@
+/**
+ * A node that its program keeps while it is stopped and started again with edited code. Calls that come meanwhile wait,
+ * and callers of suspended calls get their answers from the new code. If the new code does not fit the data, calls fail
+ * with the reason until an edit corrects it: the old code never answers in its place.
+ */
+import { enterEmptyContext } from "../base/async-context.ts";
+import { MaceKenError, messageOf } from "../base/error.ts";
+import type { Driver } from "../driver/driver.ts";
+import { showHostPort } from "../transport/addresses.ts";
+import type { MaceNode } from "./clients/mace-node.ts";
+import { methodProxy } from "./clients/method-proxy.ts";
+import { nodeInternals, standFor } from "./node.ts";
+import { EditedApps, forgetMissingFiles } from "./running/edited-apps.ts";
+import type { NodeOptions } from "./running/node-options.ts";
+import { appOf, startOnce } from "./start-once.ts";
+
+type Methods = Record<string, (...args: readonly unknown[]) => Promise<unknown>>;
+
+/** What does not depend on a start. */
+export type NodeCalls<S> = Pick<MaceNode<S>, "client" | "fetch" | "middleware" | "admin" | "stop">;
+
+/** Of all nodes that are starting again. */
+const restarts = new Set<Promise<unknown>>();
+
+export class KeptNode<S> {
+  #options: NodeOptions<S>;
+  /** The node that was started last. It may have stopped. */
+  #node: MaceNode<S> | undefined;
+  /** The options with which it runs. Undefined if it does not. */
+  #runsWith: NodeOptions<S> | undefined;
+  /** Set while a start is under way. */
+  #starting: Promise<MaceNode<S>> | undefined;
+  /** The drivers of earlier starts whose callers still wait. */
+  #earlier: Driver[] = [];
+  #edits: EditedApps | undefined;
+  #isEdited = false;
+  #isStopped = false;
+  #handle: MaceNode<S> | undefined;
+
+  constructor(options: NodeOptions<S>) {
+    this.#options = options;
+  }
+
+  /** Starts a node that finds the new versions of its app by itself. Errors: see startNode. */
+  static async following<S>(options: NodeOptions<S>): Promise<MaceNode<S>> {
+    // Otherwise this one could take the directory of a node that has let go of it for a moment.
+    if (restarts.size > 0) await Promise.allSettled(restarts);
+    const kept = new KeptNode(options);
+    const edits = new EditedApps(appOf(options), () => kept.#edited());
+    kept.#edits = edits;
+    return kept.started().catch((error: unknown) => {
+      edits.stop();
+      throw error;
+    });
+  }
+
+  /** From now on, the node has these options. */
+  replace(options: NodeOptions<S>): void {
+    this.#options = options;
+    if (this.#node !== undefined || this.#starting !== undefined) this.#edited();
+  }
+
+  #edited(): void {
+    this.#isEdited = true;
+    if (this.#starting !== undefined) return;
+    const restart = this.#ready()
+      .catch((error: unknown) => this.#noteFailure(error))
+      .finally(() => restarts.delete(restart));
+    restarts.add(restart);
+  }
+
+  #noteFailure(error: unknown): void {
+    if (this.#node === undefined) return;
+    const message = `the node does not start with the edited code: ${messageOf(error)}`;
+    const known = error instanceof MaceKenError && { code: error.code, fields: { remedy: error.remedy } };
+    nodeInternals(this.#node).options.onNote({ level: "error", message, ...known });
+  }
+
+  /** Starts the node unless it runs. The result stays valid when it starts again. */
+  async started(): Promise<MaceNode<S>> {
+    await this.#ready();
+    return this.#handle!;
+  }
+
+  #ready(): Promise<MaceNode<S>> {
+    if (this.#starting !== undefined) return this.#starting;
+    if (this.#isStopped)
+      return this.#node === undefined
+        ? Promise.reject(new MaceKenError("MK_CLIENT_STOPPED", "the node has stopped"))
+        : Promise.resolve(this.#node);
+    if (this.#runsWith !== undefined && !this.#isEdited) return Promise.resolve(this.#node!);
+    return (this.#starting = enterEmptyContext(() => this.#start()));
+  }
+
+  async #start(): Promise<MaceNode<S>> {
+    // The module that has made the app is still running.
+    await undefined;
+    try {
+      do {
+        this.#isEdited = false;
+        const app = this.#edits?.take();
+        if (app !== undefined) this.#options = { ...this.#options, app: app as never };
+        if (this.#runsWith === this.#options) continue;
+        await this.#startWith(this.#options).catch((error: unknown) => {
+          if (!this.#isEdited) throw error;
+        });
+      } while (this.#isEdited);
+      return this.#node!;
+    } finally {
+      this.#starting = undefined;
+    }
+  }
+
+  async #startWith(options: NodeOptions<S>): Promise<void> {
+    const before = this.#node;
+    if (this.#runsWith !== undefined) {
+      const running = nodeInternals(before!);
+      this.#runsWith = undefined;
+      await running.stop(true);
+      this.#earlier = [...this.#earlier, running.driver].filter(({ unanswered }) => unanswered > 0);
+    }
+    if (before !== undefined) forgetMissingFiles();
+    const node = await startOnce(before === undefined ? options : onSamePorts(options, before), this.#earlier);
+    this.#node = node;
+    this.#runsWith = options;
+    this.#handle ??= this.#makeHandle();
+    standFor(this.#handle, node);
+  }
+
+  #makeHandle(): MaceNode<S> {
+    const current = (): MaceNode<S> => this.#node!;
+    return {
+      ...this.calls,
+      get name() {
+        return current().name;
+      },
+      get key() {
+        return current().key;
+      },
+      get address() {
+        return current().address;
+      },
+      get turn() {
+        return current().turn;
+      },
+      [Symbol.asyncDispose]: this.calls.stop,
+    };
+  }
+
+  /** At once if the node runs. */
+  #use<T>(use: (node: MaceNode<S>) => T): T | Promise<Awaited<T>> {
+    if (this.#starting === undefined && this.#runsWith !== undefined) return use(this.#node!);
+    return this.#ready().then(use) as Promise<Awaited<T>>;
+  }
+
+  #middleware(name: "middleware" | "admin", ...given: Parameters<MaceNode<S>["middleware"]>): void {
+    const [, response, next] = given;
+    this.#use((node) => node[name](...given))?.catch((error: unknown) => {
+      if (next !== undefined) return (next as (error: unknown) => void)(error);
+      const plain = "raw" in response ? response.raw : response;
+      Object.assign(plain, { statusCode: 503 }).end();
+    });
+  }
+
+  readonly calls: NodeCalls<S> = {
+    client: (service, options) => {
+      let of = this.#node;
+      let client = of?.client(service, options);
+      return methodProxy((method, args) =>
+        this.#use((node) => {
+          if (node !== of) [of, client] = [node, node.client(service, options)];
+          return (client as Methods)[method]!(...args);
+        }),
+      ) as never;
+    },
+    fetch: (request, ...native) => this.#use((node) => node.fetch(request, ...native)),
+    middleware: (request, response, next) => this.#middleware("middleware", request, response, next),
+    admin: ((request: Request, response: never, next?: () => void) =>
+      typeof request.headers.get === "function"
+        ? this.#use((node) => node.admin(request))
+        : this.#middleware("admin", request, response, next)) as MaceNode<S>["admin"],
+    stop: async () => {
+      this.#isStopped = true;
+      this.#edits?.stop();
+      if (this.#starting !== undefined) await this.#starting.catch(() => {});
+      await this.#node?.stop();
+      for (const driver of this.#earlier.splice(0)) driver.stop();
+    },
+  };
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+}
+
+/** Where the options leave the port to the system, those who know the node's port go on using it. */
+function onSamePorts<S>(options: NodeOptions<S>, { address }: MaceNode<S>): NodeOptions<S> {
+  const kept = (["listen", "http", "admin"] as const).flatMap((name) =>
+    /(?:^|:)0$/.test(options[name] ?? "") && address[name] !== undefined ? [[name, showHostPort(address[name])]] : [],
+  );
+  return { ...options, ...Object.fromEntries(kept) };
+}

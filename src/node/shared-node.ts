@@ -1,0 +1,77 @@
+/**
+ * The one node of a process whose framework loads a module more than once. Finds the node for a module, and decides when
+ * it starts; kept-node.ts starts it. Published types lead here, so these need none of Node's.
+ */
+import { createRequire } from "node:module";
+import { join, resolve } from "node:path";
+import { MaceKenError } from "../base/error.ts";
+import { warningsToStderr } from "../observe/words/notes.ts";
+import type { MaceNode } from "./clients/mace-node.ts";
+import { methodProxy } from "./clients/method-proxy.ts";
+import { KeptNode } from "./kept-node.ts";
+import type { NodeOptions } from "./running/node-options.ts";
+import { appOf } from "./start-once.ts";
+
+/**
+ * A node that starts when it is first used. If the start fails, the call gets the error, and the next one tries again.
+ * @example
+ * const node: SharedNode<unknown> = sharedNode({ app, name: "shop", data: "./data" });
+ * await node.stop();
+ */
+export interface SharedNode<S> extends Pick<MaceNode<S>, "client" | "fetch" | "middleware" | "admin" | "stop"> {
+  /** Starts the node unless it runs, and resolves when it does. Throws what `startNode` throws. */
+  started(): Promise<MaceNode<S>>;
+}
+
+const nodes = new Map<string, KeptNode<unknown>>();
+
+/**
+ * Returns this process's node of this name, however often the module that calls it is loaded: for Next.js, Vite and other servers with hot
+ * reloading. Unless `NODE_ENV` is "production", each further call starts the node again with its app and options, on the same state.
+ *
+ * The node starts when it is first used, and never during `next build`. Call `started` as the server starts, so that timers do not wait for a request.
+ * Without `onFatal`, a node that cannot continue ends the process, also where a framework catches all errors. Throws MK_APP_INVALID.
+ * @example
+ * const node = sharedNode({ app, name: "shop", data: "./data" });
+ * await node.started();
+ * await node.stop();
+ */
+export function sharedNode<S>(options: NodeOptions<S>): SharedNode<S> {
+  appOf(options);
+  if (process.env["NEXT_PHASE"] === "phase-production-build") return duringBuild();
+  const given = { ...options, onFatal: options.onFatal ?? endProcess };
+  let kept = nodes.get(options.name) as KeptNode<S> | undefined;
+  if (kept === undefined || kept.isStopped) {
+    kept = new KeptNode(given);
+    nodes.set(options.name, kept as KeptNode<unknown>);
+    warnOfLoss(options);
+  } else if (process.env["NODE_ENV"] !== "production") kept.replace(given);
+  return { ...kept.calls, started: kept.started.bind(kept) };
+}
+
+/** The standalone server of Next.js runs in the output of the build, so a relative path leads there. */
+function warnOfLoss({ data, onNote = warningsToStderr() }: Pick<NodeOptions<unknown>, "data" | "onNote">): void {
+  const path = typeof data === "string" ? resolve(data) : "";
+  if (!/[\\/]\.next[\\/]standalone[\\/]/.test(path)) return;
+  const message = `the data directory is ${path}, which the next build deletes: give \`data\` an absolute path`;
+  onNote({ level: "warn", message });
+}
+
+function endProcess(error: unknown): void {
+  console.error(error);
+  process.exit(1);
+}
+
+/** `next build` renders pages to find out whether they are the same for each request. One that uses the node is not. */
+function duringBuild<S>(): SharedNode<S> {
+  const refuse = async (): Promise<never> => {
+    const next = createRequire(join(process.cwd(), "_"))("next/server") as { connection(): Promise<void> };
+    // In a page or route, this does not return.
+    await next.connection();
+    throw new MaceKenError("MK_USAGE", "a node was used during `next build`, where it does not run", {
+      remedy: 'Use it in pages, routes and actions that run for a request: not with `dynamic = "force-static"`.',
+    });
+  };
+  const client = (): never => methodProxy(refuse) as never;
+  return { client, fetch: refuse, middleware: refuse, admin: refuse, started: refuse, stop: async () => {} };
+}

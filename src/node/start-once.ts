@@ -1,0 +1,33 @@
+/** One start of a node, with what surrounds its steps (node.ts): the app's modules before, and cleaning up after a failure. */
+import { enterEmptyContext } from "../base/async-context.ts";
+import type { Driver } from "../driver/driver.ts";
+import { useInstancesOf } from "../heap/classes/module-instances.ts";
+import { AppDefinition, notAnApp } from "../service/app.ts";
+import type { MaceNode } from "./clients/mace-node.ts";
+import { StartAgain } from "./moving/new-process.ts";
+import { start } from "./node.ts";
+import { checkedOptions } from "./running/checked-options.ts";
+import type { NodeOptions } from "./running/node-options.ts";
+import { OpenedParts } from "./running/opened-parts.ts";
+import { loadRetired } from "./running/retired-modules.ts";
+
+/** Errors: MK_APP_INVALID. */
+export function appOf({ app }: { readonly app: unknown }): AppDefinition {
+  if (!(app instanceof AppDefinition)) throw notAnApp(app, "the app");
+  return app;
+}
+
+/** `earlier`: see `start`. Errors: see startNode. */
+export async function startOnce<S>(options: NodeOptions<S>, earlier: readonly Driver[] = []): Promise<MaceNode<S>> {
+  const app = appOf(options);
+  const opened = new OpenedParts();
+  opened.closeWith(useInstancesOf(app.servicesAt));
+  try {
+    await enterEmptyContext(() => loadRetired(app));
+    return await enterEmptyContext(() => start(checkedOptions(options, app), opened, earlier));
+  } catch (error) {
+    await enterEmptyContext(() => opened.close());
+    if (error instanceof StartAgain) return startOnce({ ...options, ...error.options }, earlier);
+    throw error;
+  }
+}

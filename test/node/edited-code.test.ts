@@ -1,0 +1,226 @@
+/**
+ * Goal: a service that a development server loads again runs its new code on the old state, and the old code never answers in its place. Method: programs that
+ * edit their own modules and load them again, by Node or by Vite, each in a process of its own, because nodes follow no edits under a test runner.
+ */
+import { execFile } from "node:child_process";
+import { mkdirSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { promisify } from "node:util";
+import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+
+const root = temporaryDirectory("edited");
+after(() => removeDirectory(root));
+let programs = 0;
+
+const shop = `import { app, persistent, Service } from "maceken";
+export class Money { cents: number; constructor(cents: number) { this.cents = cents; } }
+persistent(Money, { encode: (money) => money.cents, decode: (cents) => new Money(cents) });
+const counted = <T>(base: new () => T) => class extends (base as any) { count = 0; };
+const open = Object.freeze({ name: "open" });
+class Till extends counted(Object) { #state = open; get isOpen() { return this.#state === open; } }
+class Orders extends Service {
+  static readonly messages = { place: true, pay: true, later: true, release: true };
+  till = new Till();
+  paid = new Money(0);
+  isReleased = false;
+  place() { return [(this.till.count += 1), this.till instanceof Till && this.till.isOpen, this.paid instanceof Money].join(); }
+  pay(money: Money) { return money instanceof Money && (this.paid = money).cents; }
+  async later() { while (!this.isReleased) await this.turn.sleep("10 ms"); return "old"; }
+  release() { this.isReleased = true; }
+}
+export default app({ version: 1 }).service("orders", () => new Orders());`;
+
+const prelude = `import assert from "node:assert/strict";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { sharedNode, startNode } from "maceken";
+let loads = 0;
+const load = (file = "shop.ts") => import(\`./\${file}?\${++loads}\`);
+const edit = (from, to, file = "shop.ts") => writeFileSync(file, readFileSync(file, "utf8").replaceAll(from, to));
+const notes = [];
+const options = { name: "shop", data: "data", onNote: (note) => note.level === "info" || notes.push(note), slowTurnMs: 0 };
+const start = async (more) => startNode({ ...options, app: (await load()).default, ...more });`;
+
+async function run(main: string, files: Readonly<Record<string, string>> = {}, more: object = {}): Promise<void> {
+  const cwd = join(root, String(++programs));
+  writeFiles(cwd, { "package.json": '{ "name": "shop", "type": "module" }', "shop.ts": shop, ...files });
+  writeFiles(cwd, { "main.js": `${prelude}\n${main}` });
+  mkdirSync(join(cwd, "node_modules"));
+  symlinkSync(repository, join(cwd, "node_modules/maceken"));
+  const { NODE_TEST_CONTEXT: _, NODE_ENV: __, ...env } = process.env;
+  const settings = { cwd, env: { ...env, MACEKEN_CACHE: join(root, "cache"), ...more } };
+  await promisify(execFile)(process.execPath, ["--import", "maceken/register", "main.js"], settings);
+}
+
+describe("an edited service", { concurrency: 2 }, () => {
+  test("runs after stop and start, and so does the earlier one again", () =>
+    run(`const apps = [(await load()).default];
+      edit("+= 1", "+= 10");
+      apps.push((await load()).default);
+      for (const [at, count] of [[0, 1], [1, 11], [0, 12]]) {
+        const node = await startNode({ ...options, app: apps[at].outside({}) });
+        assert.equal(await node.client("orders").place(), count + ",true,true");
+        await node.stop();
+      }
+      assert.deepEqual(notes, []);`));
+
+  test("runs in a node that is kept, for clients from before and on the same port, however often it is edited", () =>
+    run(`const node = await start({ http: "127.0.0.1:0" });
+      const { port } = node.address.http;
+      const orders = node.client("orders");
+      for (let i = 1; i <= 12; i++) {
+        assert.equal(await orders.place(), i + ",true,true");
+        await load();
+      }
+      edit("+= 1", "+= this.step");
+      edit("isReleased = false;", "isReleased = false; step = 100;");
+      void load();
+      await load();
+      assert.equal(await orders.place(), "112,true,true");
+      const request = { method: "POST", body: "[]", headers: { "content-type": "application/json" } };
+      assert.equal(await (await fetch(\`http://127.0.0.1:\${port}/orders/place\`, request)).json(), "212,true,true");
+      await node.stop();
+      await load();
+      await assert.rejects(orders.place(), { code: /MK_CLIENT_STOPPED|MK_HELD_BACK/ });
+      assert.deepEqual(notes, []);`));
+
+  test("answers callers whose calls were suspended, and these hear of a stop", () =>
+    run(`const node = await start();
+      const orders = node.client("orders");
+      const later = orders.later();
+      await orders.place();
+      for (const [from, to] of [['"old"', '"newer"'], ['"newer"', '"newest"']]) {
+        edit(from, to);
+        await load();
+        await orders.place();
+      }
+      await orders.release();
+      assert.equal(await later, "newest");
+      edit("!this.isReleased", "true");
+      await load();
+      const never = assert.rejects(orders.later(), { code: "MK_CLIENT_STOPPED" });
+      await orders.place();
+      await load();
+      await node.stop();
+      await never;`));
+
+  test("that does not compile changes nothing; one that does not fit the data fails each call until it is corrected", () =>
+    run(`const node = await start();
+      const orders = node.client("orders");
+      edit("+= 1", "+= (");
+      await assert.rejects(load(), { code: "MK_COMPILE_FAILED" });
+      assert.equal(await orders.place(), "1,true,true");
+      edit("+= (", "+= 1");
+      edit("new Orders());", 'new Orders()).service("more", () => new Orders());');
+      await load();
+      await assert.rejects(orders.place(), { code: "MK_APP_INVALID" });
+      assert.match(await new Promise((next) => node.middleware({}, {}, next)).then(String), /more/);
+      assert.deepEqual(notes.map(({ code }) => code), ["MK_APP_INVALID"]);
+      edit("version: 1", "version: 2");
+      await load();
+      assert.equal(await node.client("more").place(), "1,true,true");
+      edit("Till", "Register");
+      await load();
+      await assert.rejects(orders.place(), { code: "MK_CLASS_MISSING" });
+      edit("Register", "Till");
+      await load();
+      assert.equal(await orders.place(), "2,true,true");
+      await node.stop();`));
+
+  test("leaves the node of another app alone, also if both are of one module", () =>
+    run(
+      `edit("export default", 'export const other = app({ version: 1 }).service("other", () => new Orders());\\nexport default');
+      const first = await load();
+      const [one, two] = [first.default, first.other].map((app, i) => startNode({ ...options, app, data: "data" + i }));
+      const third = await startNode({ ...options, app: (await load("third.ts")).default, data: "third" });
+      edit("+= 1", "+= 10");
+      await Promise.all([one, two]);
+      await load();
+      assert.equal(await (await one).client("orders").place(), "10,true,true");
+      assert.equal(await (await two).client("other").place(), "10,true,true");
+      assert.equal(await third.client("orders").place(), "1,true,true");
+      for (const node of [one, two, third]) await (await node).stop();`,
+      { "third.ts": shop },
+    ));
+
+  test("is found in its renamed file by a shared node, which starts when it is used", () =>
+    run(`const share = async (file) => sharedNode({ ...options, app: (await load(file)).default });
+      const node = await share();
+      assert.throws(() => readFileSync("data/maceken.owner"));
+      assert.equal(await node.client("orders").place(), "1,true,true");
+      await assert.rejects(start(), { code: "MK_DIRECTORY_LOCKED", remedy: /sharedNode/ });
+      edit("+= 1", "+= 10");
+      renameSync("shop.ts", "store.ts");
+      await share("store.ts");
+      assert.equal(await node.client("orders").place(), "11,true,true");
+      await node.stop();`));
+
+  test("does not run in production, where a second instance shares the node and may pass its values", () =>
+    run(
+      `const node = sharedNode({ ...options, app: (await load()).default });
+      await node.started();
+      edit("+= 1", "+= 10");
+      const second = await load();
+      const orders = sharedNode({ ...options, app: second.default }).client("orders");
+      assert.equal(await orders.pay(new second.Money(7)), 7);
+      assert.equal(await orders.place(), "1,true,true");
+      await node.stop();`,
+      {},
+      { NODE_ENV: "production" },
+    ));
+
+  test("runs in Vite's server, also if only a module that it imports was edited", () =>
+    run(
+      `const { createServer } = await import(${JSON.stringify(import.meta.resolve("vite"))});
+      const { maceken } = await import("maceken/vite");
+      const settings = { plugins: [maceken()], logLevel: "silent", server: { middlewareMode: true, ws: false, watch: null } };
+      const vite = await createServer(settings);
+      const place = async () => (await (await vite.ssrLoadModule("/kept.ts")).node).client("orders").place();
+      assert.equal(await place(), "1,true,true");
+      edit("1", "10", "step.ts");
+      vite.environments.ssr.moduleGraph.onFileChange(process.cwd() + "/step.ts");
+      assert.equal(await place(), "11,true,true");
+      await (await globalThis.kept).stop();
+      await vite.close();`,
+      {
+        "shop.ts": `import { step } from "./step";\n${shop.replace("+= 1", "+= step")}`,
+        "step.ts": "export const step = 1;",
+        "kept.ts": `import { startNode } from "maceken";
+        import app from "./shop";
+        export const node = (globalThis.kept ??= startNode({ app, name: "shop", data: "data" }));`,
+      },
+    ));
+
+  test("runs if it is CommonJS, and its file is taken out of the cache of require", () =>
+    run(
+      `const require = (await import("node:module")).createRequire(import.meta.url);
+      const node = await startNode({ ...options, app: require("./plain.cjs") });
+      assert.equal(await node.client("orders").place(), 1);
+      edit("+= step", "+= 10 * step", "plain.cjs");
+      delete require.cache[require.resolve("./plain.cjs")];
+      require("./plain.cjs");
+      assert.equal(await node.client("orders").place(), 11);
+      await node.stop();`,
+      {
+        "step.cjs": "module.exports = 1;",
+        "plain.cjs": `const { app, Service } = require("maceken");
+        const step = require("./step.cjs");
+        class Orders extends Service { static messages = { place: true }; n = 0; place() { return (this.n += step); } }
+        module.exports = app({ version: 1 }).service("orders", () => new Orders());`,
+      },
+    ));
+});
+
+test("two files whose classes have the same path are not taken for versions of one", () =>
+  run(
+    `const { Basket } = await import("./src/shop.ts");
+    globalThis.Basket = Basket;
+    edit("till = new Till();", "till = new Till(); basket = new Basket();");
+    const { default: app } = await load();
+    for (const count of [1, 2]) {
+      const node = await startNode({ ...options, app });
+      assert.equal(await node.client("orders").place(), count + ",true,true");
+      await node.stop();
+    }`,
+    { "src/shop.ts": "export class Basket { items = []; }" },
+  ));
