@@ -18,9 +18,10 @@ import { type CheckGap, type GapKind, verdictOf, wantsCloser } from "./verdict/g
 import { placeOfError } from "./verdict/program-place.ts";
 import type { SearchNotes } from "./verdict/search-notes.ts";
 import type { AppModel } from "./world/app-model.ts";
+import { shortName } from "../heap/classes/class-record.ts";
 
 /** How far a closer search goes: states, and work on the objects of nodes. */
-const closer = { maxStates: 10_000, maxWork: 3_000_000 } as const;
+const closer = { maxStates: 10_000, maxWork: 1_500_000 } as const;
 
 const covering: Refinements = { order: true, restarts: true };
 const sampling: Refinements = { ...covering, chance: true };
@@ -111,7 +112,7 @@ function noteModuleWrites({ nodes, notes }: AppModel, known: ReadonlySet<string>
   );
   for (const [name, error] of moduleWrites)
     if (!known.has(name) || classes.some((each) => error.stack?.includes(each) === true))
-      notes.gap("module", name, placeOfError(error)?.name);
+      notes.gap("module", shortName(name), placeOfError(error)?.name);
 }
 
 function violationOf({ found, model }: SearchOutcome): PropertyViolation | undefined {

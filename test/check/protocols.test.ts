@@ -9,6 +9,7 @@ import { boundedBuffer } from "./protocols/bounded-buffer.ts";
 import { mutex } from "./protocols/mutex.ts";
 import { paxos } from "./protocols/paxos.ts";
 import { philosophers } from "./protocols/philosophers.ts";
+import { readersWriters } from "./protocols/readers-writers.ts";
 import { ringElection } from "./protocols/ring-election.ts";
 import { termination } from "./protocols/termination.ts";
 
@@ -72,4 +73,9 @@ test("Paxos", async () => {
 test("dining philosophers", async () => {
   await isViolated(philosophers(3, { isOneLeftHanded: false }), "everything pending finishes", 12);
   await holds(philosophers(3, { isOneLeftHanded: true }), 595);
+});
+
+test("readers and writers have the published number of states", async () => {
+  await holds(readersWriters(3), 21_527);
+  await isViolated(readersWriters(3, { isHasty: true }), "a writer is alone", 4);
 });

@@ -7,7 +7,7 @@ import type { Outside, Turn } from "../../service/turn-context.ts";
 import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
 import { TimerState } from "../../turn/state/node-state.ts";
 import { type Coverage, type GapKind, turnCoverage } from "../verdict/gaps.ts";
-import { type ProgramPlace, programPlace, sourceOf } from "../verdict/program-place.ts";
+import { type ProgramPlace, programPlace, placeInFile } from "../verdict/program-place.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Chance } from "./chance.ts";
 
@@ -96,8 +96,8 @@ export class CheckedTurn implements TrappedTurn {
     if (place === undefined || this.#searchedFiles.has(place.file)) return;
     this.#searchedFiles.add(place.file);
     // Reading a field cannot be noticed.
-    const line = sourceOf(place).findIndex((text) => /[tT]imer\w*[?!]?\.dueAt\b/.test(text));
-    if (line >= 0) this.#notes.gap("clock", undefined, place.name.replace(/\d+$/, String(line + 1)));
+    const reads = placeInFile(place, 1, (text) => /[tT]imer\w*[?!]?\.dueAt\b/.test(text));
+    if (reads !== undefined) this.#notes.gap("clock", undefined, reads);
   }
 
   #used(kind: GapKind): void {

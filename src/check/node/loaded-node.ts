@@ -34,7 +34,7 @@ import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
-import { programPlace } from "../verdict/program-place.ts";
+import { programPlace, placeInFile } from "../verdict/program-place.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import { canonicalForm } from "./canonical-form.ts";
 import type { Chance } from "./chance.ts";
@@ -269,7 +269,7 @@ export class LoadedNode {
             else {
               notes.gap("volatile", what, undefined);
               whileMakingVolatiles(
-                () => notes.gap("volatile", what, programPlace()?.name),
+                () => notes.gap("volatile", what, placeOfField(field.name)),
                 () => field.make(object),
               );
             }
@@ -448,6 +448,14 @@ export class LoadedNode {
 
 export function hasRestartHook(service: object): boolean {
   return methodOf(service, "restarted") !== undefined;
+}
+
+/** While a volatile field is made again, the stack has the first line of its class. */
+function placeOfField(name: string): string | undefined {
+  const place = programPlace();
+  return (
+    place && (placeInFile(place, place.line, (text) => text.includes(name) && /\bvolatile\b/.test(text)) ?? place.name)
+  );
 }
 
 function newClock(): NonNullable<NodeState["clock"]> {

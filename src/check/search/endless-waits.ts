@@ -65,7 +65,7 @@ export class EndlessWaits {
   readonly #model: AppModel;
   readonly #graph = new StateGraph();
   readonly #search: BreadthFirst;
-  /** By client, the states in which it waits, unless the search has stopped a timer there. */
+  /** By client, the states in which it waits, unless a timer that was stopped or time that passes may end that. */
   readonly #waits: readonly Set<number>[];
 
   constructor(model: AppModel, isExpanded: (state: Int32Array) => boolean) {
@@ -73,7 +73,8 @@ export class EndlessWaits {
     const { clients, layout } = model;
     const waits = (this.#waits = clients.names.map(() => new Set<number>()));
     const violation = (state: Int32Array, number = 0): undefined => {
-      if (model.stopsTimerIn(state)) return;
+      if (model.stopsTimerIn(state) || (model.notes.has("clock") && isExpanded(state) && model.readsClockIn(state)))
+        return;
       for (const [client, states] of waits.entries())
         if (clients.states.isWaiting(state[layout.client(client)]!)) states.add(number);
     };

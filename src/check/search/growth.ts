@@ -7,7 +7,7 @@ import { canonicalForm } from "../node/canonical-form.ts";
 import { stateDifference } from "../node/state-difference.ts";
 import type { AppModel, FreeStep, StepFilter } from "../world/app-model.ts";
 
-const walkSteps = 800;
+const walkSteps = 400;
 /** A timer fires so often in a row to see whether what it starts piles up. */
 const pumpSteps = 40;
 /** The states of a walk that are weighed. */
@@ -106,8 +106,8 @@ export interface WorldGrowth {
 /** What goes on for ever after this state; nothing if a walk from there ends. `leadsOn` is also false when time is up. */
 export function growthAfter(model: AppModel, from: Int32Array, leadsOn: (state: Int32Array) => boolean): WorldGrowth {
   const bounded = model.refined.bounded ?? [];
-  const steps = walkFrom(model, from, walkSteps / 4, { timers: (name) => !bounded.includes(name) }, 1, leadsOn);
-  if (steps.length < walkSteps / 8 || !isGrowing(steps, (state) => weightOf(model, state)))
+  const steps = walkFrom(model, from, walkSteps / 2, { timers: (name) => !bounded.includes(name) }, 1, leadsOn);
+  if (steps.length < walkSteps / 4 || !isGrowing(steps, (state) => weightOf(model, state)))
     return { grows: [], repeats: [] };
   const half = steps.length >> 1;
   const [early, late] = [steps[half]!.state, steps.at(-1)!.state];

@@ -17,7 +17,7 @@ import { type Found, walkAlike } from "./trace-walk.ts";
 import { Walks } from "./walks.ts";
 
 /** After so many states, or so much work on the objects of nodes, it is first asked whether the world is endless. */
-const firstLook = { states: 5_000, work: 400_000 } as const;
+const firstLook = { states: 1_000, work: 50_000 } as const;
 
 export interface SearchOptions extends ModelOptions {
   readonly maxStates?: number | undefined;

@@ -14,12 +14,16 @@ const frames = 14;
 
 const withoutScheme = (file: string): string => file.replace(/^file:\/\//, "").replaceAll("\\", "/");
 const ownFolder = withoutScheme(import.meta.url).replace(/\/(?:bundle|check\/verdict)\/[^/]*$/, "/");
+/** Source maps name the second. */
+const ownFolders = [ownFolder, ownFolder.replace(/\/dist\/$/, "/src/")];
 
 /** The services of `maceken/services` count as a program. */
 function isOwn(file: string): boolean {
   const path = withoutScheme(file);
   if (path.startsWith("node:") || path === "") return true;
-  return path.startsWith(ownFolder) && !/^(?:library\/|bundle\/services)/.test(path.slice(ownFolder.length));
+  return ownFolders.some(
+    (folder) => path.startsWith(folder) && !/^(?:library\/|bundle\/services)/.test(path.slice(folder.length)),
+  );
 }
 
 /** By the position in the code that runs. Formatting a stack reads source maps, so it is done once for each. */
@@ -96,4 +100,10 @@ export function sourceOf({ file }: ProgramPlace): readonly string[] {
   }
   sources.set(file, lines);
   return lines;
+}
+
+/** The first line of the place's file, from line `from` on, for which `isIt` is true. */
+export function placeInFile(place: ProgramPlace, from: number, isIt: (text: string) => boolean): string | undefined {
+  const at = sourceOf(place).findIndex((text, index) => index + 1 >= from && isIt(text));
+  return at < 0 ? undefined : place.name.replace(/\d+$/, String(at + 1));
 }

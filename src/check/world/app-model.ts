@@ -354,6 +354,15 @@ export class AppModel implements Model {
       this.notes.gap("firings", timer, place);
   }
 
+  /** Whether one of the turns that can come next reads the clock. */
+  readsClockIn(state: Int32Array): boolean {
+    const open: number[] = [];
+    const count = this.#whatMayHappen(state, open);
+    for (let at = 0; at < count; at += openWidth)
+      if (this.#effectsOf(state, open, at).some(({ readsClock }) => readsClock)) return true;
+    return false;
+  }
+
   /** Whether a timer could fire in this state if it were not bounded. */
   stopsTimerIn(state: Int32Array): boolean {
     if (this.#bounded.size === 0) return false;
