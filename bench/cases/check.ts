@@ -17,6 +17,7 @@ export const checkCase: Case = {
     const found: Record<"raft" | "chord" | "commit", Searched[]> = { raft: [], chord: [], commit: [] };
     const walk: number[] = [];
     const packed: number[] = [];
+    const oneService: number[] = [];
     for (let run = 0; run < runs; run++) {
       progress(`run ${run + 1} of ${runs}`);
       const child = await Child.start({
@@ -24,6 +25,7 @@ export const checkCase: Case = {
         nodeArgs: [...nodeArgs, ...ownBuild],
       });
       try {
+        oneService.push(await child.call("oneService"));
         // Once to warm up, once to count.
         for (const list of [[], found.raft]) list.push(await child.call("raft", maxStates));
         for (const list of [[], found.chord]) list.push(await child.call("chord", maxStates));
@@ -79,6 +81,12 @@ export const checkCase: Case = {
           note: "of the set of visited states, in check.states-raft",
         },
       ),
+      figure(oneService, {
+        ...options,
+        name: "check.states-one-service",
+        unit: "states/s",
+        note: "of processor time, with the closer search: readers and writers with three actors, 21,527 states",
+      }),
       figure(
         found.commit.map(({ statesPerSecond }) => statesPerSecond),
         {

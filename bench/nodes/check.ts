@@ -3,6 +3,7 @@ import { check, type CheckOptions, type WorldDefinition } from "#maceken/check/c
 import { chordWorld, fiveNodes } from "../../examples/chord/world.ts";
 import twoTerms from "../../examples/raft/two-terms.ts";
 import { commitWorld } from "../../examples/two-phase-commit/world.ts";
+import { readersWriters } from "../../test/check/protocols/readers-writers.ts";
 import { obey } from "../lib/obey.ts";
 import { profilerCommands } from "../lib/profiler.ts";
 import { explorePacked, mostParticipants } from "./packed-two-phase-commit.ts";
@@ -25,6 +26,13 @@ obey({
   ...profilerCommands,
   raft: (maxStates: number) => search(twoTerms, { maxStates }),
   chord: (maxStates: number) => search(chordWorld({ version: "corrected", ...fiveNodes }), { maxStates }),
+  /** States for each second of processor time, also that of other threads, in a process that has searched nothing yet. */
+  oneService: async () => {
+    const before = process.cpuUsage();
+    const { states } = await check(readersWriters(3));
+    const { user, system } = process.cpuUsage(before);
+    return states / ((user + system) / 1e6);
+  },
   commit: () => search(commitWorld(mostParticipants)),
   walk: async (steps: number) =>
     (await search(twoTerms, { walk: { steps, seed: 1, maxSteps: walkTurns } })).transitionsPerSecond,

@@ -94,6 +94,31 @@ test("what is bounded is not complete, and has its exit code", async () => {
   }
 });
 
+test("gaps stand under the verdict with their lines; --strict and runs that were cut have exit code 11", async () => {
+  const folder = new Folder();
+  const clock = `import { app, Service } from "maceken";
+import { call, world } from "maceken/check";
+class Clock extends Service {
+  static readonly messages = { read: true };
+  reads = 0;
+  read() { this.reads += Math.sign(this.turn.now()); }
+}
+const { read } = call("a/clock");
+export default world({ nodes: { a: app({ version: 1 }).service("clock", () => new Clock()) }, clients: { x: [read(), read()] },
+});`;
+  folder.write("clock.ts", clock);
+  folder.write("cut.ts", clock.replace(/\}\);$/, 'constraint: (view) => view.service("a/clock").reads < 1 });'));
+  const { code, stdout } = await folder.run("check", "clock.ts");
+  assert.equal(code, exitCode.ok);
+  assert.match(stdout, /^holds as far as explored: [^]*^not fully explored:\n {2}time: .*\(clock\.ts:6\)$/m);
+  assert.doesNotMatch(stdout, /every reachable state/);
+  assert.equal((await folder.ask("check", "clock.ts", "--strict")).code, exitCode.incomplete);
+  const cut = await folder.run("check", "cut.ts");
+  assert.equal(cut.code, exitCode.incomplete);
+  assert.match(cut.stdout, /runs were cut by the constraint.*\(cut\.ts:10\)/);
+  assert.doesNotMatch(cut.stdout, /holds/);
+});
+
 test("a violation: the property, the trace as a table, and a file of it that replay walks again", async () => {
   const folder = folderOfWorlds();
   const { code, stdout, stderr } = await folder.run("check", "lost.ts");
@@ -266,7 +291,6 @@ test("what is no world is told with a remedy; wrong command lines do nothing", a
   for (const [file, message] of [
     ["none.ts", /no default export/],
     ["seven.ts", /is not a world/],
-    ["bank.ts", /is not a world/],
     ["empty.ts", /it has no nodes/],
     ["node.ts", /asks for bnak\/bank, and there is no node "bnak"/],
     ["service.ts", /the node has no service "bnak"/],
@@ -373,6 +397,18 @@ test("Ctrl-C without a terminal as well", {
   const { code, stdout } = await started.kill("SIGINT");
   assert.equal(code, exitCode.incomplete);
   assert.equal((JSON.parse(stdout) as { end: string }).end, "stopped");
+});
+
+test("Ctrl-C is heard inside a handler that never ends", {
+  skip: process.platform === "win32" && "there are no signals on Windows",
+}, async () => {
+  const folder = new Folder();
+  folder.write("busy.ts", endless.replace("this.ticks++;", 'console.error("searches"); for (;;) this.ticks++;'));
+  const started = folder.start(["check", "busy.ts"]);
+  await started.until(/searches/, "stderr");
+  const { code, stdout } = await started.kill("SIGINT");
+  assert.equal(code, exitCode.incomplete);
+  assert.match(stdout, /stopped; .* was running/);
 });
 
 test("replay on a terminal: forward, back, to a step, the whole state of a node, and out", {

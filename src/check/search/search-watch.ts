@@ -36,7 +36,10 @@ export class SearchWatch {
   async run<End>(step: () => End | undefined, tell: () => void): Promise<End | "stopped"> {
     let end: End | undefined;
     const leftMs = (): number => ((this.#options.maxSeconds ?? Infinity) - this.seconds) * 1000;
+    let slices = 0;
     const slice = (): void => {
+      // In here, because Node may lose a Ctrl-C that comes just before a slice, as the answer to this line would.
+      if (slices++ > 0) tell();
       const until = performance.now() + Math.min(sliceMs, leftMs());
       do end = step();
       while (end === undefined && performance.now() < until);
@@ -44,7 +47,6 @@ export class SearchWatch {
     for (;;) {
       this.#guard(slice, leftMs());
       if (end !== undefined) return end;
-      tell();
       await new Promise((resolve) => setImmediate(resolve));
       if (this.isOver) return "stopped";
     }

@@ -20,6 +20,7 @@ import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip
 import { warningText } from "../text/warnings.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
+import { fromFirstColumn } from "../text/map-gaps.ts";
 
 export interface CompileInput {
   readonly code: string;
@@ -253,7 +254,7 @@ function lineFinder(code: string, map: SourceMapV3 | undefined): (at: number) =>
 }
 
 function combine(outer: SourceMapV3, inner: SourceMapV3, filename: string): SourceMapV3 {
-  const { names, mappings } = remapping([outer, inner] as SourceMapInput[], () => null);
+  const { names, mappings } = remapping([outer, fromFirstColumn(inner)] as SourceMapInput[], () => null);
   return { version: 3, sources: [filename], names, mappings: mappings as string };
 }
 

@@ -33,6 +33,14 @@ export function avoidingGaps(map: SourceMapV3, code: string, earlier: object, in
   );
 }
 
+/** Maps the indentation of each line too: text that is put before a statement would count as part of the line above. */
+export function fromFirstColumn(map: SourceMapV3): object {
+  const mappings = segmentsOf(map).map((segments) =>
+    (segments[0]?.[0] ?? 0) === 0 ? segments : [[0, ...segments[0]!.slice(1, 4)], ...segments],
+  );
+  return { ...map, mappings };
+}
+
 function filled(lines: readonly (readonly Segment[])[], code: string): Segment[][] {
   const mapped = lines.map((segments) => segments.filter(({ length }) => length > 1));
   let last = mapped.find(({ length }) => length > 0)?.[0];

@@ -44,6 +44,15 @@ export function plan(schedule: Schedule, now: number): Planned {
  * comes twice counts once. Errors: MK_TIMER_PERIOD.
  */
 export function nextTime({ cron = "", timeZone = "UTC" }: Timetable, now: number): number {
+  const key = `${now} ${timeZone} ${cron}`;
+  if (key !== last.key) last = { key, time: findNextTime(cron, timeZone, now) };
+  return last.time;
+}
+
+/** The services of many keys have the same schedule, and in the model checker time stands still. */
+let last = { key: "", time: 0 };
+
+function findNextTime(cron: string, timeZone: string, now: number): number {
   let next: Date | null;
   let zone: Zone;
   try {
