@@ -245,6 +245,45 @@ export const twins: Readonly<Record<string, Twins>> = {
       cards,
     },
   },
+  "two transfers that wait for each other's locks": {
+    found: waits,
+    modules: {
+      locks: `class S extends Service {
+        static messages = { transfer: true };
+        held = new Map();
+        moves = 0;
+        async lock(name: string) {
+          while (this.held.has(name)) { const free = this.turn.event(); this.held.get(name).push(free); await free; }
+          this.held.set(name, []);
+          await this.turn.sleep(1);
+        }
+        async transfer(from: string, to: string) {
+          if (from === to) throw new Rejection("the same");
+          const names = [from, to]«¦.sort()»;
+          for (const name of names) await this.lock(name);
+          this.moves++;
+          for (const name of names) { for (const free of this.held.get(name)) free.resolve(true); this.held.delete(name); }
+        }
+      }`,
+    },
+  },
+  "both see how many seats are left in the end": {
+    modules: {
+      seats: `const effects = { async charge([who]: [string]) {} };
+      class S extends Service {
+        static messages = { book: true };
+        sold = 0;
+        tickets = [];
+        async book(who: string) {
+          if (this.sold >= 3) throw new Rejection("full");
+          this.sold++;
+          try { await this.turn.within("5 s", this.turn.outside("charge", who)); } catch (error) { this.sold--; throw new Rejection("unpaid"); }
+          this.tickets.push({ who, at: this.turn.now(), code: this.turn.random().toString(36) });
+          return { sold: this.sold, left: 3 - this.sold };
+        }
+      }`,
+    },
+  },
   "ids, receipts and lists in different orders": {
     modules: {
       orders: `const effects = { label: effect(async (_, item: string) => \`label for \${item}\`) };

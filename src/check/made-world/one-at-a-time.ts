@@ -33,6 +33,8 @@ const reading =
 const statistic = /\.#?(?:last[A-Z]\w*|\w*(?:[hH]its|[mM]isses|[aA]ttempts|[tT]ries|[cC]onflicts|[pP]eak\w*))$/;
 const cache = /cache|memo(?!r)/i;
 const id = /(?:\.#?id|Id|\.keys\(\))$/;
+const creating = /^(?:place|create|new|open|order|draw|next|issue|register|book|submit|enqueue|join)/;
+const serialNumber = /(?:\.id|Id|[nN]umber|No|ticket|position)$/;
 /** What must not be left behind by a call that was refused. */
 const deed = /charge|pay|paid|debit|ship|reserv|hold|held|lock|sen[dt]|book|sold|taken/i;
 
@@ -123,14 +125,23 @@ export class OneAtATime {
   #hasTwins(end: End): boolean {
     const [one, other] = this.#calls;
     if (one!.method !== other?.method || this.#isVoid(end, 0) || this.#isVoid(end, 1)) return false;
-    const twins = ({ answers }: End): string[] => {
-      const [first, second] = answers.map((answer) => factsOf([["answer", answer?.value]]));
-      return [...first!].flatMap(([column, values]) =>
-        !column.includes("[]") && isSameColumn(values, second!.get(column)) ? [column] : [],
-      );
-    };
     const both = this.#ends.filter(({ kinds }) => kinds.every((kind, client) => kind === end.kinds[client]));
-    return both.length > 0 && twins(end).some((column) => !both.some((each) => twins(each).includes(column)));
+    const valuesIn = ({ answers }: End, column: string): unknown[] =>
+      answers.map((answer) => factsOf([["", answer?.value]]).get(column)?.[0]);
+    return [...factsOf([["", end.answers[0]!.value]]).keys()].some((column) => {
+      const [value, twin] = valuesIn(end, column);
+      if (column.includes("[]") || value !== twin || both.length === 0) return false;
+      // By order, what the earlier and the later call get.
+      const serial = both.map((each) => {
+        const values = valuesIn(each, column);
+        return each.reached.path.find(({ client }) => client)!.client === clientNames[0] ? values : values.reverse();
+      });
+      if (serial.some(([earlier, later]) => earlier === later)) return false;
+      if (serial.some(([earlier]) => earlier === value)) return true;
+      // Both have seen the latest state. That is wrong for an id, and fine for a balance or the seats that are left.
+      const isRising = serial.every(([earlier, later]) => typeof earlier !== "number" || later === earlier + 1);
+      return isRising && (column === "" ? creating.test(one!.method) : serialNumber.test(column));
+    });
   }
 
   /** The columns that no end with such answers explains. */
@@ -206,10 +217,13 @@ export class OneAtATime {
 }
 
 const refused = "refused";
+const refusing =
+  /^(?:rejected|refused|denied|declined|busy|taken|sold.?out|full|invalid|failed|error|unavailable|insufficient|conflict)/i;
 
 /** An answer without its numbers and lists. */
 export function kindOf({ ok, value }: Outcome<unknown>): string {
-  const { ok: isOk, success, error } = Object(value) as Record<string, unknown>;
+  const { ok: isOk, success, error, result, status } = Object(value) as Record<string, unknown>;
+  if ([value, result, status].some((each) => typeof each === "string" && refusing.test(each))) return refused;
   if (!ok || value === false || value === null || isOk === false || success === false || error) return refused;
   return [...factsOf([["", value]])]
     .flatMap(([column, values]) => (/\[\]|\.get\(|\.keys\(/.test(column) ? [] : `${column} ${masked(values).join()}`))

@@ -25,7 +25,7 @@ export interface Runs {
 }
 
 /** In one run. Calls that come one at a time get more, so that they can do whatever overlapping calls do. */
-export const mostTimers = 3;
+export const mostTimers = 4;
 const spareTimers = 1;
 const mostStates = 3_000;
 const patientTurns = 100;

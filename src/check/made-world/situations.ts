@@ -4,6 +4,7 @@
  * are named and left out, because the made-up values may be to blame.
  */
 import type { Outcome } from "../../base/rejection.ts";
+import { nameOfKey } from "../../base/service-key.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { differingColumns, type Facts, factsOf, StateFacts } from "./facts.ts";
 import { callsToTry, type Offer, type Offers } from "./offers.ts";
@@ -205,6 +206,12 @@ export class Situations {
       if (tried !== undefined) alike.set(tried.behaviour, [...(alike.get(tried.behaviour) ?? []), tried]);
     }
     const kept = [...alike.values()].flatMap(fewOf);
+    // Two that wait for each other: a transfer from ann to ben, and one from ben to ann.
+    for (const { call, isLong, after } of [...kept]) {
+      const mirror = isLong && after !== undefined ? mirrorOf(offer, call) : undefined;
+      const tried = mirror && this.#try(offer, mirror, situation);
+      if (tried !== undefined && !tried.isRefused) kept.push(tried);
+    }
     this.#tried.set(key, kept);
     return kept;
   }
@@ -289,6 +296,17 @@ function fewOf([first, ...others]: readonly Tried[]): Tried[] {
         byPlace.set(place, other);
     }
   return [first!, ...[...byPlace.values()].slice(0, mostAlike - 1)];
+}
+
+/** The call with its first two texts exchanged, if they are of one kind. The key of a keyed service counts as one. */
+function mirrorOf({ service }: Offer, call: ClientCall): ClientCall | undefined {
+  const [one, other] = [service === undefined ? call.service : undefined, ...call.args].filter(
+    (each) => typeof each === "string",
+  );
+  const isMadeUp = (kind: RegExp): boolean => kind.test(one!) === kind.test(other!);
+  if (other === undefined || one === other || !isMadeUp(/^(?:ann|ben)$/) || !isMadeUp(/^[ab]$/)) return undefined;
+  const args = call.args.map((each) => (each === one ? other : each === other ? one : each));
+  return { ...call, args, service: service ?? nameOfKey(other) ?? call.service };
 }
 
 export function leavesOf(name: string, value: unknown): SeenValue[] {
