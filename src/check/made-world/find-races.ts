@@ -207,7 +207,10 @@ class Pass {
         `${what}\n${serial.stuck.length > 0 ? "no further call that was tried ends the wait" : "nobody waits if the calls come one at a time"}`,
       );
     }
-    if (runs.isCut || serial.isCut) this.cut.add(tried.map(({ offer }) => offer.name).join(" with "));
+    const hasEnded =
+      runs.stuck.length > 0 ||
+      runs.settled.some(({ state }) => calls.every((_, client) => bench.answer(state, client)));
+    if (runs.isCut || serial.isCut || !hasEnded) this.cut.add(tried.map(({ offer }) => offer.name).join(" with "));
     if (serial.isCut) return undefined;
     for (const [client, { offer }] of tried.entries())
       if (runs.settled.some(({ state }) => bench.answer(state, client)?.ok)) this.#worked.add(offer.name);
@@ -297,7 +300,10 @@ class Pass {
                 : "no values were found that its schemas accept",
           ] as const,
       ),
-      ...Array.from(this.cut, (pair) => [pair, "there are too many orders; only some were tried"] as const),
+      ...Array.from(
+        this.cut,
+        (pair) => [pair, "there are too many orders or timers; only some runs were followed"] as const,
+      ),
     ].map(([what, why]) => ({ what, why }));
   }
 }
