@@ -135,6 +135,8 @@ export interface CheckResult extends CheckProgress {
   readonly violation: PropertyViolation | undefined;
   /** Three of the `gaps`: lines that read the clock, lines that draw random numbers, and whether the order of keys was left out. */
   readonly coarse: { readonly clock: readonly string[]; readonly random: readonly string[]; readonly order: boolean };
+  /** Given if `symmetric` was used: each of the `states` then stands for all that differ from it only by swapped members. */
+  readonly isSymmetric?: true;
   /** The last closer search, if there was one: how many states it has visited, and whether these were all. */
   readonly closer?: { readonly states: number; readonly isComplete: boolean };
   /** Given if the search was stopped: what is larger in later states than in earlier ones, which may be why it does not end. */

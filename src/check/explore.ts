@@ -94,6 +94,7 @@ async function passOf(
       ...progressOf(model, figures),
       violation: violationOf(searched),
       ...growth,
+      ...(model.symmetry === undefined || options.walk !== undefined ? {} : ({ isSymmetric: true } as const)),
       ...(stoppedIn === undefined ? {} : { stoppedIn }),
     };
     return { result, notes: model.notes, refined: model.refined, handlers: model.handlers };

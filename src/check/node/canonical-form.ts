@@ -12,7 +12,7 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
-import { DeadLetter, EffectState, NodeState, TimerState } from "../../turn/state/node-state.ts";
+import { DeadLetter, EffectState, NodeState, type ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { isOpaque } from "./volatile-fields.ts";
 import { idOf, shapeIn } from "../../heap/objects/mark.ts";
@@ -30,11 +30,11 @@ export interface ObjectForm extends CanonicalForm {
   readonly children: readonly object[];
 }
 
-/** Replaces the names of nodes in texts and in the numbers of calls, for worlds in which nodes are interchangeable. */
-export interface Rename {
-  text(text: string): string;
-  call(call: number): number;
-}
+/**
+ * Replaces names in a text, for worlds whose nodes or clients are interchangeable. The numbers of calls and requests say who is
+ * called or who calls, so a form with replaced names has none.
+ */
+export type Rename = (text: string) => string;
 
 export interface FormOptions {
   readonly rename?: Rename;
@@ -81,12 +81,36 @@ export class ObjectForms {
     return { text, order: this.#order, children: this.#queue };
   }
 
+  /** The parts of an object, without their order, and without the numbers in MaceKen's own objects. */
+  loosely(
+    object: object,
+    volatiles: readonly (readonly [name: string, value: unknown])[],
+  ): { readonly parts: readonly string[]; readonly children: readonly object[] } {
+    this.#queue = [];
+    const prototype: unknown = Object.getPrototypeOf(object);
+    let parts: string[];
+    if (object === this.#calls || this.#numbered.has(object)) parts = [];
+    else if (prototype === Array.prototype || prototype === Set.prototype)
+      parts = [...(object as Iterable<unknown>)].flatMap((value) => (value === undefined ? [] : [this.#slot(value)]));
+    else if (prototype === Map.prototype)
+      parts = Array.from(object as Map<unknown, unknown>, ([key, value]) => `${this.#slot(key)}=>${this.#slot(value)}`);
+    else if (prototype === Object.prototype || prototype === null)
+      parts = Object.entries(object).flatMap(([key, value]) =>
+        isCallNumber(key, value) ? [] : [`${this.#slot(key)}:${this.#slot(value)}`],
+      );
+    else {
+      const { text } = this.describe(object, volatiles);
+      parts = [classOfInstance(object)?.name.startsWith("maceken#") === true ? text.replace(/:[\d.-]+/g, "") : text];
+    }
+    return { parts, children: this.#queue };
+  }
+
   #slot(value: unknown): string {
     switch (typeof value) {
       case "number":
         return Object.is(value, -0) ? "-0" : String(value);
       case "string":
-        return JSON.stringify(this.#rename?.text(value) ?? value);
+        return JSON.stringify(this.#rename?.(value) ?? value);
       case "bigint":
         return `${value}n`;
       case "object":
@@ -98,7 +122,7 @@ export class ObjectForms {
 
   #object(value: object): string {
     const address = refAddress(value);
-    if (address !== undefined) return `ref ${quoted(this.#rename?.text(address) ?? address)}`;
+    if (address !== undefined) return `ref ${quoted(this.#rename?.(address) ?? address)}`;
     if (this.#numbers === undefined) {
       if (isOpaque(value)) return "opaque";
       this.#queue.push(value);
@@ -149,7 +173,7 @@ export class ObjectForms {
     const keys = Reflect.ownKeys(object);
     const parts: string[] = [];
     const shown = (key: string | symbol): string =>
-      typeof key === "string" && isDictionary ? (this.#rename?.text(key) ?? key) : String(key);
+      typeof key === "string" && isDictionary ? (this.#rename?.(key) ?? key) : String(key);
     if (isDictionary && keys.length > 1) {
       const before = keys.map(shown);
       keys.sort((a, b) => (shown(a) < shown(b) ? -1 : 1));
@@ -165,14 +189,14 @@ export class ObjectForms {
         parts.push(` error:${this.#slot(object.error.split("\n    at ", 1)[0])}`);
         continue;
       }
-      const isCall = key === "call" && typeof value === "number" && value > 0 && this.#rename !== undefined;
-      parts.push(` ${quoted(shown(key))}:${isCall ? this.#rename.call(value) : this.#slot(value)}`);
+      if (this.#rename !== undefined && isCallNumber(key, value)) continue;
+      parts.push(` ${quoted(shown(key))}:${this.#slot(value)}`);
     }
     return parts.join("");
   }
 
   #map(map: Map<unknown, unknown>): string {
-    if (map === this.#calls) return this.#callTable(map as Map<number, unknown>);
+    if (map === this.#calls) return this.#callTable(map as Map<number, ReplyState>);
     if (this.#numbered.has(map)) return this.#table(map as Map<number | string, unknown>);
     const entries = [...Map.prototype.entries.call(map)];
     const isSorted = entries.every(([key]) => typeof key !== "object" || key === null || refAddress(key) !== undefined);
@@ -190,14 +214,13 @@ export class ObjectForms {
     if (keys.some((key, at) => key !== sorted[at])) this.#order += ` order ${keys.join(" ")}`;
   }
 
-  #callTable(map: Map<number, unknown>): string {
-    const entries = [...Map.prototype.entries.call(map)].map(([call, value]): [number, unknown] => [
-      this.#rename?.call(call) ?? call,
-      value,
-    ]);
+  #callTable(map: Map<number, ReplyState>): string {
+    const entries: [number, ReplyState][] = [...Map.prototype.entries.call(map)].sort(([a], [b]) => a - b);
+    const rename = this.#rename;
+    if (rename === undefined) return entries.map(([call, reply]) => ` ${call}=>${this.#slot(reply)}`).join("");
     return entries
-      .sort(([a], [b]) => a - b)
-      .map(([call, value]) => ` ${call}=>${this.#slot(value)}`)
+      .sort(([, a], [, b]) => rename(a.node).localeCompare(rename(b.node), "en"))
+      .map(([, reply]) => ` ${this.#slot(reply)}`)
       .join("");
   }
 
@@ -219,6 +242,11 @@ export class ObjectForms {
 /** A key or an address must not look like the end of one part and the beginning of the next. */
 function quoted(text: string): string {
   return /[\s:"]/.test(text) ? JSON.stringify(text) : text;
+}
+
+/** It does no harm if a field of the program looks the same: it is only not compared. */
+function isCallNumber(key: string | symbol, value: unknown): boolean {
+  return (key === "call" || key === "request") && typeof value === "number";
 }
 
 /** The property that tells nothing about the object. */

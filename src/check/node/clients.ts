@@ -54,6 +54,12 @@ export class ClientStates {
     return this.#states[state]!.answers.map((outcome) => this.outcome(outcome));
   }
 
+  /** The state of a client that is as far as this one, but has got other answers. */
+  withAnswers(state: number, replace: (outcome: number) => number): number {
+    const { made, answers } = this.#states[state]!;
+    return this.#numberOf({ made, answers: answers.map(replace) });
+  }
+
   outcomeNumber(outcome: Outcome<unknown>): number {
     return this.#payloads.numberOf(outcomePayload(0, outcome, "an answer"));
   }

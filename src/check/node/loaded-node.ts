@@ -53,6 +53,8 @@ export interface NodePorts {
   readonly name: string;
   /** All nodes of the world, in order. */
   readonly nodes: readonly string[];
+  /** Whether the search swaps nodes or clients. */
+  readonly isSymmetric: boolean;
   readonly app: AppDefinition;
   readonly chance: Chance;
   readonly turn: CheckedTurn;
@@ -281,7 +283,7 @@ export class LoadedNode {
   /**
    * The lowest free number for a call to `node`: a number is used again once its call can no longer be answered,
    * because otherwise the search would never come back to an equal state. The remainder of a number says which node is
-   * called, so that the names of nodes can be exchanged in it too (symmetry.ts).
+   * called, so that calls to nodes that are swapped have numbers that are swapped (symmetry.ts).
    */
   #freeCall(node: string): number {
     const { nodes, turn } = this.#ports;
@@ -381,6 +383,9 @@ export class LoadedNode {
         !images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call && object.isOpen)
       )
         floor = Math.max(floor, call);
+    const { nodes, isSymmetric } = this.#ports;
+    // It must not lie between the numbers of two nodes that are swapped.
+    if (isSymmetric) floor = Math.ceil(floor / nodes.length) * nodes.length;
     const { timers: table } = this.state;
     if (table.size > 0 || this.#timerIds.length > 0)
       timers = this.#ports.orders.after(timers, fired, timerChanges(this.#timerIds, [...table.values()], this.#now));

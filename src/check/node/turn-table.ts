@@ -24,7 +24,7 @@ import { programPlace, placeOfUse } from "../verdict/program-place.ts";
 import { stateDifference } from "./state-difference.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
-import { allServices } from "../../turn/state/service-table.ts";
+import { allServices, findService } from "../../turn/state/service-table.ts";
 
 /** What one turn leads to. */
 export interface TurnEffect {
@@ -219,6 +219,22 @@ export class TurnTable {
     const place = image === undefined ? undefined : places.get(image.cell.object);
     // Another turn has put the keys there. Any line of this one is better than none.
     notes.gap("order", path, place ?? (notes.has("order") ? undefined : [...places.values()].find(Boolean)));
+  }
+
+  /** Lines of the program at which the turn writes; if there are none, the first of its handler that uses the service. */
+  linesOf(state: number, event: number): string[] {
+    const { node } = this.#states.moment(state);
+    const places = new Set<string | undefined>();
+    const stop = node.watchWrites(() => void places.add(programPlace()?.name));
+    this.#parts.chance.begin();
+    this.#run(state, this.#parts.events.all[event]!, 0);
+    stop();
+    places.delete(undefined);
+    const dot = this.#handler.lastIndexOf(".");
+    const service = findService(node.state, this.#handler.slice(0, dot));
+    const method = service && methodOf(service, this.#handler.slice(dot + 1));
+    if (places.size === 0 && method !== undefined) places.add(placeOfUse((trap) => method.call(trap, trap, trap)));
+    return [...places].filter((place) => place !== undefined);
   }
 
   #difference(one: TurnEffect, other: TurnEffect): string {

@@ -127,6 +127,7 @@ export class BreadthFirst {
     const successors = this.#successors;
     const sleep = this.#sleep;
     if (sleep !== undefined) this.visited.word = sleep.expanding(this.visited.wordOf(low, high), number);
+    if (this.#graph === undefined) this.#model.symmetry?.expanding(this.#state);
     successors.begin(this.#state, low, high, sleep?.isAwake);
     this.#model.expand(this.#state, successors);
     const { count, width, rows } = successors;
@@ -181,6 +182,7 @@ export class BreadthFirst {
     for (let i = 0; i < state.length; i++) state[i] = rows[from + i]!;
     const what = this.#rules.violation(state, number);
     if (what !== undefined) this.violation ??= { what, state: number };
+    else if (symmetry !== undefined) this.#rules.judgeImages?.(state, number);
     if (this.#rules.isExpanded(state)) into.push(rows, from, number, low, high);
   }
 

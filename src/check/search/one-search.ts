@@ -82,13 +82,13 @@ async function searchModel(
     walk === undefined
       ? new EveryState(model, { maxStates, maxDepth })
       : new Walks(model, { ...walk, maxSteps: walk.maxSteps ?? 1000, choose: seededChance(walk.seed) });
-  const { refined, notes } = model;
+  const { refined, notes, symmetry } = model;
   const isExpanded = (state: Int32Array): boolean => search.rules.isExpanded(state);
   let looks = 0;
   let found: Found | undefined;
   const step = (): SearchOutcome["end"] | Refinements | undefined => {
     const end = search.run();
-    if (refined.asymmetric !== true && notes.has("symmetry")) return { asymmetric: true };
+    if (symmetry?.instead !== undefined) return symmetry.instead;
     if (closely === true && refined.time !== true && notes.has("clock")) return { time: true };
     if (end !== undefined) {
       found = search.found();
@@ -100,7 +100,8 @@ async function searchModel(
     const share = Math.max(search.states / firstLook.states, work / firstLook.work);
     if (share < 4 ** looks) return undefined;
     const endless = endlessTimers(model, search.last(), isExpanded, ++looks);
-    return endless.length === 0 ? undefined : { bounded: [...(refined.bounded ?? []), ...endless] };
+    const bounded = [...(refined.bounded ?? []), ...endless];
+    return endless.length === 0 ? undefined : { bounded: symmetry?.withPartners(bounded) ?? bounded };
   };
   const told = (): void => tell(model, search.figures());
   let end = await watch.run(step, told);

@@ -39,18 +39,22 @@ export interface Model {
    * not say which actions commute.
    */
   processOf?(source: Source): number;
-  /**
-   * For models in which some different states count as one: `fingerprint` leaves their common fingerprint in `low` and
-   * `high`.
-   */
-  readonly symmetry?:
-    | { readonly low: number; readonly high: number; fingerprint(rows: Int32Array, from: number): void }
-    | undefined;
+  readonly symmetry?: ModelSymmetry | undefined;
   /**
    * Adds one of the states that `expand` would add, chosen by `choose`, or none if there is none. Faster than making
    * all of them.
    */
   expandOne?(state: Int32Array, successors: Successors, choose: Choose): void;
+}
+
+/** For models in which some different states count as one. */
+export interface ModelSymmetry {
+  readonly low: number;
+  readonly high: number;
+  /** Leaves in `low` and `high` the common fingerprint of the state that begins at `rows[from]`. */
+  fingerprint(rows: Int32Array, from: number): void;
+  /** To be called with a state before the fingerprints of its successors are asked for. */
+  expanding(state: Int32Array): void;
 }
 
 /** A state on a path, and the action that led to it. */
@@ -64,6 +68,8 @@ export interface StepTaken {
 export interface SearchRules {
   /** What is wrong in a state; undefined if nothing is. Called once for each state, in the order of their numbers. */
   violation(state: Int32Array, number?: number): string | undefined;
+  /** With a symmetry: called after `violation` for a right state, whose fingerprint was computed last. */
+  judgeImages?(state: Int32Array, number: number): void;
   /** Returns false if nothing is to be explored from this state. */
   isExpanded(state: Int32Array): boolean;
   /**

@@ -79,7 +79,8 @@ export function placeOfUse(use: (trap: never) => unknown): string | undefined {
     throw new Error("the place is found");
   };
   try {
-    use(new Proxy({}, { get: stop, set: stop }) as never);
+    const result = use(new Proxy({}, { get: stop, set: stop }) as never);
+    if (result instanceof Promise) result.catch(() => {});
   } catch (error) {
     // A private field is not asked of a proxy.
     if (error instanceof Error) place ??= placeOfError(error);

@@ -23,6 +23,7 @@ import {
 } from "../tables/model.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
 import type { StoredNode } from "../node/stored-node.ts";
+import { swapsOf } from "./swaps.ts";
 import { Symmetry } from "./symmetry.ts";
 import type { TurnEffect, TurnParts } from "../node/turn-table.ts";
 import { ModelNode, ownSource, ownSourceCount, type Agenda, type Birth } from "./model-node.ts";
@@ -131,11 +132,11 @@ export class AppModel implements Model {
   /** By sender and message. */
   readonly #messageEvents: number[][];
   /** By node, the event that tells its peers that it has lost its data. */
-  readonly #lostEvents: readonly number[];
+  readonly lostEvents: readonly number[];
   /** The errors that handlers have thrown, by number. */
   readonly #failures: string[] = [""];
   /** By node. */
-  readonly #births: readonly (readonly Birth[])[];
+  readonly births: readonly (readonly Birth[])[];
   readonly #initial: readonly Int32Array[];
   readonly #losesDisks: boolean;
   /** For all nodes together. */
@@ -164,6 +165,13 @@ export class AppModel implements Model {
     this.#free = new Successors(this.layout.width);
     this.width = this.layout.width;
 
+    // Names are not exchanged if there are liveness properties: these need the source of each action, which depends on
+    // the names of nodes, and are checked on the graph of all states. Nor if properties look at steps or histories.
+    const isExchanged =
+      symmetric.length > 0 && properties.every(isOfStates) && !hasBackup && refined.asymmetric !== true;
+    const swaps = isExchanged ? swapsOf(definition) : [];
+    const isSymmetric = swaps.length > 0;
+
     const notes = (this.notes = new SearchNotes());
     this.messages = new MessageTable();
     const chance = new Chance(notes, refined.chance === true);
@@ -180,24 +188,23 @@ export class AppModel implements Model {
     };
     this.nodes = Array.from(definition.nodes, ([name, { app }]) => {
       const orders = new TimerOrders(refined.exactTimers === true);
-      return new ModelNode({ name, nodes: names, app, chance, turn, notes, refined, forms: new Map(), orders }, parts);
+      return new ModelNode(
+        { name, nodes: names, isSymmetric, app, chance, turn, notes, refined, forms: new Map(), orders },
+        parts,
+      );
     });
     this.clients = new ModelClients(definition, this.layout, parts, notes);
     this.#messageEvents = names.map(() => []);
-    this.#lostEvents = names.map((peer) => this.events.numberOf({ kind: "lost", peer }, `l ${peer}`));
+    this.lostEvents = names.map((peer) => this.events.numberOf({ kind: "lost", peer }, `l ${peer}`));
 
-    this.#births = this.nodes.map((node) => node.births(from));
+    this.births = this.nodes.map((node) => node.births(from));
     this.#initial = this.#beginnings();
     this.handlers = [
       ...handlersOf(
         this.nodes.flatMap(({ number, states }) => [...states.view(this.#initial[0]![number]!).state.services]),
       ),
     ];
-    // Names are not exchanged if there are liveness properties: these need the source of each action, which depends on
-    // the names of nodes, and are checked on the graph of all states. Nor if properties look at steps or histories.
-    const isExchanged =
-      symmetric.length > 0 && properties.every(isOfStates) && !hasBackup && refined.asymmetric !== true;
-    this.symmetry = isExchanged ? new Symmetry(this) : undefined;
+    this.symmetry = isSymmetric ? new Symmetry(this, swaps) : undefined;
   }
 
   // ---- initial states
@@ -208,7 +215,7 @@ export class AppModel implements Model {
 
   /** The initial states: one for each combination of births. */
   #beginnings(): Int32Array[] {
-    const count = this.#births.reduce((product, births) => product * births.length, 1);
+    const count = this.births.reduce((product, births) => product * births.length, 1);
     if (count > mostInitial)
       throw invalidWorld(`its nodes draw by chance when they are born, which makes ${count} initial states`, {
         remedy: `Let fewer of them draw: at most ${mostInitial} initial states can be explored.`,
@@ -234,7 +241,7 @@ export class AppModel implements Model {
   /** By node, its birth in the initial state with this number. */
   #birthsAt(index: number): Birth[] {
     let rest = index;
-    return this.#births.map((births) => {
+    return this.births.map((births) => {
       const birth = births[rest % births.length]!;
       rest = Math.floor(rest / births.length);
       return birth;
@@ -268,6 +275,16 @@ export class AppModel implements Model {
     if (at === undefined) return this.#lose(losses[chosen - places.length]!, state, successors);
     const effects = this.#effectsOf(state, open, at);
     this.#apply(state, open, at, effects.length === 1 ? effects[0]! : effects[choose(effects.length)]!, successors);
+  }
+
+  /** Calls `see` for each turn that `expand` needs. */
+  eachTurn(state: Int32Array, see: (node: number, event: number) => void): void {
+    const open = this.#open;
+    const count = this.#whatMayHappen(state, open);
+    for (let at = 0; at < count; at += openWidth) see(open[at]!, open[at + 1]!);
+    if (state[this.layout.losses]! >= this.#mostLosses) return;
+    for (const { number } of this.nodes)
+      for (const [peer, event] of this.lostEvents.entries()) if (peer !== number) see(number, event);
   }
 
   /** One step by chance, beyond the bounds on timers; undefined if there is none. */
@@ -321,7 +338,7 @@ export class AppModel implements Model {
       const { number } = node;
       const agenda = node.agenda(state[number]!);
       for (const { event, source, periodic } of agenda.events) {
-        const counter = periodic === undefined || this.#bounded.size === 0 ? -1 : (this.#bounded.get(periodic) ?? -1);
+        const counter = this.counterOf(periodic);
         if (counter < 0 || state[counter]! < this.#firings * (agenda.waitsForPeriodic ? forcedFirings : 1))
           add(number, event, this.#sourceOf(number, source), -1, counter);
         else this.#stop(periodic!);
@@ -332,7 +349,7 @@ export class AppModel implements Model {
         if (state[place] === 0) continue;
         const source = this.#sourceOf(number, ownSourceCount + from);
         if (agenda.isUrgent) block(source);
-        else add(number, this.#messageEvent(from, messages.head(state[place]!)), source, place, -1);
+        else add(number, this.messageEvent(from, messages.head(state[place]!)), source, place, -1);
       }
     }
     for (let client = 0; client < clients.names.length; client++) {
@@ -344,6 +361,11 @@ export class AppModel implements Model {
       else add(call.node, call.event, source, place, -1);
     }
     return count;
+  }
+
+  /** The place that counts the firings of a periodic timer; -1 if it is not bounded. */
+  counterOf(timer: string | undefined): number {
+    return timer === undefined || this.#bounded.size === 0 ? -1 : (this.#bounded.get(timer) ?? -1);
   }
 
   #stop(timer: string): void {
@@ -375,7 +397,7 @@ export class AppModel implements Model {
     return this.nodes[node]!.turns.get(state[node]!, open[at + 1]!);
   }
 
-  #messageEvent(from: number, message: number): number {
+  messageEvent(from: number, message: number): number {
     return (this.#messageEvents[from]![message] ??= this.events.numberOf(
       { kind: "message", from: this.nodes[from]!.name, payload: this.messages.payloadOf(message) },
       `m ${from} ${message}`,
@@ -443,7 +465,7 @@ export class AppModel implements Model {
     const backup = layout.hasBackup ? state[layout.backup]! : 0;
     if (this.#losesDisks)
       for (const node of nodes)
-        for (const birth of this.#births[node.number]!)
+        for (const birth of this.births[node.number]!)
           yield { node, birth, backup, words: "crashes, and is born again" };
     if (!layout.hasBackup) return;
     if (backup === 0)
@@ -482,7 +504,7 @@ export class AppModel implements Model {
 
   /** The state of a node after the calls have failed that waited for this peer. */
   #afterLosing(node: ModelNode, state: number, peer: ModelNode): number {
-    return node.turns.get(state, this.#lostEvents[peer.number]!)[0]!.to;
+    return node.turns.get(state, this.lostEvents[peer.number]!)[0]!.to;
   }
 
   // ---- for properties

@@ -1,182 +1,150 @@
 /**
- * For worlds with interchangeable nodes, which differ only in their names: states that differ only by an exchange of
- * these names count as one (Ip and Dill 1996). The fingerprint of a state is the smallest one of all its exchanged
- * forms. The states themselves are kept and explored as they are.
+ * For worlds with interchangeable nodes or clients: states that differ only by an exchange of them count as one (Ip and Dill
+ * 1996). The *images* of a state are those that any number of swaps make of it, and its fingerprint is the smallest of theirs.
+ * The states themselves are kept and explored as they are. Images are states that can be reached (symmetry-proof.ts), so
+ * properties are judged in each of them and need not be symmetric.
  */
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
-import { readPayload } from "../../turn/state/payload.ts";
-import type { AppModel } from "./app-model.ts";
-import { canonicalForm, type Rename } from "../node/canonical-form.ts";
-import { hashHigh, hashLow } from "../tables/model.ts";
+import { fingerprint, hashHigh, hashLow, type ModelSymmetry } from "../tables/model.ts";
 import { PairTable } from "../tables/pair-table.ts";
+import type { Refinements } from "../tables/refinements.ts";
+import type { AppModel } from "./app-model.ts";
+import { wordsSwapped } from "./likeness.ts";
+import type { Swap } from "./swaps.ts";
+import { SymmetryProof } from "./symmetry-proof.ts";
 
-/** The number of orders of five nodes. More exchanges would cost more time than they save. */
-const mostPermutations = 120;
+/** The number of orders of six members. */
+const mostExchanges = 720;
 
-interface Permutation {
-  /** By node, the node whose name it gets. */
-  readonly to: readonly number[];
-  readonly rename: Rename;
+/** Any number of swaps, one after the other. */
+interface Exchange {
+  /** By place in a state, where its value goes. */
+  readonly places: readonly number[];
+  /** By swap, the exchange that makes it last. */
+  readonly next: number[];
 }
 
-export class Symmetry {
-  readonly #model: AppModel;
-  readonly #permutations: readonly Permutation[];
-  readonly #classes = new Map<string, number>();
-  /**
-   * For states of nodes, messages, queues and states of clients, by permutation and number: the class of the renamed
-   * text. Equal texts have the same class.
-   */
-  readonly #nodeStates: readonly PairTable[];
-  readonly #messages = new PairTable();
-  readonly #queues = new PairTable();
-  readonly #clients = new PairTable();
+export class Symmetry implements ModelSymmetry {
+  readonly proof: SymmetryProof;
   low = 0;
   high = 0;
+  readonly #model: AppModel;
+  /** The first changes nothing. */
+  readonly #exchanges: Exchange[];
+  /**
+   * By place and value, the number of a row. For each exchange, a row has the value that it makes of it; then the two halves of
+   * what that changes in a fingerprint, compared with 0.
+   */
+  readonly #rowNumbers = new PairTable();
+  readonly #rows: Int32Array[] = [];
+  /** Of the state whose fingerprint was computed last: the places that count, their rows, and the fingerprints of its images. */
+  readonly #filled: number[] = [];
+  readonly #filledRows: Int32Array[] = [];
+  readonly #prints: Int32Array;
+  readonly #image: Int32Array;
 
-  /** Errors: MK_WORLD_INVALID when the nodes are not alike. */
-  constructor(model: AppModel) {
+  /** Errors: MK_WORLD_INVALID. */
+  constructor(model: AppModel, swaps: readonly Swap[]) {
     this.#model = model;
-    const { symmetric, clients } = model.definition;
-    for (const [client, calls] of clients) {
-      const called = calls.find(({ node }) => symmetric.flat().includes(node));
-      if (called !== undefined)
-        throw invalidWorld(
-          `client ${client} calls ${called.node}, so ${called.node} is not interchangeable with the other nodes in \`symmetric\``,
-        );
-    }
-    const names = model.nodes.map(({ name }) => name);
-    const groups = symmetric.map((group) => group.map((name) => names.indexOf(name)));
-    const identity = model.nodes.map(({ number }) => number);
-    let all: number[][] = [identity];
-    for (const group of groups) {
-      const orders = permutationsOf(group);
-      all = all.flatMap((to) =>
-        orders.map((order) => to.map((target, node) => (group.includes(node) ? order[group.indexOf(node)]! : target))),
-      );
-    }
-    if (all.length > mostPermutations)
-      throw invalidWorld(
-        `the nodes in \`symmetric\` can be swapped in ${all.length} ways; at most ${mostPermutations} are supported`,
-      );
-    this.#permutations = all.map((to) => ({ to, rename: renaming(names, to) }));
-    this.#nodeStates = model.nodes.map(() => new PairTable());
-    this.#demandAlike(model.initial()[0]!);
+    this.proof = new SymmetryProof(model, swaps);
+    this.#image = new Int32Array(model.width);
+    const all = (this.#exchanges = [{ places: [...this.#image.keys()], next: [] as number[] }]);
+    const keyOf = (places: readonly number[]): string =>
+      `${places.slice(0, model.nodes.length)} ${places.slice(model.layout.client(0), model.layout.linear(0))}`;
+    const numbers = new Map([[keyOf(all[0]!.places), 0]]);
+    for (const { places, next } of all)
+      for (const partners of this.proof.partners) {
+        const after = places.map((place) => partners.places[place]!);
+        const key = keyOf(after);
+        if (!numbers.has(key)) numbers.set(key, all.push({ places: after, next: [] }) - 1);
+        next.push(numbers.get(key)!);
+        if (all.length > mostExchanges)
+          throw invalidWorld(`the members of \`symmetric\` can be swapped in more than ${mostExchanges} ways`, {
+            remedy: "Name fewer of them.",
+          });
+      }
+    this.#prints = new Int32Array(2 * all.length);
   }
 
-  #demandAlike(initial: Int32Array): void {
-    const form = (permutation: number): string =>
-      [...this.#placed(initial, 0, permutation)].sort(([a], [b]) => a - b).join(" ");
-    for (let permutation = 1; permutation < this.#permutations.length; permutation++) {
-      if (form(permutation) !== form(0)) throw invalidWorld("the nodes in `symmetric` do not start in the same state");
-    }
+  /** Given when the proof has failed: how the search has to start again. */
+  get instead(): Refinements | undefined {
+    const { failure } = this.proof;
+    return failure === undefined ? undefined : failure === "order" ? { order: true } : { asymmetric: true };
   }
 
-  /** Computes the fingerprint of the state that begins at `rows[from]`, and leaves it in `low` and `high`. */
+  /** These timers, and those that take their places in images. */
+  withPartners(timers: readonly string[]): string[] {
+    const all = new Set(timers);
+    for (const timer of all) for (const { swap } of this.proof.partners) all.add(wordsSwapped(swap)(timer));
+    return [...all];
+  }
+
+  expanding(state: Int32Array): void {
+    this.proof.prove(state);
+  }
+
   fingerprint(rows: Int32Array, from: number): void {
-    let [least, leastHigh] = [0, 0];
-    for (let permutation = 0; permutation < this.#permutations.length; permutation++) {
-      let low = 0;
-      let high = 0;
-      for (const [place, value] of this.#placed(rows, from, permutation)) {
-        low ^= hashLow(place, value);
-        high ^= hashHigh(place, value);
-      }
-      if (permutation > 0 && (high >>> 0 > leastHigh >>> 0 || (high === leastHigh && low >>> 0 >= least >>> 0)))
-        continue;
-      least = low;
-      leastHigh = high;
+    const { width, nodes } = this.#model;
+    if (this.proof.failure !== undefined) {
+      ({ low: this.low, high: this.high } = fingerprint(rows.subarray(from, from + width)));
+      return;
     }
-    this.low = least;
-    this.high = leastHigh;
+    const count = this.#exchanges.length;
+    const prints = this.#prints.fill(0);
+    this.#filled.length = this.#filledRows.length = 0;
+    for (let place = 0; place < width; place++) {
+      const value = rows[from + place]!;
+      if (value === 0 && place >= nodes.length) continue;
+      const row = this.#rowOf(place, value);
+      this.#filled.push(place);
+      this.#filledRows.push(row);
+      for (let at = 0; at < 2 * count; at++) prints[at]! ^= row[count + at]!;
+    }
+    let least = 0;
+    for (let at = 2; at < 2 * count; at += 2)
+      if (prints[at]! < prints[least]! || (prints[at] === prints[least] && prints[at + 1]! < prints[least + 1]!))
+        least = at;
+    this.low = prints[least]!;
+    this.high = prints[least + 1]!;
   }
 
-  /** The places and values that the state has after the exchange of names. */
-  *#placed(rows: Int32Array, from: number, permutation: number): Iterable<readonly [place: number, value: number]> {
-    const model = this.#model;
-    const { to } = this.#permutations[permutation]!;
-    const { length } = model.nodes;
-    for (const { number } of model.nodes)
-      yield [to[number]!, this.#nodeState(number, rows[from + number]!, permutation)];
-    for (let sender = 0; sender < length; sender++) {
-      for (let receiver = 0; receiver < length; receiver++) {
-        const queue = rows[from + model.layout.queue(sender, receiver)]!;
-        if (queue !== 0) yield [model.layout.queue(to[sender]!, to[receiver]!), this.#queue(queue, permutation)];
+  /** Whether `test` is true of all other images of the state whose fingerprint was computed last. Each overwrites the one before. */
+  everyImage(test: (image: Int32Array) => boolean): boolean {
+    if (this.proof.failure !== undefined) return true;
+    const [prints, image, filled, rows] = [this.#prints, this.#image, this.#filled, this.#filledRows];
+    const seen = new Map([[prints[0]!, prints[1]!]]);
+    for (let exchange = 1; exchange < this.#exchanges.length; exchange++) {
+      if (seen.get(prints[2 * exchange]!) === prints[2 * exchange + 1]) continue;
+      seen.set(prints[2 * exchange]!, prints[2 * exchange + 1]!);
+      const { places } = this.#exchanges[exchange]!;
+      image.fill(0);
+      for (let at = 0; at < filled.length; at++) image[places[filled[at]!]!] = rows[at]![exchange]!;
+      if (!test(image)) return false;
+    }
+    return true;
+  }
+
+  #rowOf(place: number, value: number): Int32Array {
+    const known = this.#rowNumbers.get(place, value);
+    if (known >= 0) return this.#rows[known]!;
+    const { partners } = this.proof;
+    const count = this.#exchanges.length;
+    const row = new Int32Array(3 * count).fill(-1);
+    row[0] = value;
+    for (let exchange = 0; exchange < count; exchange++) {
+      const { places, next } = this.#exchanges[exchange]!;
+      const at = places[place]!;
+      const its = row[exchange]!;
+      row[count + 2 * exchange] = hashLow(at, its) ^ hashLow(at, 0);
+      row[count + 2 * exchange + 1] = hashHigh(at, its) ^ hashHigh(at, 0);
+      for (let swap = 0; swap < next.length; swap++) {
+        const partner = partners[swap]!.ofValue(at, its);
+        // Otherwise the state would have more images than there are exchanges.
+        if (row[next[swap]!]! >= 0 && row[next[swap]!] !== partner) this.proof.failure ??= "unproven";
+        else row[next[swap]!] = partner;
       }
     }
-    for (let client = 0; client < model.clients.names.length; client++)
-      yield [model.layout.client(client), this.#client(rows[from + model.layout.client(client)]!, permutation)];
-    for (let place = model.layout.linear(0); place < model.width; place++) yield [place, rows[from + place]!];
+    this.#rowNumbers.set(place, value, this.#rows.push(row) - 1);
+    return row;
   }
-
-  #nodeState(node: number, state: number, permutation: number): number {
-    const { states } = this.#model.nodes[node]!;
-    return this.#classOf(this.#nodeStates[node]!, permutation, state, (form) => `n ${form(states.view(state).state)}`);
-  }
-
-  #queue(queue: number, permutation: number): number {
-    return this.#classOf(this.#queues, permutation, queue, () => {
-      const messages = this.#model.messages.inQueue(queue);
-      return `q ${Array.from(messages, (message) => this.#message(message, permutation)).join(" ")}`;
-    });
-  }
-
-  #message(message: number, permutation: number): number {
-    const payload = this.#model.messages.payloadOf(message);
-    return this.#classOf(this.#messages, permutation, message, (form) => `m ${form(readPayload(payload))}`);
-  }
-
-  #client(state: number, permutation: number): number {
-    const { states } = this.#model.clients;
-    return this.#classOf(
-      this.#clients,
-      permutation,
-      state,
-      (form) => `c ${states.madeBy(state)} ${form([...states.answersOf(state)])}`,
-    );
-  }
-
-  /** `describe` is called only the first time. It gets a function that writes an object with exchanged names. */
-  #classOf(
-    table: PairTable,
-    permutation: number,
-    number: number,
-    describe: (form: (root: object) => string) => string,
-  ): number {
-    const known = table.get(permutation, number);
-    if (known >= 0) return known;
-    const { rename } = this.#permutations[permutation]!;
-    const text = describe((root) => canonicalForm(root, { rename }).text);
-    const found = this.#classes.get(text) ?? this.#classes.size + 1;
-    this.#classes.set(text, found);
-    table.set(permutation, number, found);
-    return found;
-  }
-}
-
-/**
- * Renames texts that are a node's name or an address on that node, and the numbers of calls, which say which node they
- * call (loaded-node.ts).
- */
-function renaming(names: readonly string[], to: readonly number[]): Rename {
-  const renamed = new Map(names.map((name, node) => [name, names[to[node]!]!]));
-  return {
-    text(text) {
-      const slash = text.indexOf("/");
-      const name = renamed.get(slash < 0 ? text : text.slice(0, slash));
-      if (name === undefined) return text;
-      return slash < 0 ? name : name + text.slice(slash);
-    },
-    call(call) {
-      const node = (call - 1) % names.length;
-      return call - node + to[node]!;
-    },
-  };
-}
-
-function permutationsOf(items: readonly number[]): number[][] {
-  if (items.length === 0) return [[]];
-  return items.flatMap((item, index) =>
-    permutationsOf(items.filter((_, other) => other !== index)).map((rest) => [item, ...rest]),
-  );
 }

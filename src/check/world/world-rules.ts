@@ -104,6 +104,23 @@ export class WorldRules implements SearchRules {
     return this.#broke(everythingEnds, what);
   }
 
+  /** The search has no path to an image, so it has to do without the symmetry if one is wrong or is cut off alone. */
+  judgeImages(state: Int32Array, number: number): void {
+    const { symmetry, definition } = this.#model;
+    if (symmetry === undefined || this.broken !== "") return;
+    const isExpanded = this.isExpanded(state);
+    if (
+      symmetry.everyImage(
+        (image) => this.violation(image, number) === undefined && this.isExpanded(image) === isExpanded,
+      )
+    )
+      return;
+    const what = this.broken === "" ? "the constraint" : `the property ${JSON.stringify(this.broken)}`;
+    const predicate =
+      this.broken === "" ? definition.constraint : this.#always.find(({ name }) => name === this.broken)?.holds;
+    symmetry.proof.refute(`${what} tells its members apart`, [predicate && placeOfUse(predicate)]);
+  }
+
   /** Whether the predicate fails only because the world is quiet, and periodic timers would still make it true. */
   #isEarly(name: string, predicate: Predicate, state: Int32Array): boolean {
     const model = this.#model;

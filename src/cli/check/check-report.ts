@@ -63,16 +63,16 @@ function turns(count: number): string {
 }
 
 function endInWords(
-  { end, verdict, waiting, states, transitions, seconds, stoppedIn }: CheckResult,
+  { end, verdict, waiting, states, transitions, seconds, stoppedIn, isSymmetric }: CheckResult,
   { definition, options }: ReportFacts,
 ): string {
   const open = `${whole(waiting)} states were found but not explored${stoppedIn === undefined ? "" : `; ${stoppedIn} was running`}`;
   switch (end) {
     case "complete": {
-      const alike =
-        definition.symmetric.length === 0 || verdict === "incomplete"
-          ? ""
-          : "; states that differ only by swapping identical nodes count as one";
+      const unused = definition.symmetric.length === 0 || verdict === "incomplete" ? "" : "; `symmetric` was not used";
+      const alike = isSymmetric
+        ? "; states that differ only by swapping identical nodes or clients count as one"
+        : unused;
       const { faults = [], crashes = 1 } = options;
       const lost = faults.length === 0 ? "" : `; with up to ${crashes} ${faults.join(" or ")}`;
       if (verdict === "holds") return `every reachable state was visited${alike}${lost}`;

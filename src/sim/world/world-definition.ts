@@ -287,9 +287,10 @@ export interface WorldOptions {
    */
   readonly constraint?: Predicate | undefined;
   /**
-   * For the model checker: groups of nodes, by name, that differ only in their names. States that are the same after
-   * exchanging such nodes count as one. Other nodes must not keep them in an order either: put refs in a Set or a Map,
-   * not in an array. Only for properties of single states ("always").
+   * For the model checker: groups of nodes, or of clients, that differ only in their names. States that are the same after
+   * exchanging them count as one. Nodes that each have their own client are exchanged together with it. If the program turns out
+   * to treat the members differently, the verdict says where, and is not "holds". Used only if all properties are `always` or
+   * `sometimes`, and no backup is restored.
    */
   readonly symmetric?: readonly (readonly string[])[] | undefined;
   /**
@@ -297,6 +298,9 @@ export interface WorldOptions {
    */
   readonly mayWaitForever?: boolean | undefined;
 }
+
+/** By the `symmetric` of a world, an error whose stack says where the world was declared. */
+export const declaredAt = new WeakMap<object, Error>();
 
 /**
  * A world as `world` returns it, for `simulate`, `check` and `startSystem`.
@@ -315,7 +319,7 @@ export class WorldDefinition {
   readonly effects: NonNullable<WorldOptions["effects"]>;
   /** The limit for the model checker. */
   readonly constraint: Predicate | undefined;
-  /** Groups of nodes that differ only in their names. */
+  /** Groups of nodes or clients that differ only in their names. */
   readonly symmetric: readonly (readonly string[])[];
   /** Whether clients and handlers may be left without an answer. */
   readonly mayWaitForever: boolean;
@@ -352,8 +356,17 @@ export class WorldDefinition {
     this.constraint = options.constraint && namedReader("the constraint", options.constraint);
     this.symmetric = options.symmetric ?? [];
     this.mayWaitForever = options.mayWaitForever === true;
-    for (const name of this.symmetric.flat())
-      if (!this.nodes.has(name)) throw invalidWorld(`\`symmetric\` names ${JSON.stringify(name)}, which is no node`);
+    for (const group of this.symmetric) this.#demandGroup(group);
+  }
+
+  #demandGroup(group: readonly string[]): void {
+    const remedy = 'Write groups of nodes and groups of clients: symmetric: [["p1", "p2"], ["ann", "bob"]].';
+    if (!Array.isArray(group)) throw invalidWorld("`symmetric` is not a list of groups", { remedy });
+    for (const name of group)
+      if (!this.nodes.has(name) && !this.clients.has(name))
+        throw invalidWorld(`\`symmetric\` names ${JSON.stringify(name)}, which is no node and no client`);
+    if (!group.every((name) => this.nodes.has(name)) && !group.every((name) => this.clients.has(name)))
+      throw invalidWorld(`a group in \`symmetric\` has both nodes and clients: ${group.join(", ")}`, { remedy });
   }
 
   #demandCall(client: string, made: ClientCall): void {
@@ -454,7 +467,13 @@ export class WorldNames {
  * });
  */
 export function world(options: WorldOptions): WorldDefinition {
-  return new WorldDefinition(options);
+  const definition = new WorldDefinition(options);
+  if (definition.symmetric.length > 0) {
+    const declaration = new Error();
+    Error.captureStackTrace(declaration, world);
+    declaredAt.set(definition.symmetric, declaration);
+  }
+  return definition;
 }
 
 /**

@@ -1,0 +1,76 @@
+/** What one swap makes of each part of a world's state. symmetry-proof.ts fills the tables, and the rest follows from them. */
+import { assert } from "../../base/assert.ts";
+import type { AppModel } from "./app-model.ts";
+import { wordsSwapped } from "./likeness.ts";
+import type { Swap } from "./swaps.ts";
+
+export class Partners {
+  readonly swap: Swap;
+  /** By place in a state, where its value goes; -1 for the count of a timer whose partner is not counted. */
+  readonly places: readonly number[];
+  /** By node and state. */
+  readonly states: readonly number[][];
+  readonly messages: number[] = [];
+  readonly outcomes: number[] = [];
+  /** By the event of a client's call. */
+  readonly calls: number[] = [];
+  readonly #model: AppModel;
+  readonly #queues: number[] = [0];
+  readonly #clients: number[] = [];
+
+  constructor(model: AppModel, swap: Swap) {
+    const { layout, refined, width } = model;
+    this.swap = swap;
+    this.states = model.nodes.map(() => []);
+    this.#model = model;
+    const places = Array.from({ length: width }, (_, place) => place);
+    for (const [node, partner] of swap.nodes.entries()) {
+      places[node] = partner;
+      for (const [to, its] of swap.nodes.entries()) places[layout.queue(node, to)] = layout.queue(partner, its);
+    }
+    for (const [client, partner] of swap.clients.entries()) places[layout.client(client)] = layout.client(partner);
+    for (const timer of refined.bounded ?? [])
+      places[model.counterOf(timer)] = model.counterOf(wordsSwapped(swap)(timer));
+    this.places = places;
+  }
+
+  /** The partner of the value that a state has at this place. */
+  ofValue(place: number, value: number): number {
+    const { nodes, layout } = this.#model;
+    if (place < nodes.length) return known(this.states[place]![value]);
+    if (place < layout.client(0)) return this.#ofQueue(value);
+    return place < layout.linear(0) ? this.ofClient(value) : value;
+  }
+
+  #ofQueue(queue: number): number {
+    let partner = this.#queues[queue];
+    if (partner !== undefined) return partner;
+    const { messages } = this.#model;
+    partner = 0;
+    for (const message of messages.inQueue(queue)) partner = messages.append(partner, known(this.messages[message]));
+    return (this.#queues[queue] = partner);
+  }
+
+  ofClient(state: number): number {
+    // The error for a node that has lost its data comes from no turn, and names nobody.
+    return (this.#clients[state] ??= this.#model.clients.states.withAnswers(
+      state,
+      (outcome) => (this.outcomes[outcome] ??= outcome),
+    ));
+  }
+
+  /** For an event that comes from outside of its node. */
+  ofEvent(number: number): number {
+    const model = this.#model;
+    const event = model.events.all[number]!;
+    const partnerOf = (node: string): number => this.swap.nodes[model.nodes.findIndex(({ name }) => name === node)]!;
+    if (event.kind === "lost") return model.lostEvents[partnerOf(event.peer)]!;
+    if (event.kind !== "message") return known(this.calls[number]);
+    return model.messageEvent(partnerOf(event.from), known(this.messages[model.messages.numberOf(event.payload)]));
+  }
+}
+
+function known(partner: number | undefined): number {
+  assert(partner !== undefined, "what a proven turn leads to has a partner");
+  return partner;
+}
