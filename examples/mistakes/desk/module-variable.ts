@@ -1,0 +1,12 @@
+/** A variable of the module is not stored, and begins again at each start. Count in a field. */
+import { Desk, deskWorld } from "../desk.ts";
+
+let issued = 0;
+
+export class CountsOutside extends Desk {
+  protected override number(): number {
+    return ++issued;
+  }
+}
+
+export default deskWorld(CountsOutside);
