@@ -39,7 +39,7 @@ class Worker extends Service {
 /** What the boss does when he starts, and when all have arrived. */
 const symmetricWays = ["choose", "text", "article", "all", "first to arrive", "call", "keys", "ticks"] as const;
 const brokenWays = ["first of set", "smallest", "sorted", "in turn", "favourite", "timers"] as const;
-type Way = (typeof symmetricWays)[number] | (typeof brokenWays)[number];
+type Way = (typeof symmetricWays)[number] | (typeof brokenWays)[number] | "dice";
 
 class Boss extends Service {
   static readonly messages: Messages<Boss> = { start: true, arrive: true };
@@ -57,6 +57,7 @@ class Boss extends Service {
   async start() {
     const { way, names } = this;
     if (way === "choose") workerAt(this.turn.choose(names)).work();
+    else if (way === "dice") this.employ(names[Math.floor(this.turn.random() * names.length)]!);
     else if (way === "text") this.sign = `${this.turn.choose(names)} is at work`;
     else if (way === "article") this.sign = `${names[0]} coin`;
     else if (way === "first of set") workerAt([...new Set(names)][0]!).work();
@@ -155,6 +156,11 @@ test("a symmetry holds when nodes lose their disks, and when the order of keys c
   const options = { ...office("call", three), mayWaitForever: true };
   await assertHolds(options, [three], { faults: ["lost disk"] });
   await assertHolds(options, [three], { closely: true });
+});
+
+test("a few random numbers that favour one member do not break the symmetry", async () => {
+  const { result, gap } = await both(office("dice", three), [three]);
+  assert.deepEqual([result.verdict, gap], ["holds with gaps", undefined]);
 });
 
 test("a symmetry that cannot be used is not claimed", async () => {

@@ -20,6 +20,9 @@ export class AppView implements WorldView {
   reader = "";
   /** Makes `isQuiet` false. */
   isRestless = false;
+  /** The places of a state that predicates have ever read, unless they had found the world quiet. */
+  readonly read = new Set<number>();
+  #hasSaidQuiet = false;
   readonly nodes: readonly string[];
   readonly #model: AppModel;
   readonly #names: WorldNames;
@@ -45,6 +48,7 @@ export class AppView implements WorldView {
   /** Makes this a view of another state, so that a search needs only one. */
   turnTo(state: Int32Array): this {
     this.#state = state;
+    this.#hasSaidQuiet = false;
     return this;
   }
 
@@ -64,7 +68,14 @@ export class AppView implements WorldView {
   }
 
   #find(number: number, name: string): object | undefined {
-    return findService(this.#model.nodes[number]!.states.view(this.#state[number]!).state, name);
+    const { states } = this.#model.nodes[number]!;
+    const service = findService(states.view(this.#state[number]!).state, name);
+    if (service !== undefined || states.ports.app.has(name)) this.#reads(number);
+    return service;
+  }
+
+  #reads(place: number): void {
+    if (this.#model.symmetry !== undefined && !(this.#hasSaidQuiet && this.looked === looked.all)) this.read.add(place);
   }
 
   get messages(): readonly MessageView[] {
@@ -74,6 +85,7 @@ export class AppView implements WorldView {
     const found: MessageView[] = [];
     for (let from = 0; from < nodes; from++) {
       for (let to = 0; to < nodes; to++) {
+        this.#reads(model.layout.queue(from, to));
         const queue = this.#state[model.layout.queue(from, to)]!;
         if (queue !== 0)
           for (const message of model.messages.inQueue(queue)) found.push(this.#message(from, to, message));
@@ -93,6 +105,7 @@ export class AppView implements WorldView {
     if (this.looked < looked.answers) this.looked = looked.answers;
     this.#names.demandClient(client);
     const number = this.#model.clients.names.indexOf(client);
+    this.#reads(this.#model.layout.client(number));
     return this.#model.clients.states.answersOf(this.#state[this.#model.layout.client(number)]!);
   }
 
@@ -100,7 +113,7 @@ export class AppView implements WorldView {
     this.looked = looked.all;
     const { askingForQuiet } = this.#model;
     if (this.reader !== "" && !askingForQuiet.has(this.reader)) askingForQuiet.set(this.reader, programPlace()?.name);
-    return !this.isRestless && this.#model.isQuiet(this.#state);
+    return (this.#hasSaidQuiet = !this.isRestless && this.#model.isQuiet(this.#state));
   }
 }
 

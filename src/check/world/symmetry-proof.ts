@@ -21,6 +21,8 @@ import type { Swap } from "./swaps.ts";
 /** One way in which a turn or a birth can go. */
 type Move = Pick<TurnEffect, "to" | "sent" | "answered" | "failure" | "drawn">;
 
+type Turn = readonly [node: number, state: number, event: number];
+
 /** Two things that have to be partners. `there` and `back` have the partners of their kinds. */
 interface Link {
   readonly one: number;
@@ -31,7 +33,7 @@ interface Link {
   things(): readonly [Compared, Compared];
 }
 
-/** "ambiguous": all looks alike, but something would need two partners. */
+/** "ambiguous": no partner was found, which need not be the program's fault. */
 type Match = "matched" | "unlike" | "ambiguous";
 
 export class SymmetryProof {
@@ -79,7 +81,10 @@ export class SymmetryProof {
     for (let client = 0; client < model.clients.names.length; client++)
       this.#proveClient(client, state[model.layout.client(client)]!);
     for (let node = 0; node < model.nodes.length; node++) this.#proveAgenda(node, state[node]!);
-    model.eachTurn(state, (node, event) => this.#proveTurn(node, state[node]!, event));
+    model.eachTurn(state, (node, event) => {
+      const turns: Turn[] = [[node, state[node]!, event]];
+      for (const turn of turns) this.#proveTurn(turn, turns);
+    });
   }
 
   /** `places`: lines of the program. */
@@ -87,8 +92,6 @@ export class SymmetryProof {
     if (this.failure !== undefined) return;
     const { notes, refined, definition } = this.#model;
     if (refined.order !== true && notes.has("order")) this.failure = "order";
-    // The few numbers that were drawn may favour one member.
-    else if (notes.has("chance")) this.failure = "unproven";
     else {
       this.failure = "broken";
       for (const place of [...places, lineOfSymmetric(declaredAt.get(definition.symmetric))])
@@ -135,9 +138,9 @@ export class SymmetryProof {
     if (!this.#isNew(this.#agendas, node, state)) return;
     const { nodes } = this.#model;
     const summary = (at: number, of: number, partners?: Partners): string => {
-      const { events, isUrgent, waitsForPeriodic } = nodes[at]!.agenda(of);
+      const { events, isUrgent, isIdle, waitsForPeriodic } = nodes[at]!.agenda(of);
       const kinds = new Set(events.map((own) => this.#kindOf(own, partners)));
-      return `${[...kinds].sort()} ${isUrgent} ${waitsForPeriodic}`;
+      return `${[...kinds].sort()} ${isUrgent} ${isIdle} ${waitsForPeriodic}`;
     };
     for (const partners of this.partners) {
       const [partner, partnerState] = [partners.swap.nodes[node]!, partners.states[node]![state]!];
@@ -155,12 +158,12 @@ export class SymmetryProof {
     return `${this.#model.events.all[event]!.kind} ${counter < 0 ? "" : (partners?.places[counter] ?? counter)}`;
   }
 
-  #proveTurn(node: number, state: number, event: number): void {
+  /** Adds the turn's partners to `next`. */
+  #proveTurn([node, state, event]: Turn, next: Turn[]): void {
     if (!this.#isNew(this.#turns[node]!, state, event)) return;
     const { nodes } = this.#model;
     const { name, turns, states } = nodes[node]!;
     const moves = turns.get(state, event);
-    const next: [node: number, state: number, event: number][] = [];
     for (const partners of this.partners) {
       const [partner, partnerState] = [partners.swap.nodes[node]!, partners.states[node]![state]!];
       // Timers and effects are known by their places, which may differ in the partner.
@@ -181,7 +184,6 @@ export class SymmetryProof {
       }
       for (const each of events) next.push([partner, partnerState, each]);
     }
-    for (const turn of next) this.#proveTurn(...turn);
   }
 
   /** Finds the partner of a move of this node among the moves of the node's partner. */
@@ -194,7 +196,10 @@ export class SymmetryProof {
       if (other.drawn === move.drawn) ways.unshift(links);
       else ways.push(links);
     }
-    return this.#join(partners.swap, ways);
+    const match = this.#join(partners.swap, ways);
+    // The few random numbers that were tried may favour one member.
+    const isSampled = match === "unlike" && move.drawn.includes("random") && this.#model.notes.has("chance");
+    return isSampled ? "ambiguous" : match;
   }
 
   /** Makes partners in the way that looks best, and of equal ones in the first. */

@@ -15,6 +15,7 @@ import { SymmetryProof } from "./symmetry-proof.ts";
 
 /** The number of orders of six members. */
 const mostExchanges = 720;
+const mostPassed = 100_000;
 
 /** Any number of swaps, one after the other. */
 interface Exchange {
@@ -37,11 +38,16 @@ export class Symmetry implements ModelSymmetry {
    */
   readonly #rowNumbers = new PairTable();
   readonly #rows: Int32Array[] = [];
-  /** Of the state whose fingerprint was computed last: the places that count, their rows, and the fingerprints of its images. */
-  readonly #filled: number[] = [];
-  readonly #filledRows: Int32Array[] = [];
+  readonly #nothing: Int32Array;
+  /** The state that is being expanded, at first -1 in each place, and the fingerprints of its images. */
+  readonly #expanded: Int32Array;
+  readonly #expandedPrints: Int32Array;
+  /** Those of the state whose fingerprint was computed last. */
   readonly #prints: Int32Array;
   readonly #image: Int32Array;
+  /** For `everyImage`: the places that have been read with all their partners, and the values there that have passed. */
+  #read = { count: 0, places: [] as readonly number[] };
+  readonly #passed = new Set<string>();
 
   /** Errors: MK_WORLD_INVALID. */
   constructor(model: AppModel, swaps: readonly Swap[]) {
@@ -63,6 +69,9 @@ export class Symmetry implements ModelSymmetry {
             remedy: "Name fewer of them.",
           });
       }
+    this.#nothing = new Int32Array(3 * all.length);
+    this.#expanded = new Int32Array(model.width).fill(-1);
+    this.#expandedPrints = new Int32Array(2 * all.length);
     this.#prints = new Int32Array(2 * all.length);
   }
 
@@ -81,37 +90,50 @@ export class Symmetry implements ModelSymmetry {
 
   expanding(state: Int32Array): void {
     this.proof.prove(state);
+    if (this.proof.failure !== undefined) return;
+    this.#addChanges(this.#expandedPrints, state, 0);
+    this.#expanded.set(state);
   }
 
   fingerprint(rows: Int32Array, from: number): void {
-    const { width, nodes } = this.#model;
     if (this.proof.failure !== undefined) {
-      ({ low: this.low, high: this.high } = fingerprint(rows.subarray(from, from + width)));
+      ({ low: this.low, high: this.high } = fingerprint(rows.subarray(from, from + this.#model.width)));
       return;
     }
-    const count = this.#exchanges.length;
-    const prints = this.#prints.fill(0);
-    this.#filled.length = this.#filledRows.length = 0;
-    for (let place = 0; place < width; place++) {
-      const value = rows[from + place]!;
-      if (value === 0 && place >= nodes.length) continue;
-      const row = this.#rowOf(place, value);
-      this.#filled.push(place);
-      this.#filledRows.push(row);
-      for (let at = 0; at < 2 * count; at++) prints[at]! ^= row[count + at]!;
-    }
+    const prints = this.#prints;
+    prints.set(this.#expandedPrints);
+    this.#addChanges(prints, rows, from);
     let least = 0;
-    for (let at = 2; at < 2 * count; at += 2)
+    for (let at = 2; at < prints.length; at += 2)
       if (prints[at]! < prints[least]! || (prints[at] === prints[least] && prints[at + 1]! < prints[least + 1]!))
         least = at;
     this.low = prints[least]!;
     this.high = prints[least + 1]!;
   }
 
-  /** Whether `test` is true of all other images of the state whose fingerprint was computed last. Each overwrites the one before. */
-  everyImage(test: (image: Int32Array) => boolean): boolean {
-    if (this.proof.failure !== undefined) return true;
-    const [prints, image, filled, rows] = [this.#prints, this.#image, this.#filled, this.#filledRows];
+  /** Makes the fingerprints of the expanded state's images those of another state's. */
+  #addChanges(prints: Int32Array, rows: Int32Array, from: number): void {
+    const expanded = this.#expanded;
+    const count = this.#exchanges.length;
+    for (let place = 0; place < expanded.length; place++) {
+      if (rows[from + place] === expanded[place]) continue;
+      const before = expanded[place]! < 0 ? this.#nothing : this.#rowOf(place, expanded[place]!);
+      const after = this.#rowOf(place, rows[from + place]!);
+      for (let at = 0; at < 2 * count; at++) prints[at]! ^= before[count + at]! ^ after[count + at]!;
+    }
+  }
+
+  /**
+   * Whether `test` is true of all other images of the state whose fingerprint was computed last. Each image overwrites the one
+   * before. `read` is given if the test depends only on these places, and it adds to them. Then it is not repeated for states
+   * that agree there.
+   */
+  everyImage(state: Int32Array, test: (image: Int32Array) => boolean, read: ReadonlySet<number> | undefined): boolean {
+    if (this.proof.failure !== undefined || (read !== undefined && this.#passed.has(this.#keyOf(state, read))))
+      return true;
+    const [prints, image] = [this.#prints, this.#image];
+    const filled = [...state.keys()].filter((place) => state[place] !== 0 || place < this.#model.nodes.length);
+    const rows = filled.map((place) => this.#rowOf(place, state[place]!));
     const seen = new Map([[prints[0]!, prints[1]!]]);
     for (let exchange = 1; exchange < this.#exchanges.length; exchange++) {
       if (seen.get(prints[2 * exchange]!) === prints[2 * exchange + 1]) continue;
@@ -121,10 +143,26 @@ export class Symmetry implements ModelSymmetry {
       for (let at = 0; at < filled.length; at++) image[places[filled[at]!]!] = rows[at]![exchange]!;
       if (!test(image)) return false;
     }
+    if (this.#passed.size >= mostPassed) this.#passed.clear();
+    if (read !== undefined) this.#passed.add(this.#keyOf(state, read));
     return true;
   }
 
+  /** The values that images of the state have at these places. */
+  #keyOf(state: Int32Array, read: ReadonlySet<number>): string {
+    if (this.#read.count !== read.size) {
+      const places = new Set(read);
+      for (const place of places) for (const partners of this.proof.partners) places.add(partners.places[place]!);
+      this.#read = { count: read.size, places: [...places] };
+    }
+    let key = `${read.size}`;
+    for (const place of this.#read.places) key += ` ${state[place]}`;
+    return key;
+  }
+
   #rowOf(place: number, value: number): Int32Array {
+    // Each exchange leaves it 0.
+    if (value === 0 && place >= this.#model.nodes.length) return this.#nothing;
     const known = this.#rowNumbers.get(place, value);
     if (known >= 0) return this.#rows[known]!;
     const { partners } = this.proof;

@@ -109,12 +109,11 @@ export class WorldRules implements SearchRules {
     const { symmetry, definition } = this.#model;
     if (symmetry === undefined || this.broken !== "") return;
     const isExpanded = this.isExpanded(state);
-    if (
-      symmetry.everyImage(
-        (image) => this.violation(image, number) === undefined && this.isExpanded(image) === isExpanded,
-      )
-    )
-      return;
+    const isAlike = (image: Int32Array): boolean =>
+      this.violation(image, number) === undefined && this.isExpanded(image) === isExpanded;
+    // That the images of a state that is not quiet are not quiet either is proven when it is expanded.
+    const read = isExpanded && !this.#model.isQuiet(state) ? this.#view.read : undefined;
+    if (symmetry.everyImage(state, isAlike, read)) return;
     const what = this.broken === "" ? "the constraint" : `the property ${JSON.stringify(this.broken)}`;
     const predicate =
       this.broken === "" ? definition.constraint : this.#always.find(({ name }) => name === this.broken)?.holds;
