@@ -145,6 +145,12 @@ test("properties that name one member have the verdicts of the plain search", as
     }
 });
 
+test("a text that always names the same member breaks the symmetry, if that is clearly a name", async () => {
+  const names = ["p1", "p2"];
+  await assertHolds(office("text", names), [names]);
+  await assertBroken(office("article", names), [names], /boss\.start/);
+});
+
 test("a constraint that names one member breaks the symmetry", () =>
   assertBroken(
     { ...office("choose", three), constraint: (view) => jobsOf(view, "c") === 0 },

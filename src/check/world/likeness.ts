@@ -3,7 +3,8 @@
  * symmetry finds partners; the proof itself does not rest on it.
  *
  * Two things are *alike* if they have the same values in the same fields, in whatever order. A text that is a name, or an address
- * on a node, must be swapped. A name inside a longer text may be any member's, because the "a" of "a coin" is no name.
+ * on a node, must be swapped, and so must a single name such as "p1" inside a text. Other names in texts may be any member's,
+ * because the "a" of "a coin" is no name.
  */
 import { canonicalForm, ObjectForms, type Rename } from "../node/canonical-form.ts";
 import type { NodeStates } from "../node/node-states.ts";
@@ -66,14 +67,14 @@ export class Likeness {
   readonly #swapped: ReadonlyMap<Swap, { readonly words: Spelling; readonly blind: Spelling }>;
 
   constructor(swaps: readonly Swap[]) {
-    const anyName = new RegExp(patternOf(swaps.flatMap(({ names }) => [...names.keys()])), "g");
+    const all = swaps.flatMap(({ names }) => [...names.keys()]);
+    const [anyName, anyWord] = [new RegExp(patternOf(all), "g"), wordPattern(all)];
     const blind = (names: Swap["names"]): Spelling =>
       new Spelling((text) => {
         const [first = ""] = text.split("/", 1);
-        const isName = swaps.some((swap) => swap.names.has(first));
-        return (
-          (isName ? (names.get(first) ?? first) : "") + text.slice(isName ? first.length : 0).replace(anyName, "*")
-        );
+        const [word = "", ...more] = text.match(anyWord) ?? [];
+        const name = all.includes(first) ? first : more.length === 0 && /\d/.test(word) && /\D/.test(word) ? word : "";
+        return `${names.get(name) ?? name} ${text.replace(anyName, "*")}`;
       });
     this.#blind = blind(new Map());
     this.#swapped = new Map(
@@ -83,6 +84,12 @@ export class Likeness {
 
   isAlike(swap: Swap, one: Compared, other: Compared): boolean {
     return this.#swapped.get(swap)!.blind.digest(one) === this.#blind.digest(other);
+  }
+
+  /** Whether they differ in more than volatile fields and names inside texts. */
+  isPlainlyDifferent({ names }: Swap, one: Compared, other: Compared): boolean {
+    const whole = new Spelling((text) => text.replace(/^[^/]*/, (name) => names.get(name) ?? name));
+    return whole.text(one) !== this.#asItIs.text(other);
   }
 
   /** Of two that are alike. 1: names inside texts are swapped too. 2: and everything is in the same place. */
@@ -95,8 +102,12 @@ export class Likeness {
 
 /** Swaps the names that are whole words of a text. */
 export function wordsSwapped({ names }: Swap): Rename {
-  const word = new RegExp(`(?<![A-Za-z0-9])(?:${patternOf([...names.keys()])})(?![A-Za-z0-9])`, "g");
+  const word = wordPattern([...names.keys()]);
   return (text) => text.replace(word, (name) => names.get(name)!);
+}
+
+function wordPattern(names: readonly string[]): RegExp {
+  return new RegExp(`(?<![A-Za-z0-9])(?:${patternOf(names)})(?![A-Za-z0-9])`, "g");
 }
 
 function patternOf(names: readonly string[]): string {

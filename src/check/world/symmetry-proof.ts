@@ -67,7 +67,9 @@ export class SymmetryProof {
         for (const birth of births) {
           const match = this.#match(partners, node, birth, moves[nodes[node]!]!);
           if (match === "matched") continue;
-          if (match === "unlike" && births.length === 1 && clients.every((partner, client) => partner === client))
+          const first = (of: number): Compared => ({ states: model.nodes[of]!.states, state: moves[of]![0]!.to });
+          const isPlain = births.length === 1 && clients.every((partner, client) => partner === client);
+          if (isPlain && this.#likeness.isPlainlyDifferent(partners.swap, first(node), first(nodes[node]!)))
             throw invalidWorld("the nodes in `symmetric` do not start in the same state");
           this.#fail(match, `${model.nodes[node]!.name} starts differently when ${words} are swapped`);
           return;
