@@ -21,7 +21,13 @@ export const runtimeModule = "maceken/runtime";
  */
 export const ownPackage = /^maceken(?:\/|$)/;
 
-export type BundlerOptions = Pick<CompileInput, "typesGone" | "runtimeModule" | "layerModule">;
+export type BundlerOptions = Pick<CompileInput, "typesGone" | "runtimeModule" | "layerModule"> & {
+  /**
+   * The module may run in a development server, which looks whether its file still exists. Otherwise the output does not
+   * say where it was built.
+   */
+  readonly isServed?: boolean;
+};
 
 /** Undefined for files that are not compiled. Throws MK_COMPILE_FAILED. */
 export function compileForBundler(
@@ -39,7 +45,7 @@ export function compileForBundler(
     filename,
     format,
     classPath: classPathOf(filename),
-    file: JSON.stringify(relative(process.cwd(), filename)),
+    file: JSON.stringify(options.isServed === true ? filename : relative(process.cwd(), filename)),
     isMisread: isMisread(filename, source),
     decorators: decoratorsOf(filename, source),
   });

@@ -25,22 +25,31 @@ const importsMaceken = /\b(?:from|import)\s*["']maceken(?!\/browser)["'/]/;
 const declaresState =
   /\bimport\s*\{[^}]*\b(?:Service|app|durable|persistent|volatile)\b[^}]*\}\s*from\s*["']maceken["']/;
 
+const isLinked =
+  "maceken is linked from a folder outside of node_modules, so Next.js would bundle several copies of it. Install the tarball that `npm pack` makes there, or use `npm install --install-links`.";
+
+/** The bundlers print the stack, which would show only our lines. */
+function shown(message: string): Error {
+  return Object.assign(new Error(message), { stack: "" });
+}
+
 /** Called for each module of the server. */
 export default function load(this: LoaderContext, source: string, map?: unknown): void {
+  if (!isDependency(layerFile)) return this.callback(shown(isLinked));
   const filename = this.resourcePath;
   const layerModule = `./${relative(dirname(filename), layerFile).replaceAll("\\", "/")}`;
   const isForMaceken = declaresState.test(source);
   try {
     // Next.js does more with JSX than our compiler would leave it to do.
     const isLeftOut = !isForMaceken && (filename.endsWith("x") || isForReact(filename));
-    const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule });
+    const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule, isServed: true });
     if (compiled !== undefined)
       return this.callback(null, compiled.code, compiled.map ? { ...compiled.map, sourcesContent: [source] } : map);
   } catch (error) {
     if (!(error instanceof MaceKenError)) return this.callback(error);
     // Next.js accepts more, such as JSX in a .js file, and reports what it does not accept.
     if (isForMaceken || error.code !== "MK_COMPILE_FAILED")
-      return this.callback(Object.assign(new Error(`${error.code}: ${error.message}\n${error.remedy}`), { stack: "" }));
+      return this.callback(shown(`${error.code}: ${error.message}\n${error.remedy}`));
   }
   this.callback(null, importsMaceken.test(source) ? withFirstImport(filename, source, layerModule) : source, map);
 }

@@ -27,7 +27,7 @@ export interface VitePlugin {
   /** The plugin's name in their messages. */
   readonly name: string;
   /** Called by Vite and Vitest. */
-  config(project: { readonly root?: string | undefined }): Settings;
+  config(project: { readonly root?: string | undefined }, run?: { readonly command: string }): Settings;
   /** Called for each import. */
   resolveId(id: string): { id: string; external: true } | undefined;
   /** Called for each module. */
@@ -53,10 +53,12 @@ export interface VitePlugin {
 export function maceken(): VitePlugin {
   // Only Vite asks for settings.
   let isInVite = false;
+  let isServed = false;
   return {
     name: "maceken",
-    config({ root = "." }) {
+    config({ root = "." }, run) {
       isInVite = true;
+      isServed = run?.command === "serve";
       return { ssr: { external: ["maceken"] }, test: processSettings(root) };
     },
     resolveId: (id) => (!isInVite && ownPackage.test(id) ? { id, external: true } : undefined),
@@ -69,7 +71,7 @@ export function maceken(): VitePlugin {
       if (!onServer || filename.startsWith("\0") || !/^(?:(?:t|v)=[\w.]*&?)*$/.test(query)) return undefined;
       if (/\.d\.[cm]?ts$/.test(filename)) return undefined;
       const typesGone = isInVite || !isTypeScript(filename) || isJavaScript(code);
-      const compiled = compileForBundler(filename, code, { typesGone, runtimeModule });
+      const compiled = compileForBundler(filename, code, { typesGone, runtimeModule, isServed });
       if (compiled === undefined) return undefined;
       const earlier = process.env["VITEST"] !== undefined && usingHelper.test(code) ? earlierMapIn(this) : undefined;
       const map = compiled.map && earlier ? avoidingGaps(compiled.map, compiled.code, earlier, code) : compiled.map;

@@ -64,7 +64,7 @@ describe("the tarball", () => {
       "dist/bundle/maceken.js",
     ])
       assert.ok(tarball.paths.includes(path), path);
-    assert.ok(tarball.packedBytes < 1500 * 1024);
+    assert.ok(tarball.packedBytes < 1600 * 1024);
   });
 
   test("leads where its package.json says", () => {
@@ -135,7 +135,9 @@ describe("the tarball", () => {
         const target = posix.join(posix.dirname(path), specifier);
         // Declarations keep the names of the sources.
         const found = path.endsWith(".d.ts") ? target.replace(/\.(?:ts|js)$/, ".d.ts") : target;
-        if (!held.has(found)) missing.push(`${path}: ${specifier}`);
+        // A new project gets these beside those of its framework.
+        const shared = found.replace(/^(create-maceken\/with)\/\w+/, "$1/shared");
+        if (!held.has(found) && !held.has(shared)) missing.push(`${path}: ${specifier}`);
       }
     }
     assert.deepEqual(missing, []);

@@ -1,4 +1,7 @@
 // Starts the node with the server, so that timers and suspended calls do not wait for a request.
 export async function register(): Promise<void> {
-  if (process.env.NEXT_RUNTIME === "nodejs") await (await import("./node.ts")).node.started();
+  if (process.env.NEXT_RUNTIME === "nodejs") {
+    const { node } = await import("./node.ts");
+    node.started().catch(console.error); // if it fails, each call tries again
+  }
 }

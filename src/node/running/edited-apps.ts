@@ -3,6 +3,7 @@
  * the new version of a node's. Starts nothing.
  */
 import { existsSync } from "node:fs";
+import { isAbsolute } from "node:path";
 import { forgetFiles } from "../../heap/classes/module-instances.ts";
 import { type AppDefinition, appWatchers } from "../../service/app.ts";
 import { isUnderTest } from "./checked-options.ts";
@@ -12,9 +13,11 @@ export function isDevelopment(): boolean {
   return process.env["NODE_ENV"] !== "production" && !isUnderTest();
 }
 
-/** Lets the classes of files that were renamed or deleted go. */
+/** Lets the classes of files that were renamed or deleted go. A bundle does not say where its files are. */
 export function forgetMissingFiles(): void {
-  forgetFiles((file) => !file.startsWith("bundled:") && !existsSync(file.startsWith("file:") ? new URL(file) : file));
+  forgetFiles((file) =>
+    file.startsWith("file:") ? !existsSync(new URL(file)) : isAbsolute(file) && !existsSync(file),
+  );
 }
 
 export class EditedApps {

@@ -1,0 +1,77 @@
+/**
+ * Goal: `withMaceKen` keeps what a configuration has, and its loader changes only what it should. Method: both are called as Next.js calls them, from the packed
+ * package. test/builds/next.long.test.ts runs Next.js itself.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import {
+  installedProject,
+  packInto,
+  removeDirectory,
+  repository,
+  temporaryDirectory,
+  writeFiles,
+} from "../lib/consumer-project.ts";
+
+const project = temporaryDirectory("next");
+const installed = join(project, "node_modules/maceken");
+before(() => installedProject(project, packInto(project)));
+after(() => removeDirectory(project));
+
+const load = (name: string, from = installed): Promise<any> =>
+  import(pathToFileURL(join(from, `dist/bundle/${name}.js`)).href);
+
+async function loaded(file: string, source: string, from?: string): Promise<string> {
+  const { default: loader } = await load("next-loader", from);
+  return new Promise((resolve, reject) => {
+    const callback = (error: unknown, code: string): void => (error ? reject(error) : resolve(code));
+    loader.call({ resourcePath: join(project, file), callback }, source);
+  });
+}
+
+test("a configuration keeps its own packages, rules and webpack function, also if a function returns it", async () => {
+  const { withMaceKen } = await load("next-config");
+  const own = {
+    serverExternalPackages: ["sharp"],
+    turbopack: { root: "/", rules: { "*": { type: "asset" }, "*.svg": ["svgr"] } },
+    webpack: (config: object) => ({ ...config, isOwn: true }),
+  };
+  for (const config of [withMaceKen(own), await withMaceKen(() => own)("phase")]) {
+    assert.deepEqual(config.serverExternalPackages, ["sharp", "maceken"]);
+    const { root, rules } = config.turbopack;
+    assert.deepEqual([root, rules["*.svg"], rules["*"][0], rules["*"].length], ["/", ["svgr"], { type: "asset" }, 2]);
+    for (const nextRuntime of ["nodejs", "edge", undefined]) {
+      const { isOwn, module } = config.webpack({ module: { rules: [] } }, { nextRuntime });
+      assert.deepEqual([isOwn, module.rules.length], [true, nextRuntime === "nodejs" ? 1 : 0]);
+    }
+  }
+});
+
+test("components, their libraries, and what only Next.js can read stay as they are", async () => {
+  writeFiles(project, { "node_modules/ui/package.json": '{ "name": "ui", "peerDependencies": { "react": "*" } }' });
+  const writes = "export const f = (o) => { o.x = 1; };";
+  for (const [file, source] of [
+    ["page.tsx", `${writes} export default () => <p />;`],
+    ["page.js", `${writes} export default () => <p />;`],
+    ["node_modules/ui/index.js", writes],
+  ] as const)
+    assert.equal(await loaded(file, source), source, file);
+  for (const file of ["lib.ts", "node_modules/plain/index.mjs"]) assert.match(await loaded(file, writes), /\$w\(o\)/);
+});
+
+test("the runtime is loaded first, behind directives, and no function of the prelude is assigned to", async () => {
+  const component = await loaded("a.tsx", '"use client"\nimport { Rejection } from "maceken";\nexport default <p />;');
+  assert.match(component, /^"use client"\s*;import ".*next-layer\.cjs";\s*import \{ Rejection \}/);
+  const action = await loaded("a.ts", '"use server";\nimport "x";\nexport async function f(o: any) { o.x = 1; }');
+  assert.match(action, /^"use server";\s*import \S+ from ".*next-layer\.cjs";function \$w\(.*const \{n:\$n\}=/);
+});
+
+test("a service that does not compile, and a package that is only linked, are reported with a remedy", async () => {
+  await assert.rejects(
+    loaded("shop.ts", 'import { Service } from "maceken";\nclass {'),
+    /MK_COMPILE_FAILED: .*shop\.ts:2/,
+  );
+  await assert.rejects(loaded("shop.ts", "", repository), /--install-links/);
+});
