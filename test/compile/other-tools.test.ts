@@ -75,21 +75,33 @@ test("another loader may come before or after ours, in every run", () => {
   }
 });
 
-test("a loader before ours may turn each ES module that is required into CommonJS, also our compiler", () => {
-  const folder = program({
-    "package.json": '{ "name": "shop", "type": "module" }',
-    // As tsx does.
-    "other.cjs": `const { transformSync } = require(${JSON.stringify(join(repository, "node_modules/esbuild"))});
+test("a loader before or after ours may turn all that is required into CommonJS, also MaceKen and its compiler", () => {
+  const [other, ours] = [
+    ["--import", "./other.cjs"],
+    ["--import", register],
+  ];
+  for (const order of [
+    [...other!, ...ours!],
+    [...ours!, ...other!],
+  ]) {
+    const folder = program({
+      "package.json": '{ "name": "shop", "type": "commonjs" }',
+      // As tsx does.
+      "other.cjs": `const { transformSync } = require(${JSON.stringify(join(repository, "node_modules/esbuild"))});
 const load = require.extensions[".js"];
-require.extensions[".js"] = (module, file) => {
-  if (!file.includes("/dist/bundle/")) return load(module, file);
-  const define = { "import.meta.url": JSON.stringify("file://" + file) };
-  module._compile(transformSync(require("node:fs").readFileSync(file, "utf8"), { format: "cjs", define }).code, file);
+require.extensions[".js"] = require.extensions[".ts"] = (module, file) => {
+  if (!/dist.bundle|ts$/.test(file)) return load(module, file);
+  const options = { loader: "ts", format: "cjs", define: { "import.meta.url": JSON.stringify("file://" + file) } };
+  module._compile(transformSync(require("node:fs").readFileSync(file, "utf8"), options).code, file);
 };`,
-    "five.cjs": `module.exports = { five: 5 }; // not in the cache: ${root}`,
-    "main.js": 'import "maceken";\nimport five from "./five.cjs";\nconsole.log(five.five);',
-  });
-  assert.equal(run(folder, "--import", "./other.cjs", "--import", register, "main.js"), "5\n");
+      "main.cjs": `require("./shop.ts"); // not in the cache: ${order}`,
+      "shop.ts": `import { app, Service, startNode } from "maceken";
+class Shop extends Service { static messages = { add: true }; items: string[] = []; add() { return this.items.push("pen"); } }
+startNode({ app: app({ version: 1 }).service("shop", () => new Shop()), name: "a", data: "data", slowTurnMs: 0 })
+  .then((node) => node.client("shop").add().then(console.log).then(node.stop));`,
+    });
+    for (const added of [1, 2]) assert.equal(run(folder, ...order, "main.cjs"), `${added}\n`, order.join(" "));
+  }
 });
 
 test("a bundle runs whose sources have members and functions without a body", () => {

@@ -8,7 +8,7 @@ import Module from "node:module";
 import { isAbsolute } from "node:path";
 import { declaredFormat, isCompilable, type ModuleFormat } from "../text/module-format.ts";
 import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
-import { isRuntimeFile } from "./runtime-files.ts";
+import { isOwnFile, isRuntimeFile } from "./runtime-files.ts";
 import type { SourceCompiler } from "./source-compiler.ts";
 
 interface ModuleInternals {
@@ -24,6 +24,9 @@ export function installCommonJs(compiler: SourceCompiler): void {
   const internals = Module as unknown as ModuleInternals;
   const compile = internals.prototype._compile;
   internals.prototype._compile = function (content, filename, format) {
+    // tsx turns the ES modules that are required into CommonJS. Ours would then be a second copy of maceken.
+    if (format !== "module" && isOwnFile(filename) && filename.endsWith(".js"))
+      return compile.call(this, readFileSync(filename, "utf8"), filename, "module");
     if (!isAbsolute(filename) || !isCompilable(filename) || isRuntimeFile(filename))
       return compile.call(this, content, filename, format);
     if (filename.endsWith("[turbopack]_runtime.js")) refuseUpdatesByEval();
@@ -33,8 +36,13 @@ export function installCommonJs(compiler: SourceCompiler): void {
   };
 
   for (const extension of [".ts", ".tsx", ".mts", ".cts"]) {
-    internals._extensions[extension] = (module, filename) =>
-      module._compile(readFileSync(filename, "utf8"), filename, declaredFormat(filename));
+    const earlier = internals._extensions[extension];
+    internals._extensions[extension] = (module, filename) => {
+      const format = declaredFormat(filename);
+      // Unlike us, tsx and ts-node make CommonJS of `import` and `export`. What they make passes through `_compile`.
+      if (format === "commonjs" && earlier !== undefined) return earlier(module, filename);
+      return module._compile(readFileSync(filename, "utf8"), filename, format);
+    };
   }
 
   const resolveFilename = internals._resolveFilename;

@@ -10,6 +10,10 @@ const ownBuild = fileURLToPath(buildUrl);
 const leftOut =
   /[\\/]node_modules[\\/](?:oxc-parser|oxc-transform|@oxc-(?:parser|transform|project)|magic-string|@jridgewell|next[\\/]dist)[\\/]/;
 
+export function isOwnFile(filename: string): boolean {
+  return filename.startsWith(ownBuild);
+}
+
 export function isRuntimeFile(filename: string): boolean {
-  return filename.startsWith(ownBuild) || leftOut.test(filename);
+  return isOwnFile(filename) || leftOut.test(filename);
 }
