@@ -173,6 +173,7 @@ export const node = { client: (name) => ({ sell: async (price) => (await started
     "class Big { constructor(public n) {} add(n) { this.n += n; } }",
   );
   project.edit("lib/shop.ts", " && this.till.state === open", "");
+  project.edit("lib/money.ts", "#cents: number;", 'static persistentName = "Money";\n  #cents: number;');
   await project.build();
   await project.serve(port, [project.next, "start", "-H", "127.0.0.1"]);
   await get("/sell");

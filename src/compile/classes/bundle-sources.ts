@@ -3,7 +3,7 @@
  * minifier made, and the texts of the sources in it.
  */
 import { SourceMap, type SourceMapPayload } from "node:module";
-import { dirname, extname, join, resolve } from "node:path";
+import { dirname, extname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseSync } from "oxc-parser";
 import { forEachChild, isFunction, type Node } from "../text/ast.ts";
@@ -22,7 +22,7 @@ interface OriginalPlace {
 export interface OriginalName {
   readonly name: string;
   readonly former?: string;
-  /** As the map calls it. Undefined if a function makes the class, so that it says nothing about the module's start. */
+  /** Its file, relative to the project. Undefined if a function makes the class, so that it says nothing about the module's start. */
   readonly source?: string;
 }
 
@@ -70,11 +70,12 @@ export class BundleSources {
     const found = place && this.#classesOf(place.source)?.classAt(place.line, place.column);
     if (place === undefined || found === undefined) return undefined;
     const { name, former } = found.name;
-    const path = classPathOf(this.#fileOf(place.source));
+    const file = this.#fileOf(place.source);
+    const path = classPathOf(file);
     return {
       name: `${path}#${name}`,
       ...(former === name ? {} : { former: `${path}#${former}` }),
-      ...(found.isLocal ? {} : { source: place.source }),
+      ...(found.isLocal ? {} : { source: relative(projectOf(this.#folder), file) }),
     };
   }
 
@@ -82,8 +83,14 @@ export class BundleSources {
   privateAt(node: Node): string | undefined {
     // SWC maps what follows the "#", Terser what stands before the name.
     const { start }: Node = node["key"] ?? node;
-    const place = this.#placeOf(start) ?? this.#placeOf(start + 1) ?? this.#placeOf(node.start);
-    return place && this.#classesOf(place.source)?.privateAt(place.line, place.column);
+    // Turbopack may map the "#" of a class's first member to the class.
+    const inName = node["key"]?.type === "PrivateIdentifier" ? this.#placeOf(start + 1) : undefined;
+    const first = this.#placeOf(start) ?? this.#placeOf(start + 1) ?? this.#placeOf(node.start);
+    for (const place of [first, inName]) {
+      const name = place && this.#classesOf(place.source)?.privateAt(place.line, place.column);
+      if (name !== undefined) return name;
+    }
+    return undefined;
   }
 
   #classesOf(source: string): OriginalClasses | undefined {
