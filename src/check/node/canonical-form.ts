@@ -159,9 +159,9 @@ export class ObjectForms {
     if (object instanceof Date) text += ` ${Date.prototype.getTime.call(object)}`;
     else if (object instanceof RegExp) text += ` ${object.source} ${object.flags}`;
     else if (object instanceof ArrayBuffer)
-      return `${text} ${Array.from(new Uint8Array(object), (byte) => byte.toString(16)).join(" ")}`;
+      text += ` ${Array.from(new Uint8Array(object), (byte) => byte.toString(16)).join(" ")}`;
     else if (ArrayBuffer.isView(object))
-      return `${text} ${this.#slot(object.buffer)} ${object.byteOffset} ${object.byteLength}`;
+      text += ` ${this.#slot(object.buffer)} ${object.byteOffset} ${object.byteLength}`;
     for (const { info } of record?.withPrivates ?? []) {
       const { names } = info!.privates!;
       info!.privates!.get(object).forEach((value, i) => (text += ` ${names[i]}:${this.#slot(value)}`));
@@ -170,7 +170,7 @@ export class ObjectForms {
   }
 
   #properties(object: object, record: ReturnType<typeof classOfInstance>, isDictionary: boolean): string {
-    const keys = Reflect.ownKeys(object);
+    const keys = ArrayBuffer.isView(object) ? keysOfView(object) : Reflect.ownKeys(object);
     const parts: string[] = [];
     const shown = (key: string | symbol): string =>
       typeof key === "string" && isDictionary ? (this.#rename?.(key) ?? key) : String(key);
@@ -237,6 +237,13 @@ export class ObjectForms {
     this.#noteOrder(slots, sorted);
     return sorted.map((slot) => ` ${slot}`).join("");
   }
+}
+
+/** The properties of a typed array or a DataView, without its elements. */
+export function keysOfView(view: ArrayBufferView): (string | symbol)[] {
+  const shape = shapeIn(view);
+  if (shape !== undefined && isFixed(shape)) return [];
+  return Reflect.ownKeys(view).filter((key) => typeof key !== "string" || !/^\d+$/.test(key));
 }
 
 /** A key or an address must not look like the end of one part and the beginning of the next. */

@@ -40,6 +40,7 @@ import { canonicalForm } from "./canonical-form.ts";
 import type { Chance } from "./chance.ts";
 import type { CheckedTurn } from "./checked-turn.ts";
 import { type Image, ObjectImages } from "./object-images.ts";
+import { ProgramObjects } from "./program-objects.ts";
 import type { Refinements } from "../tables/refinements.ts";
 import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
 
@@ -98,6 +99,7 @@ export class LoadedNode {
   readonly #heap = new Heap(labelsOfRoot);
   readonly #executor: TurnExecutor;
   readonly #ports: NodePorts;
+  readonly #ofProgram: ProgramObjects;
   #images: ObjectImages | undefined;
   #first: NodeMoment | undefined;
   /** The state that is shown, or in which the running turn began. */
@@ -118,6 +120,7 @@ export class LoadedNode {
   private constructor(ports: NodePorts) {
     const { name, app, chance, turn, orders } = ports;
     this.#ports = ports;
+    this.#ofProgram = new ProgramObjects(this.#heap, name, turn);
     this.#beside = { floor: 0, timers: orders.none, restarts: 0, asleep: none };
     const { maxDeferred, maxSuspended, maxDeadLetters, maxDeadLetterBytes, maxMessageBytes } = defaultLimits;
     const nameOf = (service: object): string => nameOfService(this.state, service) ?? "";
@@ -173,7 +176,7 @@ export class LoadedNode {
 
   #begin(): NodeMoment {
     declareTables(this.#heap, this.state);
-    this.#images = new ObjectImages(this.state, this.#ports.forms, this.#ports.refined.order === true);
+    this.#images = new ObjectImages(this.state, this.#ports.forms, this.#ports.refined.order === true, this.#ofProgram);
     return (this.#first = this.#taken(-1, 0));
   }
 
@@ -201,6 +204,7 @@ export class LoadedNode {
   release(): void {
     this.endTurn();
     this.#images!.show(this.#first!.images, true);
+    this.#ofProgram.release();
     for (const { cell, id } of this.#first!.images) if (id > 0) unmark(cell.object);
     this.#images!.leave();
   }
@@ -223,6 +227,7 @@ export class LoadedNode {
   open(moment: NodeMoment): void {
     // Properties and guards may have filled caches.
     this.#images!.show(moment.images, this.#hasVolatiles);
+    this.#ofProgram.beforeTurn(moment.images);
     this.#beside = moment;
     this.#asleep = moment.asleep;
     const { state } = this;
@@ -375,6 +380,7 @@ export class LoadedNode {
   #taken(fired: number, settled: number, moreRestarts = 0): NodeMoment {
     const key: number[] = [];
     const images = this.#images!.take(key);
+    this.#ofProgram.afterTurn((object) => this.pathTo(object));
     let { floor, timers, restarts } = this.#beside;
     this.#hasVolatiles ||= images.some(({ volatiles }) => volatiles.length > 0);
     for (const call of this.#elsewhere)
@@ -413,13 +419,15 @@ export class LoadedNode {
 
   /**
    * If the input is a request of the node to itself whose answer nothing waits for, its number is free as soon as it
-   * runs.
+   * runs. The request loses the number, or its answer would go to the call that gets it next. Written as in `#setAgain`.
    */
   #freeUnanswered(input: TurnInput): void {
     const message = input.kind === "local" ? this.state.local.get(input.id) : undefined;
     if (message === undefined || !("request" in message) || message.request.origin.kind !== "local") return;
-    const { call } = message.request.origin;
-    if (!this.#waiting.some((reply) => reply.call === call)) this.#calls.delete(call);
+    const origin: { call: number } = message.request.origin;
+    if (this.#waiting.some(({ call }) => call === origin.call)) return;
+    this.#calls.delete(origin.call);
+    origin.call = 0;
   }
 
   /**

@@ -14,13 +14,14 @@ import { idOf, mark, shapeIn, unmark } from "../../heap/objects/mark.ts";
 import { restoreUsual } from "../../heap/objects/own-before.ts";
 import { nativeDefineProperty, nativeTrySetPrototypeOf } from "../../heap/objects/own-properties.ts";
 import { isFixed, type Shape } from "../../heap/objects/shapes.ts";
-import { ObjectForms } from "./canonical-form.ts";
+import { keysOfView, ObjectForms } from "./canonical-form.ts";
 import { holdsOpaque, type KeptVolatile, volatileFieldsOf } from "./volatile-fields.ts";
 
 /** One live object. */
 export class Cell {
   readonly object: object;
   image: Image | undefined;
+  first: Image | undefined;
   /** Equal to that of the node while the object is in the state that is shown. */
   stamp = 0;
   /** Its place in that state. */
@@ -49,6 +50,12 @@ export interface Image {
   readonly opaque: readonly KeptVolatile[];
 }
 
+export interface ImageWatch {
+  made(image: Image): void;
+  /** A turn has stored an object that is known from another state, and was not in the state before the turn. */
+  returned(first: Image, now: Image): void;
+}
+
 /** How the content of one kind of object is read and written. */
 interface Way {
   read(object: object): unknown[];
@@ -65,11 +72,13 @@ export class ObjectImages {
   readonly #forms: ObjectForms;
   readonly #numbers: Map<string, number>;
   readonly #keepsOrder: boolean;
+  readonly #watch: ImageWatch | undefined;
   #stamp = 1;
   #shown: readonly Image[] | undefined;
 
   /** `numbers`: of the forms so far, for all nodes whose keys are compared. */
-  constructor(root: object, numbers: Map<string, number>, keepsOrder: boolean) {
+  constructor(root: object, numbers: Map<string, number>, keepsOrder: boolean, watch?: ImageWatch) {
+    this.#watch = watch;
     this.#root = this.#cellOf(root);
     this.#forms = new ObjectForms(root);
     this.#numbers = numbers;
@@ -81,6 +90,7 @@ export class ObjectImages {
     const stamp = ++this.#stamp;
     const cells = [this.#root];
     const images: Image[] = [];
+    let returned: readonly Cell[] = none;
     this.#root.stamp = stamp;
     for (let at = 0; at < cells.length; at++) {
       const cell = cells[at]!;
@@ -90,12 +100,14 @@ export class ObjectImages {
       key.push(image.form);
       for (const child of image.children) {
         if (child.stamp !== stamp) {
+          if (child.stamp !== stamp - 1 && child.stamp !== 0) returned = [...returned, child];
           child.stamp = stamp;
           child.place = cells.push(child) - 1;
         }
         key.push(child.place);
       }
     }
+    for (const { first, image } of returned) this.#watch?.returned(first!, image!);
     this.work += images.length;
     return (this.#shown = images);
   }
@@ -142,7 +154,7 @@ export class ObjectImages {
     const whole = this.#keepsOrder ? text + order : text;
     let form = this.#numbers.get(whole);
     if (form === undefined) this.#numbers.set(whole, (form = this.#numbers.size));
-    return {
+    const image: Image = {
       cell,
       id,
       shape,
@@ -156,6 +168,9 @@ export class ObjectImages {
       volatiles,
       opaque,
     };
+    cell.first ??= image;
+    this.#watch?.made(image);
+    return image;
   }
 }
 
@@ -169,15 +184,29 @@ function isUnchanged({ cell: { object }, shape, way, content }: Image): boolean 
   return true;
 }
 
+/** For an object that is not in the state that is shown. */
+export function putBack(image: Image): void {
+  if (!isUnchanged(image)) restore(image);
+}
+
 function restore(image: Image): void {
   const { cell, id, shape, way } = image;
   const { object } = cell;
+  const before = shapeIn(object);
   // Without its mark, the barrier lets it be written.
-  if (shapeIn(object) !== undefined) unmark(object);
+  if (before !== undefined) unmark(object);
+  if (before !== shape && (way === plainArray || way === plainMap || way === plainSet)) makeBare(object, shape!);
   way.write(object, image);
   if (shape !== undefined) mark(object, id, shape);
   forgetOrder(object);
   cell.image = image;
+}
+
+/** Takes away what an array, a Map or a Set has got beside its elements. */
+function makeBare(object: object, { kind }: Shape): void {
+  const { prototype } = kind === "map" ? Map : kind === "set" ? Set : Array;
+  if (Object.getPrototypeOf(object) !== prototype) nativeTrySetPrototypeOf(object, prototype);
+  for (const key of keysOf(object)) Reflect.deleteProperty(object, key);
 }
 
 function wayOf(object: object, shape: Shape | undefined): Way {
@@ -239,7 +268,7 @@ function writeSet(set: object, content: readonly unknown[], from: number): void 
 
 /** The bytes of a view are in its buffer. */
 function keysOf(object: object): (string | symbol)[] {
-  if (ArrayBuffer.isView(object)) return [];
+  if (ArrayBuffer.isView(object)) return keysOfView(object);
   const keys = Reflect.ownKeys(object);
   const isTracked =
     object instanceof Map || object instanceof Set || object instanceof Date || object instanceof RegExp;
@@ -268,7 +297,10 @@ const anyObject: Way = {
     const keys = keysOf(object);
     let same = 0;
     while (same < descriptors.length && keys[same] === content[1 + 2 * same]) same++;
-    for (let at = keys.length - 1; at >= same; at--) Reflect.deleteProperty(object, keys[at]!);
+    // Of a view, `Reflect.deleteProperty` would count as a write to its buffer.
+    for (let at = keys.length - 1; at >= same; at--)
+      if (ArrayBuffer.isView(object)) delete (object as unknown as Record<string | symbol, unknown>)[keys[at]!];
+      else Reflect.deleteProperty(object, keys[at]!);
     // The program may have frozen what is only in a volatile field.
     if (!Object.isFrozen(object))
       for (const [at, descriptor] of descriptors.entries())

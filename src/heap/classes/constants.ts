@@ -102,6 +102,12 @@ export function forgetInstance(object: object): void {
   instances.delete(object);
 }
 
+/** Returns a function that takes back `forgetInstance`, for the model checker, which takes back turns. */
+export function keepInstance(object: object): () => void {
+  const known = instances.get(object);
+  return () => void (known !== undefined && instances.set(object, known));
+}
+
 export interface NamedInstance {
   readonly name: string;
   readonly isStatic: boolean;

@@ -1,0 +1,97 @@
+/**
+ * Objects that the program has made when it was loaded, and that a node has stored: constants, and whatever else a module holds. They
+ * outlive a state and a search, so they are put back as they were found. Nodes can share one only if none of them changes it.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { keepInstance } from "../../heap/classes/constants.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { unmark } from "../../heap/objects/mark.ts";
+import { ofOtherHeap, ofOtherHeapRemedy } from "../../heap/objects/other-heap.ts";
+import { constantShape, isConstantInstance } from "../../heap/objects/referenced-constants.ts";
+import { type Image, type ImageWatch, putBack } from "./object-images.ts";
+
+/** A static or single instance that some node of a model has stored. */
+interface Constant {
+  readonly first: Image;
+  readonly nodes: Set<string>;
+  isChanged: boolean;
+  /** Makes it a constant of the program again. */
+  remember(): void;
+}
+
+/** By model. */
+const constantsOf = new WeakMap<object, Map<object, Constant>>();
+
+export class ProgramObjects implements ImageWatch {
+  readonly #heap: Heap;
+  readonly #node: string;
+  readonly #constants: Map<object, Constant>;
+  /** For each constant that this heap refers to, a function that makes it do so again. */
+  readonly #references = new Map<object, () => void>();
+  /** The first images of objects that turns have taken from outside of the state more than once. */
+  readonly #taken = new Set<Image>();
+  #refused: object | undefined;
+
+  /** `model`: any object that the nodes of one model have in common. */
+  constructor(heap: Heap, node: string, model: object) {
+    this.#heap = heap;
+    this.#node = node;
+    if (!constantsOf.has(model)) constantsOf.set(model, new Map());
+    this.#constants = constantsOf.get(model)!;
+  }
+
+  made(image: Image): void {
+    const { object } = image.cell;
+    const isConstant = image.shape === constantShape;
+    if (isConstant && !this.#constants.has(object))
+      this.#constants.set(object, { first: image, nodes: new Set(), isChanged: false, remember: keepInstance(object) });
+    const constant = this.#constants.size === 0 ? undefined : this.#constants.get(object);
+    if (constant === undefined) return;
+    const { constants } = this.#heap;
+    const reference = constants.get(object);
+    if (reference !== undefined)
+      this.#references.set(object, () => constants.restore(object, reference.id, reference.shape));
+    constant.nodes.add(this.#node);
+    constant.isChanged ||= !isConstant;
+    if (constant.isChanged && constant.nodes.size > 1) this.#refused ??= object;
+  }
+
+  returned(first: Image, now: Image): void {
+    if (this.#taken.has(first)) return;
+    this.#taken.add(first);
+    // The turn that has stored it first has also changed it, so nobody knows what it was like before.
+    if (now.id > 0 && now.form !== first.form) this.#refused ??= first.cell.object;
+  }
+
+  /** To be called before a turn, when the node is in the state with these images. */
+  beforeTurn(images: readonly Image[]): void {
+    for (const first of this.#taken) if (!images.some(({ cell }) => cell === first.cell)) putBack(first);
+    for (const [object, refer] of this.#references) {
+      if (!isConstantInstance(object)) continue;
+      this.#constants.get(object)!.remember();
+      refer();
+    }
+  }
+
+  /** To be called after a turn. Errors: MK_VALUE_NOT_PERSISTENT. */
+  afterTurn(pathTo: (object: object) => string): void {
+    if (this.#refused === undefined) return;
+    const path = pathTo(this.#refused);
+    this.#refused = undefined;
+    throw new MaceKenError("MK_VALUE_NOT_PERSISTENT", `${path} is ${ofOtherHeap}`, {
+      remedy: ofOtherHeapRemedy,
+      details: { path },
+    });
+  }
+
+  release(): void {
+    for (const first of this.#taken) {
+      putBack(first);
+      if (first.id > 0) unmark(first.cell.object);
+    }
+    for (const { first, remember } of this.#constants.values()) {
+      putBack(first);
+      remember();
+    }
+  }
+}
