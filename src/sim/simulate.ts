@@ -262,6 +262,7 @@ function settingsOf(seed: number, options: SimulateOptions): WorldSettings {
     ...unread,
     ...(options.audit === undefined ? {} : { audit: options.audit }),
     ...(options.connects === "when needed" ? { areKeysKnown: true, idlesFirst: true } : {}),
+    slowsEffects: options.faults === undefined,
     haveDisks: options.disks !== "none",
   };
 }

@@ -17,7 +17,14 @@ import { InvariantWatch } from "./judges/invariants.ts";
 import { LiveView } from "./judges/live-view.ts";
 import { copyOfOutcome } from "./world/message-copies.ts";
 import { SimulatedCrash } from "./machines/memory-disk.ts";
-import { hasPeriodicTimers, nextTimer, pendingWork, type Pending } from "./judges/pending-work.ts";
+import {
+  hasPeriodicTimers,
+  nextTimer,
+  pendingWork,
+  type Pending,
+  untilPeriodicTimersMs,
+  waitingHandlers,
+} from "./judges/pending-work.ts";
 import { turnsInARow } from "./judges/busy-handlers.ts";
 import { CirclingMessages } from "./judges/circling-messages.ts";
 import { OwnWork } from "./judges/own-work.ts";
@@ -31,7 +38,7 @@ import type { SimulatedProcess, Tampering } from "./machines/simulated-process.t
 import { Timeline, type TraceLine } from "./time/timeline.ts";
 import { TurnHistory } from "./judges/turn-history.ts";
 import { installTraps } from "./time/turn-traps.ts";
-import { drawClock, type WorldSettings } from "./machines/world-settings.ts";
+import { drawClock, mostDrift, type WorldSettings } from "./machines/world-settings.ts";
 import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/world-definition.ts";
 
 export interface Violation {
@@ -83,6 +90,13 @@ const leastSettleMs = 60_000;
 const lookEveryMs = 20;
 const lookPeriodicEveryMs = 500;
 const effectMs = 50;
+/** One effect in so many outlasts the next timer of its node, if that is near enough for the run to go on after it. */
+const slowEffects = { oneIn: 8, mostMs: 35_000 } as const;
+/**
+ * How long periodic timers get to settle what is still open. Each fires in each round. Some rounds come late, when everything has
+ * expired.
+ */
+const ahead = { rounds: 500, turns: 5_000, lateRound: 3, lateEvery: 100, lateMs: 400 * 24 * 3_600_000 } as const;
 const stepsBetweenSigns = 1_000;
 
 export class World {
@@ -97,12 +111,16 @@ export class World {
   isLivelock = false;
   readonly #definition: WorldDefinition;
   readonly #options: WorldOptions;
+  readonly #view: LiveView;
   readonly #properties: PropertyWatch;
   /** Only then may nodes wait with connecting until one has a message: whichever it is, it can dial the other. */
   readonly #allDialAll: boolean;
   readonly #effectOutcomes = new Map<string, Outcome<unknown>>();
   readonly #circling: CirclingMessages;
   #isBackInTime = false;
+  #isLookingAhead = false;
+  /** The handlers that waited when the world was last quiet. */
+  #waiting: readonly string[] = [];
   /** An error thrown by a property or an effect of the world. */
   #thrown: { readonly error: unknown } | undefined;
   #steps = 0;
@@ -136,8 +154,9 @@ export class World {
     const calls = options.calls ?? definition.clients;
     let at = 0;
     for (const [name, list] of calls) this.clients.push(this.#makeClient(name, `c${++at}`, list));
-    this.#properties = new PropertyWatch(definition.properties, new LiveView(definition, this.machines, this.clients), {
-      violated: (property, what) => this.violated(property, what),
+    this.#view = new LiveView(definition, this.machines, this.clients);
+    this.#properties = new PropertyWatch(definition.properties, this.#view, {
+      violated: (property, what) => void (this.#isLookingAhead || this.violated(property, what)),
       threw: (error) => (this.#thrown ??= { error }),
       calls: (service) => this.clients.flatMap((client) => client.history(service)),
       reached: (property) => void options.seen?.reached.add(property),
@@ -253,9 +272,17 @@ export class World {
       this.#effectOutcomes.set(key, (outcome = outcomes[this.timeline.choices.choose(outcomes.length, "effect")]!));
     }
     const copy = copyOfOutcome(outcome);
-    this.timeline.after(between(this.timeline.choices, 0, effectMs, "effect time"), process, () =>
-      process.driver!.step({ kind: "effectDone", key, outcome: copy }, true),
-    );
+    const ms = this.#slownessMs(machine) + between(this.timeline.choices, 0, effectMs, "effect time");
+    this.timeline.after(ms, process, () => process.driver!.step({ kind: "effectDone", key, outcome: copy }, true));
+  }
+
+  /** Without this, no time limit on an effect would ever be reached. */
+  #slownessMs(machine: SimulatedMachine): number {
+    const { settings, choices } = this.#options;
+    if (settings.slowsEffects !== true || this.timeline.nowMs >= settings.horizonMs) return 0;
+    if (choices.choose(slowEffects.oneIn, "slow effect") > 0) return 0;
+    const ms = nextTimer([machine])?.inMs ?? Infinity;
+    return ms > slowEffects.mostMs ? 0 : ms * (1 + mostDrift);
   }
 
   #pending(timersWithinMs: number): Pending {
@@ -310,15 +337,19 @@ export class World {
     this.#options.logs?.heal();
     const begunMs = timeline.nowMs;
     const endsAt = begunMs + Math.max(this.#options.settleMs, leastSettleMs);
-    const isPeriodic = hasPeriodicTimers(this.machines.values());
-    const earliestEndAt = isPeriodic ? timeline.nowMs + 2 * graceMs : 0;
-    const lookMs = isPeriodic ? lookPeriodicEveryMs : lookEveryMs;
+    let isPeriodic = false;
+    let earliestEndAt = 0;
     let stuck: Pending | undefined;
     // With periodic timers, some work is always pending. So it is enough that all work that was pending at one point in
     // time has finished.
     let first: Pending | undefined;
     while (!this.#isOver && timeline.nowMs < endsAt) {
       const leftMs = endsAt - timeline.nowMs;
+      if (!isPeriodic && hasPeriodicTimers(this.machines.values())) {
+        isPeriodic = true;
+        earliestEndAt = timeline.nowMs + 2 * graceMs;
+      }
+      this.#lookIfQuiet();
       if (leftMs <= graceMs) stuck ??= this.#pending(0);
       if (timeline.nowMs >= earliestEndAt && !this.#properties.isOwed) {
         const pending = this.#pending(leftMs);
@@ -328,20 +359,82 @@ export class World {
           break;
         }
       }
-      const nextAt = Math.max(timeline.nowMs + lookMs, timeline.nextAtMs);
+      const nextAt = Math.max(timeline.nowMs + (isPeriodic ? lookPeriodicEveryMs : lookEveryMs), timeline.nextAtMs);
       await this.#runUntil(Math.min(nextAt, leftMs > graceMs ? endsAt - graceMs : endsAt));
     }
+    if (!this.#isOver) await this.#end(this.#mayWait ? undefined : stuck, this.#moreTime(begunMs));
+  }
+
+  get #mayWait(): boolean {
+    return this.#isBackInTime || this.#definition.mayWaitForever;
+  }
+
+  /** `stuck`: the work that was pending a while ago. */
+  async #end(stuck: Pending | undefined, moreTime: string): Promise<void> {
+    const calls = (): Pending =>
+      pendingWork(
+        [],
+        this.clients.filter((client) => !this.#callsDeparted(client)),
+        0,
+      );
+    const still = this.#pending(0);
+    const left = [...(stuck ?? [])].filter(([name]) => still.has(name));
+    const areCalls = left.length > 0 && left.every(([name]) => calls().has(name));
+    let what = left[0]?.[1];
+    if (left.length === 0 || areCalls)
+      await this.#lookAhead(
+        () => this.#properties.hasDoubts || this.#waiting.length > 0 || (areCalls && calls().size > 0),
+      );
     if (this.#isOver) return;
-    if (stuck !== undefined && !this.#isBackInTime && !this.#definition.mayWaitForever) {
-      const still = this.#pending(0);
-      const [name] = [...stuck.keys()].filter((each) => still.has(each));
-      if (name !== undefined)
-        return this.violated(
-          everythingEnds,
-          `${stuck.get(name)}, ${Math.round(graceMs / 1000)} s after and longer${this.#moreTime(begunMs)}`,
-        );
+    if (areCalls) [what] = calls().values();
+    if (what !== undefined)
+      return this.violated(everythingEnds, `${what}, ${Math.round(graceMs / 1000)} s after and longer${moreTime}`);
+    this.#properties.end(moreTime);
+    if (this.#waiting.length === 0) return;
+    const rest = hasPeriodicTimers(this.machines.values())
+      ? "only periodic timers are left"
+      : "nothing more can happen";
+    this.violated(everythingEnds, `${rest}, and these still wait: ${this.#waiting.join(", ")}`);
+  }
+
+  #callsDeparted({ calls, answers }: SimulatedClient): boolean {
+    return this.machines.get(calls[answers.length]?.node ?? "")?.hasDeparted === true;
+  }
+
+  #isQuiet(): boolean {
+    return this.#view.betweenEvents(() => this.#view.isQuiet);
+  }
+
+  #lookIfQuiet(): void {
+    this.#properties.lookIfQuiet();
+    const machines = [...this.machines.values()];
+    const waiting = this.#mayWait || machines.some(({ hasDeparted }) => hasDeparted) ? [] : waitingHandlers(machines);
+    if (waiting.length === 0 || this.#isQuiet()) this.#waiting = waiting;
+  }
+
+  /**
+   * Gives periodic timers their chance before something is reported: a nightly sweep may be all that is needed. All nodes pause until the
+   * timers are due, because a day of heartbeats would take too long. Nobody has asked for these pauses, so what they do to other properties
+   * does not count.
+   */
+  async #lookAhead(isOpen: () => boolean): Promise<void> {
+    const { timeline, history, machines } = this;
+    const lastTurn = history.executed + ahead.turns;
+    this.#lookIfQuiet();
+    this.#isLookingAhead = true;
+    for (let round = 1; round <= ahead.rounds && !this.#isOver && isOpen(); round++) {
+      const dueMs = untilPeriodicTimersMs(machines.values());
+      if (dueMs === undefined || (round > ahead.lateRound && history.executed > lastTurn)) break;
+      if (round === 1) timeline.note("", "from now on all nodes pause until their periodic timers are due");
+      const ms = round % ahead.lateEvery === ahead.lateRound ? ahead.lateMs : dueMs * (1 + mostDrift);
+      for (const machine of machines.values()) machine.reached()?.stall(ms);
+      await this.#runUntil(timeline.nowMs + ms);
+      const untilMs = timeline.nowMs + graceMs;
+      do await this.#runUntil(timeline.nowMs + lookEveryMs);
+      while (!this.#isOver && !this.#isQuiet() && timeline.nowMs < untilMs);
+      this.#lookIfQuiet();
     }
-    this.#properties.end(this.#moreTime(begunMs));
+    this.#isLookingAhead = false;
   }
 
   /** If a timer was still to come: which, and the option that gives the world the time for it. Empty otherwise. */

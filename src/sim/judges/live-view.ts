@@ -15,7 +15,7 @@ import {
   messageView,
 } from "../world/world-definition.ts";
 import { findService } from "../../turn/state/service-table.ts";
-import { pendingWork } from "./pending-work.ts";
+import { hasPeriodicTimers, pendingWork } from "./pending-work.ts";
 
 export class LiveView implements WorldView {
   readonly nodes: readonly string[];
@@ -26,6 +26,10 @@ export class LiveView implements WorldView {
   readonly #definition: WorldDefinition;
   /** Something was read that a node may still add to by its birth. */
   #isEarly = false;
+  #isBetweenEvents = false;
+  #isRestless = false;
+  /** Whether anything has read `isQuiet`. */
+  isQuietRead = false;
 
   /** `isAwaited`: whether somebody other than these clients waits for an answer. */
   constructor(
@@ -95,6 +99,33 @@ export class LiveView implements WorldView {
   }
 
   get isQuiet(): boolean {
-    return !this.#isAwaited() && pendingWork(this.#machines.values(), this.#clients, Infinity).size === 0;
+    this.isQuietRead = true;
+    if (this.#isRestless || this.#isAwaited()) return false;
+    const clients = this.#isBetweenEvents ? this.#clients.filter(({ isWaiting }) => !isWaiting) : this.#clients;
+    return pendingWork(this.#machines.values(), clients, Infinity).size === 0;
+  }
+
+  /**
+   * For a look between two events of the world. No answer is about to leave then, so a client that waits does not keep the world from
+   * being quiet.
+   */
+  betweenEvents<T>(look: () => T): T {
+    this.#isBetweenEvents = true;
+    try {
+      return look();
+    } finally {
+      this.#isBetweenEvents = false;
+    }
+  }
+
+  /** Whether something fails only because the world is quiet, while periodic timers may still make it hold. */
+  isTooEarlyFor(holds: () => boolean): boolean {
+    if (!this.isQuietRead || !hasPeriodicTimers(this.#machines.values()) || !this.isQuiet) return false;
+    this.#isRestless = true;
+    try {
+      return holds();
+    } finally {
+      this.#isRestless = false;
+    }
   }
 }

@@ -98,14 +98,25 @@ export function nextTimer(
   return next;
 }
 
-/**
- * Some periodic timers never stop. So a world that has any is never quiet, and is run for a while longer to show their
- * effects.
- */
+/** Some periodic timers never stop. A world that has any is run for a while longer to show their effects. */
 export function hasPeriodicTimers(machines: Iterable<SimulatedMachine>): boolean {
+  return untilPeriodicTimersMs(machines) !== undefined;
+}
+
+/** How long it takes until every periodic timer is due, by the clock of its node. Undefined if there is none. */
+export function untilPeriodicTimersMs(machines: Iterable<SimulatedMachine>): number | undefined {
+  let ms: number | undefined;
   for (const { kernel, hasDeparted } of machines) {
     if (kernel === undefined || hasDeparted) continue;
-    for (const { periodMs } of kernel.state.timers.values()) if (periodMs > 0) return true;
+    for (const { periodMs, dueAt } of kernel.state.timers.values())
+      if (periodMs > 0) ms = Math.max(ms ?? 0, dueAt - kernel.clock.now);
   }
-  return false;
+  return ms;
+}
+
+/** The async functions that wait, such as `shop/orders.place`. */
+export function waitingHandlers(machines: Iterable<SimulatedMachine>): string[] {
+  return [...machines].flatMap(({ name, kernel }) =>
+    Array.from(kernel?.state.suspended ?? [], ({ what }) => `${name}/${what}`),
+  );
 }

@@ -1,6 +1,6 @@
 /**
  * Checks a world's properties during one run. "always" is checked after every turn and every answer; the others are
- * judged at the end of the run.
+ * judged at the end of the run. So is an "always" that fails in a quiet world whose periodic timers may still make it hold.
  */
 import { unexplained, type SequentialModel, type TimedCall } from "../world/linearizability.ts";
 import { bytesOf, valuesOf } from "../world/message-copies.ts";
@@ -51,6 +51,8 @@ export class PropertyWatch {
   readonly #linearizable: readonly LinearizableProperty[];
   readonly #liveness: Watched[];
   readonly #listener: PropertyListener;
+  /** The `always` properties that did not hold when the world was last quiet, with what was wrong. */
+  readonly #doubts = new Map<string, string>();
 
   constructor(properties: readonly AnyProperty[], view: LiveView, listener: PropertyListener) {
     this.#view = view;
@@ -71,7 +73,13 @@ export class PropertyWatch {
   look(): void {
     for (const { name, holds } of this.#always) {
       const answer = this.#ask(holds) ?? true;
-      if (answer !== true) this.#listener.violated(name, answer === false ? "it does not hold" : answer);
+      if (answer === true) {
+        if (this.#doubts.has(name) && this.#view.isQuiet) this.#doubts.delete(name);
+        continue;
+      }
+      const what = answer === false ? "it does not hold" : answer;
+      if (this.#view.isTooEarlyFor(() => this.#ask(holds) === true)) this.#doubts.set(name, what);
+      else this.#listener.violated(name, what);
     }
     for (const step of this.#steps) this.#lookAtStep(step);
     for (const property of this.#unreached) {
@@ -86,6 +94,16 @@ export class PropertyWatch {
         if (!watched.isMet && this.#ask(property.holds) === true) watched.isMet = true;
       } else if (property.kind === "eventually" && !watched.isMet) watched.isMet = this.#ask(property.holds) === true;
     }
+  }
+
+  /** Call it now and then between two events. Right after a turn the world is not quiet, because the turn is not durable yet. */
+  lookIfQuiet(): void {
+    const view = this.#view;
+    if (view.isQuietRead) view.betweenEvents(() => view.isQuiet && this.look());
+  }
+
+  get hasDoubts(): boolean {
+    return this.#doubts.size > 0;
   }
 
   #lookAtStep(step: WatchedStep): void {
@@ -114,8 +132,13 @@ export class PropertyWatch {
 
   /** Call it at the end of the run, when no more events are expected. `why`: added to what has not come true. */
   end(why = ""): void {
+    this.#view.betweenEvents(() => this.#end(why));
+  }
+
+  #end(why: string): void {
     // This is the first check for a world that has had no turns except births.
     this.look();
+    for (const [name, what] of this.#doubts) this.#listener.violated(name, what);
     for (const { name, model } of this.#linearizable) this.#judge(name, model);
     for (const { property, isMet } of this.#liveness) {
       if (property.kind === "eventuallyAlways") {

@@ -61,6 +61,8 @@ export class SimulatedClient {
   /** The process that has to answer the present call. */
   #asked: SimulatedProcess | undefined;
   #isAskingAgain = false;
+  /** The process that has got the present call and not answered it. */
+  #handling: SimulatedProcess | undefined;
 
   constructor(ports: ClientPorts, calls: readonly ClientCall[]) {
     this.#ports = ports;
@@ -102,6 +104,11 @@ export class SimulatedClient {
       : undefined;
   }
 
+  /** Neither its call nor the answer is on the way: it can only wait. */
+  get isWaiting(): boolean {
+    return this.#handling?.isDead === false && this.#handling.kernel.waitingRequests === 0;
+  }
+
   start(): void {
     if (this.isDone) return;
     const { timeline, thinkMs } = this.#ports;
@@ -126,6 +133,7 @@ export class SimulatedClient {
     this.#asked = process;
     const number = this.#number;
     timeline.after(latencyMs, process, () => {
+      this.#handling = process;
       process.driver!.submit(
         {
           service: call.service,
@@ -137,6 +145,7 @@ export class SimulatedClient {
         },
         (outcome) => {
           process.boundary();
+          this.#handling = undefined;
           timeline.after(latencyMs, undefined, () => this.#answered(process, number, outcome));
         },
       );

@@ -27,6 +27,8 @@ export interface WorldSettings {
   readonly idlesFirst?: boolean;
   /** False if no process ever ends, so that no log is ever read. Default true. */
   readonly areLogsRead?: boolean;
+  /** Some effects take longer than the next timer of their node. */
+  readonly slowsEffects?: boolean;
   /** If false, every turn is durable at once. Default true. */
   readonly haveDisks?: boolean;
   /**
@@ -62,6 +64,9 @@ export function drawSettings(choices: ChoiceSource, horizonMs: number | undefine
     audit: choices.choose(4, what) === 0 ? "full" : "off",
   };
 }
+
+/** No clock is faster or slower than true time by this share. */
+export const mostDrift = 0.011;
 
 export function drawClock(choices: ChoiceSource): ClockSetting {
   return {
