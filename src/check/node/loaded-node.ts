@@ -113,6 +113,8 @@ export class LoadedNode {
   #waiting: readonly ReplyState[] = none;
   /** Those of them that other nodes have to answer. */
   #elsewhere: readonly number[] = none;
+  /** The origin of the running request, if its number is free. */
+  #unanswered: { call: number } | undefined;
   #timerIds: readonly number[] = none;
   #asleep: readonly string[] = none;
   readonly #looped = new Set<object>();
@@ -236,6 +238,7 @@ export class LoadedNode {
     if (calls.size > 0) calls.clear();
     replies.forget();
     this.#waiting = this.#elsewhere = none;
+    this.#unanswered = undefined;
     this.#lastId = 0;
     let hasOpaque = false;
     for (const { cell, opaque } of moment.images) {
@@ -253,6 +256,7 @@ export class LoadedNode {
       else if (isLocalOrigin(object)) calls.add(object.call);
     }
     for (const message of state.local.values()) if ("call" in message) calls.add(message.call);
+    if (state.effects.size > 0) for (const { call } of state.effects.values()) calls.add(call);
     this.#timerIds = [...state.timers.keys()];
     for (const table of [state.local, state.deferred, state.dead])
       if (table.size > 0) for (const id of table.keys()) this.#lastId = Math.max(this.#lastId, id);
@@ -298,6 +302,8 @@ export class LoadedNode {
     let call = first + length * Math.max(0, Math.ceil((this.#beside.floor + 1 - first) / length));
     while (this.#calls.has(call)) call += length;
     this.#calls.add(call);
+    // Otherwise its answer would go to the new call. Written as in `#setAgain`.
+    if (this.#unanswered?.call === call) this.#unanswered.call = 0;
     return call;
   }
 
@@ -419,7 +425,7 @@ export class LoadedNode {
 
   /**
    * If the input is a request of the node to itself whose answer nothing waits for, its number is free as soon as it
-   * runs. The request loses the number, or its answer would go to the call that gets it next. Written as in `#setAgain`.
+   * runs.
    */
   #freeUnanswered(input: TurnInput): void {
     const message = input.kind === "local" ? this.state.local.get(input.id) : undefined;
@@ -427,7 +433,7 @@ export class LoadedNode {
     const origin: { call: number } = message.request.origin;
     if (this.#waiting.some(({ call }) => call === origin.call)) return;
     this.#calls.delete(origin.call);
-    origin.call = 0;
+    this.#unanswered = origin;
   }
 
   /**
