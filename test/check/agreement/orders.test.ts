@@ -24,7 +24,7 @@ async function tallyOf(...scripts: Script[]): Promise<Tally> {
   const clients = scripts.map((each) => ({ to: "a/it" as const, script: each }));
   const program: Program = { services: ["a/it"], isKeyed: false, notices: "not", clients };
   const tally = new Tally();
-  await compare(program, 1, effort, tally);
+  await compare(program, 1, { ...effort, mostStates: Infinity }, tally);
   return tally;
 }
 

@@ -103,7 +103,7 @@ export class Actor extends Service<typeof effects> {
       try {
         if (!this.#take(step, label)) await this.#waitFor(step, label);
       } catch (error) {
-        if (error instanceof TypeError) throw error;
+        if (!(error instanceof Rejection) && (error as { code?: string }).code !== "MK_TIMED_OUT") throw error;
         this.note(`${label}!`);
       }
     }
@@ -206,9 +206,9 @@ export function drawProgram(seed: number): Program {
 
 export function worldOf({ services, isKeyed, notices, clients }: Program, ...properties: Property[]): WorldDefinition {
   const make = () => new actors[notices]();
-  const a = app({ version: 1, effects }).service("it", make);
+  const a = app({ version: 1 }).service("it", make).outside(effects);
   return world({
-    nodes: services.length === 1 ? { a } : { a, b: isKeyed ? app({ version: 1, effects }).keyed(make) : a },
+    nodes: services.length === 1 ? { a } : { a, b: isKeyed ? app({ version: 1 }).keyed(make).outside(effects) : a },
     clients: Object.fromEntries(clients.map(({ to, script }) => [script.name, [call<Actor>(to).run(script)]])),
     effects: { pay: () => outcomes },
     properties,

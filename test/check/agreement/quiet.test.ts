@@ -51,8 +51,8 @@ class Desk extends Service<{ pay(): Promise<void> }> {
   async pay(): Promise<void> {
     try {
       await this.turn.within("30 s", this.turn.outside("pay"));
-    } catch {
-      this.isLate = true;
+    } catch (error) {
+      this.isLate = (error as { code?: string }).code === "MK_TIMED_OUT";
     }
   }
 }
@@ -100,9 +100,11 @@ const cases: readonly (readonly [string, Timers, Omit<WorldOptions, "nodes">, vi
 for (const [title, timers, options, violated] of cases)
   test(`${title}: both find ${violated === undefined ? "nothing" : "it"}`, async () => {
     const appWith = (own: Timers) =>
-      app({ version: 1, effects: { async pay() {} } }).service("desk", () => new Desk(own));
+      app({ version: 1 })
+        .service("desk", () => new Desk(own))
+        .outside({ async pay() {} });
     const definition = world({ nodes: { a: appWith(timers), ...(timers.pings && { b: appWith({}) }) }, ...options });
-    const checked = await check(definition);
+    const checked = await check(definition, { maxStates: 1_000 });
     assert.equal(checked.violation?.property, violated, `check: ${checked.violation?.what}`);
     const seeds = violated === undefined ? 2 : violated === inTime.name ? 60 : 1;
     const { violation } = await simulate(definition, { seeds, shrink: false, settleMs: 60_000 });
