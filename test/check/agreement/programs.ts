@@ -148,15 +148,15 @@ export class Actor extends Service<typeof effects> {
     this.note(label);
   }
 
-  answered({ ok, value }: Outcome<unknown>, label: string): void {
+  private answered({ ok, value }: Outcome<unknown>, label: string): void {
     this.note(ok ? `${label}=${value}` : `${label}!`);
   }
 
-  async fired({ name, steps }: Script): Promise<void> {
+  private async fired({ name, steps }: Script): Promise<void> {
     await this.run({ name, steps: steps.filter(({ kind }) => kind !== "reject") });
   }
 
-  tick(label: string): void {
+  private tick(label: string): void {
     this.note(label);
     const periodic = this.#periodic.get(label)!;
     if (--periodic.left === 0) periodic.timer.cancel();
@@ -173,7 +173,7 @@ class Forgetful extends Actor {
 }
 
 class Wakeful extends Actor {
-  override restarted(): void {
+  restarted(): void {
     this.note("restarted");
   }
 }
@@ -184,7 +184,7 @@ export function drawProgram(seed: number): Program {
   const random = new Random(seed);
   const nodes = random.from(["one", "one", "two", "keyed"] as const);
   const named: Address[] = nodes === "two" ? ["a/it", "b/it"] : ["a/it"];
-  const keyed = nodes === "keyed" ? ["x", "y"].map((key) => refAddress(ref("b", key)) as Address) : [];
+  const keyed = nodes === "keyed" ? ["x", "y"].map((key) => refAddress(ref<Actor>("b", key)) as Address) : [];
   const services = [...named, ...keyed];
   const all = Object.values(groups);
   const kinds = [all[seed % all.length]!, random.from(all), nodes === "one" ? [] : (["send", "call"] as const)].flat();

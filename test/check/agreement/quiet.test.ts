@@ -5,12 +5,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, call, check, world, type WorldOptions } from "#maceken/check/check.js";
-import { app, type Messages, ref, Service } from "#maceken/index.js";
+import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
 
 const [second, day] = [1_000, 86_400_000];
+const effects = { pay: effect(async () => {}) };
 
-class Desk extends Service<{ pay(): Promise<void> }> {
+class Desk extends Service<typeof effects> {
   static readonly messages: Messages<Desk> = { drop: true, wait: true, start: true, pay: true, ping: true };
   items: number[] = [];
   event = this.turn.event();
@@ -24,13 +25,13 @@ class Desk extends Service<{ pay(): Promise<void> }> {
     if (sweepMs !== undefined) this.turn.every(this.sweep, sweepMs);
   }
 
-  beat(pings: boolean): void {
+  private beat(pings: boolean): void {
     if (pings) void ref<Desk>("b/desk").ping();
   }
 
   ping(): void {}
 
-  sweep(): void {
+  private sweep(): void {
     this.items = this.items.filter((at) => this.keepsMs > 0 && this.turn.now() < at + this.keepsMs);
     this.event.resolve();
     this.event = this.turn.event();
@@ -102,7 +103,7 @@ for (const [title, timers, options, violated] of cases)
     const appWith = (own: Timers) =>
       app({ version: 1 })
         .service("desk", () => new Desk(own))
-        .outside({ async pay() {} });
+        .outside(effects);
     const definition = world({ nodes: { a: appWith(timers), ...(timers.pings && { b: appWith({}) }) }, ...options });
     const checked = await check(definition, { maxStates: 1_000 });
     assert.equal(checked.violation?.property, violated, `check: ${checked.violation?.what}`);
