@@ -149,6 +149,7 @@ async function simulatedOrders(program: Program, random: Random, runs: number): 
       .map(
         (node): PlannedFault => ({ kind: "crash", node, atMs: 20 + random.below(faultyMs), downMs: random.below(60) }),
       );
+    let hasExpired = false;
     const { violation } = await simulate(definition, {
       seed: random.below(1 << 30),
       seeds: 1,
@@ -157,10 +158,12 @@ async function simulatedOrders(program: Program, random: Random, runs: number): 
       audit: "off",
       shrink: false,
       reference: false,
+      onTrace: ({ what }) => void (hasExpired ||= what.endsWith("keys expire")),
       ...(program.notices === "not" ? {} : { faults: ["pause", "slow link", "slow disk"], schedule }),
     });
     assert.equal(violation, undefined, `${programInWords(program)}: ${violation?.property}: ${violation?.what}`);
-    orders.add(last);
+    // If the clock is set on by days while a node is down, it forgets idempotency keys, and a call that is repeated runs twice.
+    if (!hasExpired) orders.add(last);
   }
   return orders;
 }
