@@ -50,6 +50,11 @@ test("nor does the outcome of an effect that nobody waits for", async () => {
   await tallyOf(script("A", step("effect within", 20), step("call", 0, script("B")), step("wait")));
 });
 
+test("effects that are awaited together succeed and fail in any order", async () => {
+  const { orders, ofKernels } = await tallyOf(script("A", step("effects")));
+  assert.deepEqual({ orders, ofKernels }, { orders: 2, ofKernels: 2 });
+});
+
 test("the exception: in a kernel, no call comes between a call and its first message to the node itself", async () => {
   const { orders, ofOtherRounds } = await tallyOf(script("A", step("send", 0, script("B"))), script("C"));
   assert.deepEqual({ orders, ofOtherRounds }, { orders: 3, ofOtherRounds: 1 });
