@@ -16,6 +16,7 @@ import { nativeDefineProperty, nativeTrySetPrototypeOf } from "../../heap/object
 import { isFixed, type Shape } from "../../heap/objects/shapes.ts";
 import { keysOfView, ObjectForms } from "./canonical-form.ts";
 import { holdsOpaque, type KeptVolatile, volatileFieldsOf } from "./volatile-fields.ts";
+import { isRedefined } from "../../heap/classes/unusual-objects.ts";
 
 /** One live object. */
 export class Cell {
@@ -193,11 +194,12 @@ function restore(image: Image): void {
   const { cell, id, shape, way } = image;
   const { object } = cell;
   const before = shapeIn(object);
-  // Without its mark, the barrier lets it be written.
-  if (before !== undefined) unmark(object);
+  // Without its mark, the barrier lets it be written. The quick ways do not pass the barrier.
+  const isMarkedAgain = way === anyObject || before !== shape || idOf(object) !== id;
+  if (isMarkedAgain && before !== undefined) unmark(object);
   if (before !== shape && (way === plainArray || way === plainMap || way === plainSet)) makeBare(object, shape!);
   way.write(object, image);
-  if (shape !== undefined) mark(object, id, shape);
+  if (isMarkedAgain && shape !== undefined) mark(object, id, shape);
   forgetOrder(object);
   cell.image = image;
 }
@@ -212,6 +214,11 @@ function makeBare(object: object, { kind }: Shape): void {
 function wayOf(object: object, shape: Shape | undefined): Way {
   if (shape === undefined) return codecOf(object) === undefined ? anyObject : unchanging;
   if (shape.isUsual && !shape.hasPrivates && Object.values(object).length === shape.keys.length) return usualObject;
+  if (shape.kind === "instance" && shape.attributes === "" && shape.integrity === 0 && !isRedefined(object)) {
+    const { base, volatiles, omitted } = shape.record!;
+    const isSimple = base.kind === "object" && volatiles.size === 0 && omitted.size === 0;
+    if (isSimple && Reflect.ownKeys(object).length === shape.keys.length) return withPrivates;
+  }
   if (!isFixed(shape)) return anyObject;
   return shape.kind === "denseArray"
     ? plainArray
@@ -227,6 +234,20 @@ const unchanging: Way = { read: () => [], write: () => {} };
 const usualObject: Way = {
   read: (object) => Object.values(object),
   write: (object, { content, shape }) => restoreUsual(object, content, shape!),
+};
+
+const withPrivates: Way = {
+  read(object) {
+    const content: unknown[] = Object.values(object);
+    for (const { info } of classOfInstance(object)!.withPrivates) content.push(...info!.privates!.get(object));
+    return content;
+  },
+  write(object, { content, shape }) {
+    restoreUsual(object, content, shape!);
+    let at = shape!.keys.length;
+    for (const { info } of shape!.record!.withPrivates)
+      info!.privates!.set(object, content.slice(at, (at += info!.privates!.names.length)));
+  },
 };
 
 const plainArray: Way = {

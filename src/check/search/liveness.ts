@@ -54,7 +54,7 @@ export function livenessViolation(
       if (property.kind === "eventuallyAlways" || property.from!(state)) starts.push(state);
   const isPart = property.kind === "eventuallyAlways" ? (): boolean => true : bad;
   const from = starts.filter(isPart);
-  const reached = reach(graph, from, isPart);
+  const reached = reach(graph, states, from, isPart);
   const ending = firstEnding(graph, reached.states, bad, isPart, (state) => property.isExcused?.(state) === true);
   if (ending === undefined) return undefined;
   const tail = reached.pathTo(ending.states[0]!);
@@ -62,7 +62,7 @@ export function livenessViolation(
   const lead =
     begin < initial
       ? []
-      : reach(graph, range(initial), () => true)
+      : reach(graph, states, range(initial), () => true)
           .pathTo(begin)
           .slice(0, -1);
   const circle =
@@ -82,16 +82,19 @@ function range(count: number): number[] {
 /** Searches a part of the graph breadth-first, and can return the path to each state that it found. */
 function reach(
   graph: StateGraph,
+  count: number,
   from: readonly number[],
   isPart: (state: number) => boolean,
 ): { readonly states: readonly number[]; pathTo(state: number): number[] } {
-  const before = new Map(from.map((state) => [state, -1]));
-  const states = [...before.keys()];
+  const unseen = -2;
+  const before = new Int32Array(count).fill(unseen);
+  for (const state of from) before[state] = -1;
+  const states = [...from];
   for (const state of states) {
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
       const target = graph.target(transition);
-      if (before.has(target) || !isPart(target)) continue;
-      before.set(target, state);
+      if (before[target] !== unseen || !isPart(target)) continue;
+      before[target] = state;
       states.push(target);
     }
   }
@@ -99,7 +102,7 @@ function reach(
     states,
     pathTo(state) {
       const path: number[] = [];
-      for (let at = state; at >= 0; at = before.get(at)!) path.push(at);
+      for (let at = state; at >= 0; at = before[at]!) path.push(at);
       return path.reverse();
     },
   };
@@ -124,8 +127,7 @@ function firstEnding(
   };
   const terminal = states.find((state) => bad(state) && isTerminal(state) && !isExcused(state));
   if (terminal !== undefined) return { states: [terminal], sources: undefined };
-  const within = new Set(states);
-  for (const component of strongComponents(graph, states, (state) => within.has(state) && isPart(state))) {
+  for (const component of strongComponents(graph, states, isPart)) {
     const first = component.find(bad);
     const sources = first === undefined ? undefined : fairSources(graph, component);
     if (sources !== undefined && !isExcused(first!))
@@ -139,22 +141,29 @@ function firstEnding(
  * action of each of these sources. Undefined if there is no such path.
  */
 function fairSources(graph: StateGraph, component: readonly number[]): readonly number[] | undefined {
+  if (component.length === 1 && !leadsToItself(graph, component[0]!)) return undefined;
   const members = new Set(component);
   const taken = new Set<number>();
-  let always: Set<number> | undefined;
+  let always: number[] | undefined;
   let isCircle = false;
   for (const state of component) {
-    const enabled = new Set<number>();
+    const enabled: number[] = [];
     for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
       const source = graph.source(transition);
-      if ((source & sourceFlag.optional) === 0) enabled.add(source & sourceBits);
+      if ((source & sourceFlag.optional) === 0) enabled.push(source & sourceBits);
       if (!members.has(graph.target(transition)) || (source & sourceFlag.blocked) !== 0) continue;
       isCircle ||= (source & sourceFlag.optional) === 0;
       taken.add(source);
     }
-    always = always === undefined ? enabled : new Set([...always].filter((source) => enabled.has(source)));
+    always = always === undefined ? [...new Set(enabled)] : always.filter((source) => enabled.includes(source));
   }
-  return isCircle && [...always!].every((source) => taken.has(source)) ? [...always!] : undefined;
+  return isCircle && always!.every((source) => taken.has(source)) ? always : undefined;
+}
+
+function leadsToItself(graph: StateGraph, state: number): boolean {
+  for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++)
+    if (graph.target(transition) === state) return true;
+  return false;
 }
 
 /**

@@ -13,42 +13,39 @@ export function* strongComponents(
   states: Iterable<number>,
   isPart: (state: number) => boolean,
 ): Iterable<readonly number[]> {
-  const index = new Map<number, number>();
-  const low = new Map<number, number>();
+  /** By state: 0 if it was not entered, -1 if its component is complete, or else its place on the stack plus 1. */
+  let places = new Int32Array(1024);
   const stack: number[] = [];
-  const onStack = new Set<number>();
+  /** Triples: a state, its next transition, and the lowest place that can be reached from it. */
+  const path: number[] = [];
+  const enter = (state: number): void => {
+    if (state >= places.length) {
+      const before = places;
+      places = new Int32Array(2 * state);
+      places.set(before);
+    }
+    places[state] = stack.push(state);
+    path.push(state, graph.begins(state), stack.length);
+  };
   for (const root of states) {
-    if (index.has(root) || !isPart(root)) continue;
-    const path: { readonly state: number; at: number }[] = [];
-    const enter = (state: number): void => {
-      index.set(state, index.size);
-      low.set(state, index.get(state)!);
-      stack.push(state);
-      onStack.add(state);
-      path.push({ state, at: graph.begins(state) });
-    };
+    if ((places[root] ?? 0) !== 0 || !isPart(root)) continue;
     enter(root);
     while (path.length > 0) {
-      const frame = path.at(-1)!;
-      const { state } = frame;
-      if (frame.at < graph.begins(state + 1)) {
-        const target = graph.target(frame.at++);
-        if (!isPart(target)) continue;
-        if (!index.has(target)) enter(target);
-        else if (onStack.has(target)) low.set(state, Math.min(low.get(state)!, index.get(target)!));
+      const top = path.length - 3;
+      const state = path[top]!;
+      if (path[top + 1]! < graph.begins(state + 1)) {
+        const target = graph.target(path[top + 1]!++);
+        const place = places[target] ?? 0;
+        if (place > 0) path[top + 2] = Math.min(path[top + 2]!, place);
+        else if (place === 0 && isPart(target)) enter(target);
         continue;
       }
-      path.pop();
-      const above = path.at(-1)?.state;
-      if (above !== undefined) low.set(above, Math.min(low.get(above)!, low.get(state)!));
-      if (low.get(state) !== index.get(state)) continue;
-      const component: number[] = [];
-      for (;;) {
-        const member = stack.pop()!;
-        onStack.delete(member);
-        component.push(member);
-        if (member === state) break;
-      }
+      const low = path[top + 2]!;
+      path.length = top;
+      if (top > 0) path[top - 1] = Math.min(path[top - 1]!, low);
+      if (low !== places[state]) continue;
+      const component = stack.splice(low - 1).reverse();
+      for (const member of component) places[member] = -1;
       yield component;
     }
   }
