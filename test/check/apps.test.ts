@@ -209,6 +209,31 @@ test("effects end in every way that the world says", async () => {
   );
 });
 
+test("the outcome of an effect that nobody waits for answers no other call", async () => {
+  class Till extends Service<typeof effects> {
+    static readonly messages: Messages<Till> = { mail: true, ask: true };
+    mail() {
+      this.turn.outside("send", "mail");
+    }
+    async ask() {
+      if (((await this.turn.outside("send", "ask")) as unknown) !== "ask") throw new Error("mixed up");
+    }
+  }
+  const { mail, ask } = call<Till>("a/till");
+  const { violation } = await check(
+    world({
+      nodes: {
+        a: app({ version: 1 })
+          .service("till", () => new Till())
+          .outside(effects),
+      },
+      clients: { x: [mail(), ask()] },
+      effects: { send: (to: string) => [{ ok: true, value: to }] },
+    }),
+  );
+  assert.equal(violation, undefined);
+});
+
 test("deferred and forwarded replies reach the client, across nodes too", async () => {
   assert.deepEqual(
     await outcomes(

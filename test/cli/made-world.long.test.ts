@@ -46,6 +46,21 @@ for (const [title, { modules, found }] of Object.entries(twins))
     assertEnds(await folder.run("replay", "race.json"), exitCode.ok, /every step did what was recorded/);
   });
 
+test("a call that its schema accepts and that throws by itself is a violation", async () => {
+  const apps = write({
+    desk: `import { app, Service } from "maceken";
+import { z } from "zod";
+class Desk extends Service {
+  static readonly messages = { total: { args: [z.string()] } };
+  readonly bills = new Map<string, { cents: number }>();
+  total(who: string) { return this.bills.get(who)!.cents; }
+}
+export default app({ version: 1 }).service("desk", () => new Desk());`,
+  });
+  assertEnds(await check(...apps, "--trace", "throws.json"), exitCode.violated, /no handler throws[^]*TypeError/);
+  assertEnds(await folder.run("replay", "throws.json"), exitCode.ok, /every step did what was recorded/);
+});
+
 test("the template passes with the values of its state, and so does the world that is printed", async () => {
   const apps = copies("create-maceken/template", "orders", "stock");
   const ended = await check(...apps);

@@ -9,10 +9,6 @@ import { test } from "node:test";
 import { check, violationInWords } from "#maceken/check/check.js";
 import { correctApps, folder, rows, worldOf } from "./mistakes.ts";
 
-/** The checker gives the outcome of a mail that nobody awaits to the next payment. */
-const falseAlarms = new Set(["shop.ts", "shop/check-then-act.ts", "shop/declined-card.ts"]);
-const optionsOf = (file: string) => ({ todo: falseAlarms.has(file) });
-
 test("the table has a row for each of the 30 mistakes", () => {
   const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
   assert.deepEqual([...rows.map(({ file }) => file), ...correctApps].sort(), files.sort());
@@ -20,7 +16,7 @@ test("the table has a row for each of the 30 mistakes", () => {
 });
 
 for (const { file, checked } of rows) {
-  test(`${file}: ${checked}`, optionsOf(file), async () => {
+  test(`${file}: ${checked}`, async () => {
     const result = check(await worldOf(file));
     const [, code] = /^`(MK_\w+)`$/.exec(checked) ?? [];
     if (code !== undefined) return assert.rejects(result, { code });
@@ -37,7 +33,7 @@ for (const { file, checked } of rows) {
 }
 
 for (const file of correctApps) {
-  test(`${file} raises no alarm`, optionsOf(file), async () => {
+  test(`${file} raises no alarm`, async () => {
     // The closer searches of the till take seconds. The long test runs them whole.
     const isCut = file === "till.ts";
     const { verdict, violation } = await check(await worldOf(file), isCut ? { maxStates: 200 } : {});

@@ -56,6 +56,7 @@ export async function findRaces(
     const sum = (count: (pass: Pass) => number): number => passes.reduce((all, pass) => all + count(pass), 0);
     let last: Finding | "complete" | "stopped" = "complete";
     let stoppedIn: string | undefined;
+    let alone: Finding | undefined;
     for (const effectsFail of offers.results.size > 0 ? [false, true] : [false]) {
       if (last !== "complete") break;
       const pass = new Pass(new Workbench(apps, offers.effects(effectsFail)), offers, effectsFail);
@@ -69,11 +70,13 @@ export async function findRaces(
       try {
         last = await watch.run(step, () => {});
         stoppedIn = model.endTurns();
+        if (!effectsFail && stoppedIn === undefined) alone = pass.throwsAlone();
       } finally {
         model.release();
       }
       notes.add(model.notes, true);
     }
+    if (typeof last !== "object" && alone !== undefined) last = alone;
     const [first] = passes as [Pass];
     const finding = typeof last === "object" ? last : undefined;
     return {
@@ -144,6 +147,17 @@ class Pass {
       }
       yield undefined;
     }
+  }
+
+  /** A call that makes a handler throw by itself. It is reported only if there is no race, which says more. */
+  throwsAlone(): Finding | undefined {
+    const { bench } = this;
+    const { situation, call } = this.#situations.throwing ?? {};
+    if (situation === undefined || call === undefined) return undefined;
+    const { failed } = runsFrom(bench, bench.give(situation.state, 0, call), "one at a time");
+    return (
+      failed[0] && this.#finding(situation, [call], failed[0], noHandlerThrows, bench.model.failureIn(failed[0].state)!)
+    );
   }
 
   /** What the nodes do by themselves when they are born. */

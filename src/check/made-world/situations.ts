@@ -49,6 +49,8 @@ export class Situations {
   readonly facts: StateFacts;
   /** By message, the first call that could not be used, and why. */
   readonly unusable = new Map<string, string>();
+  /** The first call that throws by itself although its schemas accept it, and no made-up outcome of an effect is to blame. */
+  throwing: { readonly situation: Situation; readonly call: ClientCall } | undefined;
   readonly #bench: Workbench;
   readonly #offers: Offers;
   readonly #tried = new Map<string, readonly Tried[]>();
@@ -216,7 +218,8 @@ export class Situations {
     return kept;
   }
 
-  #try(offer: Offer, call: ClientCall, { state }: Situation): Tried | undefined {
+  #try(offer: Offer, call: ClientCall, situation: Situation): Tried | undefined {
+    const { state } = situation;
     const bench = this.#bench;
     const { settled, stuck, failed, isCut } = runsFrom(bench, bench.give(state, setupClient, call), "one at a time");
     const hasCalled = ({ path }: Reached): boolean => path[0]?.kind === "call";
@@ -225,6 +228,13 @@ export class Situations {
       stuck.find(hasCalled),
       failed.find(({ path }) => path.some(({ kind }) => kind === "call")),
     ];
+    const isVouchedFor = ({ parameters }: Offer): boolean => parameters.every(({ schema }) => schema !== undefined);
+    if (
+      thrown !== undefined &&
+      isVouchedFor(offer) &&
+      ![...situation.path, ...thrown.path].some(({ kind }) => kind === "effect")
+    )
+      this.throwing ??= { situation, call };
     const absent =
       waiting &&
       /[^ ]+ waits for ([^ ]+), which is not in this world/.exec(bench.model.waiting(waiting.state) ?? "")?.[1];

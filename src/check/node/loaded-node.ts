@@ -256,6 +256,7 @@ export class LoadedNode {
       else if (isLocalOrigin(object)) calls.add(object.call);
     }
     for (const message of state.local.values()) if ("call" in message) calls.add(message.call);
+    // Also if nothing waits for it: its outcome must not answer another call.
     if (state.effects.size > 0) for (const { call } of state.effects.values()) calls.add(call);
     this.#timerIds = [...state.timers.keys()];
     for (const table of [state.local, state.deferred, state.dead])
@@ -348,7 +349,8 @@ export class LoadedNode {
   restart(moment: NodeMoment): RanTurn {
     const { state } = this;
     this.#images!.leave();
-    const before = canonicalForm(state).text;
+    // Without volatile fields, the key says as much.
+    const before = this.#hasVolatiles ? canonicalForm(state).text : undefined;
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
     const work = { bringUpToDate() {}, unset: new Map(), adoptIncarnation() {}, lost: [], resumed: [] };
     let outputs = new TurnOutputs();
@@ -364,8 +366,10 @@ export class LoadedNode {
       .filter(([, service]) => hasRestartHook(service))
       .map(([name]) => name)
       .sort();
-    const leavesTrace = outputs.messages.length > 0 || canonicalForm(state).text !== before;
-    return this.#ran(outputs, error, -1, 0, leavesTrace ? 1 : 0);
+    const key: number[] = [];
+    if (before === undefined) this.#images!.take(key);
+    const isSame = before === undefined ? moment.key.startsWith(keyOf(key)) : canonicalForm(state).text === before;
+    return this.#ran(outputs, error, -1, 0, isSame && outputs.messages.length === 0 ? 0 : 1);
   }
 
   #trapped<T>(handler: string, now: number, run: () => T): T {

@@ -108,6 +108,8 @@ export function eventInWords(event: NodeEvent, node: LoadedNode): string {
     case "timer":
       return `${handler} by its timer`;
     case "effect":
+      if (handler === "an outcome")
+        return `the effect ${[...node.state.effects.values()][event.place]!.name} ends with ${outcomeInWords(event.outcome)}`;
       return `${handler} gets ${outcomeInWords(event.outcome)} from an effect`;
     case "deferred":
       return `${handler}, deferred before`;

@@ -20,11 +20,13 @@ import type { RanTurn } from "./loaded-node.ts";
 import type { Image } from "./object-images.ts";
 import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
-import { programPlace, placeOfUse } from "../verdict/program-place.ts";
+import { programPlace, placeOfUse, placeOfError } from "../verdict/program-place.ts";
 import { stateDifference } from "./state-difference.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import { allServices, findService } from "../../turn/state/service-table.ts";
+import { moduleWrites } from "../../heap/module-writes.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
 
 /** What one turn leads to. */
 export interface TurnEffect {
@@ -152,9 +154,20 @@ export class TurnTable {
     const again = this.#effectOf(this.#run(state, event, laterMs), laterMs);
     if (isSame(effect, again)) return;
     const difference = this.#difference(effect, again);
+    const method = this.#handler.slice(this.#handler.lastIndexOf("."));
+    const variables = [...moduleWrites]
+      .filter(([, { stack = "" }]) => stack.includes(`${method} `))
+      .map(
+        ([name, error]) =>
+          `; it changes ${shortName(name)} (${placeOfError(error)?.name}), which is not part of the state`,
+      )
+      .join("");
     throw new MaceKenError(
       "MK_NONDETERMINISTIC",
-      `${this.#inWords(state, event)} did two different things on the same state: ${difference}`,
+      `${this.#inWords(state, event)} did two different things on the same state: ${difference}${variables}`,
+      variables === ""
+        ? {}
+        : { remedy: "Keep what handlers change in fields of a service: a restart resets other variables." },
     );
   }
 
@@ -162,7 +175,25 @@ export class TurnTable {
     return `${this.#states.ports.name}: ${eventInWords(event, this.#states.view(state))}`;
   }
 
+  /** Errors get no stacks, which would take longer than the turn. A turn that fails runs again with them. */
   #run(state: number, event: NodeEvent, laterMs: number): RanTurn {
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
+    let ran: RanTurn;
+    try {
+      ran = this.#runOnce(state, event, laterMs);
+    } finally {
+      Error.stackTraceLimit = stackTraceLimit;
+    }
+    if (ran.error === undefined) return ran;
+    const again = this.#runOnce(state, event, laterMs);
+    const { error } = again;
+    if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
+      throw new MaceKenError(error.code, `${this.#inWords(state, event)}: ${error.message}`);
+    return error === undefined ? ran : again;
+  }
+
+  #runOnce(state: number, event: NodeEvent, laterMs: number): RanTurn {
     this.executed++;
     const { notes, turn } = this.#states.ports;
     const moment = this.#states.moment(state);
@@ -176,9 +207,6 @@ export class TurnTable {
     this.#isRunning = true;
     const ran = event.kind === "restart" ? node.restart(moment) : node.run(input, handler, isRetried(event), laterMs);
     this.#isRunning = false;
-    const { error } = ran;
-    if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
-      throw new MaceKenError(error.code, `${this.#inWords(state, event)}: ${error.message}`);
     return ran;
   }
 

@@ -62,13 +62,16 @@ export class SearchWatch {
     if (leftMs === Infinity && !breakOnSigint) return run();
     const { script, context } = (this.#guarded ??= { script: new Script("run()"), context: createContext({}) });
     context.run = run;
+    const { prepareStackTrace, stackTraceLimit } = Error;
     const timeout = Math.min(2 ** 31 - 1, Math.ceil(Math.max(0, leftMs)) + patienceMs);
     try {
       script.runInContext(context, { breakOnSigint, ...(leftMs === Infinity ? {} : { timeout }) });
     } catch (error) {
       if (!String((error as { code?: unknown } | undefined)?.code).startsWith("ERR_SCRIPT_EXECUTION_")) throw error;
       this.#isEnded = true;
+      // No `finally` has run.
       leaveTrapped();
+      Object.assign(Error, { prepareStackTrace, stackTraceLimit });
     }
   }
 }

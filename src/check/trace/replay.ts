@@ -181,7 +181,8 @@ function differenceOf(was: TraceStep, is: TraceStep): string | undefined {
 const firstReleaseWords = /^(\S+) told ([^]*) by (\S+|an effect)$/;
 
 function isSameTurn(was: string, is: string): boolean {
-  return was === is || was.replace(firstReleaseWords, "$1 gets $2 from $3") === is;
+  const isUnawaited = was.startsWith("an outcome ") && is.startsWith("the effect ");
+  return was === is || isUnawaited || was.replace(firstReleaseWords, "$1 gets $2 from $3") === is;
 }
 
 const words: Partial<Record<keyof TraceStep, string>> = {

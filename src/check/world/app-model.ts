@@ -552,7 +552,7 @@ export class AppModel implements Model {
     const absent = new Set<string>();
     for (const { name, number, states } of this.nodes) {
       const { suspended, calls } = states.view(state[number]!).state;
-      for (const { what } of suspended ?? []) waiting.push(`${name}/${what}`);
+      for (const { what } of suspended ?? []) waiting.push(`the handler ${name}/${what}`);
       for (const { node, isOpen } of calls.values())
         if (isOpen && node !== "" && !this.definition.nodes.has(node))
           absent.add(`; ${name} waits for ${node}, which is not in this world`);

@@ -1,7 +1,7 @@
 /** One node of a model: the states and turns that are known of it, how it can begin, and what can happen in it. */
 import { policyOf } from "../../service/effect.ts";
 import { handlerOf } from "../../turn/running/turn-input.ts";
-import { ReplyState, type NodeState } from "../../turn/state/node-state.ts";
+import { ReplyState, type NodeState, type EffectState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { hasRestartHook, LoadedNode, type NodePorts } from "../node/loaded-node.ts";
 import { NodeStates } from "../node/node-states.ts";
@@ -9,6 +9,7 @@ import { noteRestartHooks, TurnTable, type TurnParts } from "../node/turn-table.
 import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
 import { loadStoredNode, underWay, type StoredNode } from "../node/stored-node.ts";
 import { sourceFlag } from "../tables/model.ts";
+import { valuesInWords } from "../../sim/world/value-words.ts";
 
 /** One of the ways in which a node can begin. There are several if it draws something by chance when it is born. */
 export interface Birth {
@@ -113,7 +114,7 @@ export class ModelNode {
     let place = 0;
     for (const { name, args, call } of state.effects.values()) {
       const outcomes = this.#parts.outcomesOf(name, args);
-      if (outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, name, call);
+      if (outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, { name, args, call });
       for (const outcome of outcomes) {
         const key = `e ${place} ${this.#parts.clients.outcomeNumber(outcome)}`;
         add({ kind: "effect", place, outcome }, key, ownSource.effect | (place === 0 ? 0 : sourceFlag.passing));
@@ -149,14 +150,15 @@ export class ModelNode {
   }
 
   /** The world lets an effect only succeed. That is a gap if it can fail, and a handler would learn it. */
-  #noteSuccess(state: number, name: string, call: number): void {
+  #noteSuccess(state: number, { name, args, call }: Pick<EffectState, "name" | "args" | "call">): void {
     const { app, notes, turn } = this.states.ports;
     const isAwaited = this.states
       .moment(state)
       .images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call);
     if (!isAwaited || (policyOf(app.effects[name]).tries === Infinity && this.#parts.isDeclared(name))) return;
-    notes.gap("effect", name, undefined);
-    for (const place of turn.effectPlaces.get(name) ?? []) notes.gap("effect", name, place);
+    // The world may let it fail with other arguments.
+    notes.gap("effect", this.#parts.isDeclared(name) ? `${name}(${valuesInWords(args)})` : name, undefined);
+    for (const place of turn.effectPlaces.get(name) ?? []) notes.gap("effect", undefined, place);
   }
 
   /** Whether the search restarts the node in this state. Only volatile fields and `restarted()` can notice that. */

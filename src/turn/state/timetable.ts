@@ -45,12 +45,16 @@ export function plan(schedule: Schedule, now: number): Planned {
  */
 export function nextTime({ cron = "", timeZone = "UTC" }: Timetable, now: number): number {
   const key = `${now} ${timeZone} ${cron}`;
-  if (key !== last.key) last = { key, time: findNextTime(cron, timeZone, now) };
-  return last.time;
+  let time = recent.get(key);
+  if (time !== undefined) return time;
+  if (recent.size >= mostRecent) recent.clear();
+  recent.set(key, (time = findNextTime(cron, timeZone, now)));
+  return time;
 }
 
-/** The services of many keys have the same schedule, and in the model checker time stands still. */
-let last = { key: "", time: 0 };
+/** The model checker asks for the same few times again and again. */
+const recent = new Map<string, number>();
+const mostRecent = 64;
 
 function findNextTime(cron: string, timeZone: string, now: number): number {
   let next: Date | null;
