@@ -106,9 +106,10 @@ test("what cannot be called is named, and a search of nothing or of a part is no
   ])
     assertEnds(ended, exitCode.incomplete, why);
   assertEnds(
-    await check("shop=bank.ts", "--max-states", "5"),
+    await check(...copies("create-maceken/template", "orders", "stock"), "--max-states", "5"),
     exitCode.incomplete,
-    /a world of shop[^]*stopped before its end/,
+    /a world of orders[^]*stopped before its end/,
   );
+  assertEnds(await check("shop=bank.ts"), exitCode.violated, /a world of shop/);
   assertEnds(await check("bank.ts", "--walk", "5"), exitCode.usage, /--walk needs a world/);
 });
