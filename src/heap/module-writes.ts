@@ -35,11 +35,11 @@ export function noteStaticWrite(type: unknown, key: string): boolean {
 function report(name: string): true {
   if (reported.has(name)) return true;
   reported.add(name);
-  const { stackTraceLimit } = Error;
   // The model checker has turned stacks off.
-  Error.stackTraceLimit = 10;
+  const limit: unknown = Reflect.get(Error, "stackTraceLimit");
+  Reflect.set(Error, "stackTraceLimit", 10);
   const place = new Error();
-  Error.stackTraceLimit = stackTraceLimit;
+  Reflect.set(Error, "stackTraceLimit", limit);
   moduleWrites.set(name, place);
   runningHeap()!.note({
     message: `${name} is changed by a turn, but is not part of the state: a restart sets it back, and a Rejection does not undo the change. Keep it in a field of a service. If it is only a cache or a connection, this is fine`,
