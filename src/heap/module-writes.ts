@@ -36,10 +36,11 @@ function report(name: string): true {
   if (reported.has(name)) return true;
   reported.add(name);
   // The model checker has turned stacks off.
-  const limit: unknown = Reflect.get(Error, "stackTraceLimit");
-  Reflect.set(Error, "stackTraceLimit", 10);
+  const errors = Error as { stackTraceLimit?: number | undefined };
+  const { stackTraceLimit } = errors;
+  errors.stackTraceLimit = 10;
   const place = new Error();
-  Reflect.set(Error, "stackTraceLimit", limit);
+  errors.stackTraceLimit = stackTraceLimit;
   moduleWrites.set(name, place);
   runningHeap()!.note({
     message: `${name} is changed by a turn, but is not part of the state: a restart sets it back, and a Rejection does not undo the change. Keep it in a field of a service. If it is only a cache or a connection, this is fine`,

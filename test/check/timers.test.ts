@@ -253,5 +253,6 @@ test("a timer that sets itself again is named as what goes on for ever", async (
 test("a time limit also ends a handler that never does, and the next search works", async () => {
   const { end, stoppedIn } = await search([["busy"]], {}, { maxSeconds: 0.2 });
   assert.deepEqual([end, stoppedIn], ["stopped", "a/it.busy"]);
+  assert.match(new Error().stack!, /timers\.test\.ts/);
   assert.equal((await search([["dirty"]])).verdict, "holds");
 });

@@ -71,7 +71,9 @@ export class SearchWatch {
       this.#isEnded = true;
       // No `finally` has run.
       leaveTrapped();
-      Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+      // Not by Object.assign, which the turn that is still open would undo.
+      Error.prepareStackTrace = prepareStackTrace;
+      Error.stackTraceLimit = stackTraceLimit;
     }
   }
 }
