@@ -76,6 +76,20 @@ class Counts extends Service {
   }
 }
 
+class Lease extends Service {
+  static readonly messages = { grant: true as const, peek: true as const };
+  held: Timer | undefined;
+  until = 0;
+  grant() {
+    this.held = this.turn.schedule(this.end, "10 s");
+  }
+  peek() {
+    this.until = Math.sign(endOf(this.held!));
+  }
+  private end() {}
+}
+const endOf = ({ dueAt }: Timer) => dueAt; // dueAt
+
 class Reports extends Service {
   static readonly messages = {};
   count = 0;
@@ -118,6 +132,7 @@ const planted: readonly [GapKind, mark: string, WorldDefinition, CheckOptions?][
   ["clock", "turnClock", uses("turnClock"), { closely: true }],
   ["clock", "dateNow", uses("dateNow")],
   ["clock", "newDate", uses("newDate")],
+  ["clock", "dueAt", worldOf(() => new Lease(), { clients: { ann: [at["grant"]!(), at["peek"]!()] } })],
   ["chance", "jitter", uses("jitter")],
   ["chance", "jitter", uses("jitter"), { closely: true }],
   ["chance", "mathRandom", uses("mathRandom")],
@@ -226,6 +241,7 @@ const whole: Record<string, WorldDefinition> = {
       ],
     },
   }),
+  "a timer that is only kept": worldOf(() => new Lease(), { clients: { ann: [at["grant"]!()] } }),
   "keys in each order": puts,
   "a constraint that cuts nothing": uses("notify", { constraint: () => true }),
   "a restarted() that may run again": worldOf(() => new Idempotent()),
@@ -345,4 +361,12 @@ test("a fault that may come does not hide that nothing else can", async () => {
     { closely: true },
   );
   assert.equal(violation?.property, "restarted");
+});
+
+test("a property that is async is refused", async () => {
+  const properties = [always("later", (async () => true) as never)];
+  await assert.rejects(check(worldOf(() => new Lease(), { properties })), {
+    code: "MK_WORLD_INVALID",
+    message: /promise/,
+  });
 });

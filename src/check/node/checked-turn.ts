@@ -7,9 +7,10 @@ import type { Outside, Turn } from "../../service/turn-context.ts";
 import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
 import { TimerState } from "../../turn/state/node-state.ts";
 import { type Coverage, type GapKind, turnCoverage } from "../verdict/gaps.ts";
-import { type ProgramPlace, programPlace, placeInFile } from "../verdict/program-place.ts";
+import { type ProgramPlace, programPlace, isCalledByProgram } from "../verdict/program-place.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Chance } from "./chance.ts";
+import { nativeDefineProperty } from "../../heap/objects/own-properties.ts";
 
 /** So many uses in each handler are traced to their lines: a stack takes longer than many a handler. */
 const looksInHandler = 50;
@@ -29,7 +30,8 @@ export class CheckedTurn implements TrappedTurn {
   readonly #notes: SearchNotes;
   readonly #chance: Chance;
   readonly #looks = new Map<string, number>();
-  readonly #searchedFiles = new Set<string>();
+  /** The timers whose `dueAt` is an accessor now, each with its value. */
+  readonly #watchedTimers = new Map<TimerState, () => number>();
   /** MaceKen's own code runs, whose libraries may look at the clock. */
   #isInside = false;
 
@@ -89,15 +91,31 @@ export class CheckedTurn implements TrappedTurn {
     return result;
   }
 
-  #timerSet({ method, periodMs, timetable }: TimerState): void {
-    const place = this.#place(method);
-    if (periodMs !== 0) addPlace(this.timerPlaces, method, place);
+  #timerSet(timer: TimerState): void {
+    const { method, periodMs, timetable } = timer;
+    const place = periodMs === 0 ? undefined : this.#place(method);
+    addPlace(this.timerPlaces, method, place);
     if (timetable?.cron !== undefined) this.#notes.gap("calendar", JSON.stringify(timetable.cron), place?.name);
-    if (place === undefined || this.#searchedFiles.has(place.file)) return;
-    this.#searchedFiles.add(place.file);
-    // Reading a field cannot be noticed.
-    const reads = placeInFile(place, 1, (text) => /[tT]imer\w*[?!]?\.dueAt\b/.test(text));
-    if (reads !== undefined) this.#notes.gap("clock", undefined, reads);
+    this.watchTimer(timer);
+  }
+
+  /** Who reads when a timer is due reads the clock. The heap stores no accessors, so `releaseTimers` must come before a commit. */
+  watchTimer(timer: TimerState): void {
+    if (this.#watchedTimers.has(timer)) return;
+    let { dueAt } = timer;
+    const get = (): number => {
+      if (isCalledByProgram(get)) this.#used("clock");
+      return dueAt;
+    };
+    nativeDefineProperty(timer, "dueAt", { get, set: (value: number) => (dueAt = value) });
+    this.#watchedTimers.set(timer, () => dueAt);
+  }
+
+  releaseTimers(): void {
+    if (this.#watchedTimers.size === 0) return;
+    for (const [timer, dueAt] of this.#watchedTimers)
+      nativeDefineProperty(timer, "dueAt", { value: dueAt(), writable: true });
+    this.#watchedTimers.clear();
   }
 
   #used(kind: GapKind): void {

@@ -115,6 +115,8 @@ export class LoadedNode {
   #elsewhere: readonly number[] = none;
   /** The origin of the running request, if its number is free. */
   #unanswered: { call: number } | undefined;
+  /** The timers to which more than the node's table refers. */
+  #heldTimers: readonly TimerState[] = none;
   #timerIds: readonly number[] = none;
   #asleep: readonly string[] = none;
   readonly #looped = new Set<object>();
@@ -122,6 +124,11 @@ export class LoadedNode {
   private constructor(ports: NodePorts) {
     const { name, app, chance, turn, orders } = ports;
     this.#ports = ports;
+    const commit = this.#heap.commit.bind(this.#heap);
+    this.#heap.commit = (writer) => {
+      turn.releaseTimers();
+      commit(writer);
+    };
     this.#ofProgram = new ProgramObjects(this.#heap, name, turn);
     this.#beside = { floor: 0, timers: orders.none, restarts: 0, asleep: none };
     const { maxDeferred, maxSuspended, maxDeadLetters, maxDeadLetterBytes, maxMessageBytes } = defaultLimits;
@@ -213,6 +220,7 @@ export class LoadedNode {
 
   /** To be called when a turn may have been ended in the middle. */
   endTurn(): void {
+    this.#ports.turn.releaseTimers();
     if (isTurnOpen() && this.#heap.isOpen) this.#heap.undo();
     setRunningTurn(undefined);
     this.#images!.leave();
@@ -237,12 +245,13 @@ export class LoadedNode {
     const calls = this.#calls;
     if (calls.size > 0) calls.clear();
     replies.forget();
-    this.#waiting = this.#elsewhere = none;
+    this.#waiting = this.#elsewhere = this.#heldTimers = none;
     this.#unanswered = undefined;
     this.#lastId = 0;
     let hasOpaque = false;
-    for (const { cell, opaque } of moment.images) {
+    for (const { cell, opaque, timers } of moment.images) {
       const { object } = cell;
+      if (timers.length > 0 && object !== state.timers) this.#heldTimers = [...this.#heldTimers, ...timers];
       hasOpaque ||= opaque.length > 0;
       if (object instanceof ReplyState) {
         if (!object.isOpen) continue;
@@ -377,7 +386,12 @@ export class LoadedNode {
     turn.handler = handler;
     turn.now = now;
     writer.reset();
-    return runTrapped(turn, run);
+    for (const timer of this.#heldTimers) turn.watchTimer(timer);
+    try {
+      return runTrapped(turn, run);
+    } finally {
+      turn.releaseTimers();
+    }
   }
 
   #ran(outputs: TurnOutputs, error: unknown, fired: number, settled: number, restarts = 0): RanTurn {

@@ -17,6 +17,7 @@ import { isFixed, type Shape } from "../../heap/objects/shapes.ts";
 import { keysOfView, ObjectForms } from "./canonical-form.ts";
 import { holdsOpaque, type KeptVolatile, volatileFieldsOf } from "./volatile-fields.ts";
 import { isRedefined } from "../../heap/classes/unusual-objects.ts";
+import { TimerState } from "../../turn/state/node-state.ts";
 
 /** One live object. */
 export class Cell {
@@ -46,6 +47,8 @@ export interface Image {
   /** Its keys, if they are not in the order in which the form has them. */
   readonly order: string;
   readonly children: readonly Cell[];
+  /** Those of them that are timers. */
+  readonly timers: readonly TimerState[];
   /** Its volatile fields, and those of them that are not part of the image. */
   readonly volatiles: readonly KeptVolatile[];
   readonly opaque: readonly KeptVolatile[];
@@ -64,6 +67,7 @@ interface Way {
 }
 
 const none: readonly never[] = [];
+const isTimer = (object: object): object is TimerState => object instanceof TimerState;
 
 export class ObjectImages {
   /** How many objects were looked at: a measure of work that is the same on every machine. */
@@ -166,6 +170,7 @@ export class ObjectImages {
       form,
       order,
       children: children.map((child) => this.#cellOf(child)),
+      timers: children.some(isTimer) ? children.filter(isTimer) : none,
       volatiles,
       opaque,
     };

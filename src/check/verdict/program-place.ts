@@ -39,13 +39,19 @@ export function programPlace(): ProgramPlace | undefined {
   return known.get(key);
 }
 
-function stackAs(format: typeof Error.prepareStackTrace): string {
+/** Whether the program has called this function, perhaps through one of the engine, and not MaceKen itself. */
+export function isCalledByProgram(called: () => unknown): boolean {
+  const sites = stackAs((_, sites) => sites, called) as unknown as readonly NodeJS.CallSite[];
+  return !isOwn(sites.find((site) => site.getFileName())?.getFileName() ?? "");
+}
+
+function stackAs(format: typeof Error.prepareStackTrace, above?: () => unknown): string {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const trace: { stack?: string } = {};
   Error.prepareStackTrace = format;
   Error.stackTraceLimit = frames;
   try {
-    Error.captureStackTrace(trace);
+    Error.captureStackTrace(trace, above);
     return trace.stack!;
   } finally {
     Error.prepareStackTrace = prepareStackTrace;

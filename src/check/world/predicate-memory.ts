@@ -101,6 +101,6 @@ export class PredicateMemory {
   /** What is wrong in the state, according to a predicate that does not hold. */
   wrong(predicate: Predicate): string {
     const answer = predicate(this.#view);
-    return typeof answer === "string" ? answer : "it does not hold";
+    return typeof answer === "string" && answer !== "" ? answer : "it does not hold";
   }
 }

@@ -43,9 +43,17 @@ export function namedReader<T>(what: string, read: (view: WorldView) => T): (vie
   return (view) =>
     runDeclared(
       what,
-      () => read(view),
+      () => demandAtOnce(what, read(view)),
       () => absentIn(view, read),
     );
+}
+
+function demandAtOnce<T>(what: string, result: T): T {
+  if (!(result instanceof Promise)) return result;
+  result.catch(() => {});
+  throw invalidWorld(`${what} returns a promise`, {
+    remedy: "Remove `async`: it reads one state, and waits for nothing.",
+  });
 }
 
 /** Reads again, to see whether the service that it asked for last is there. */
