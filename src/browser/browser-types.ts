@@ -111,8 +111,11 @@ export interface KeptCall {
  * const options: BrowserOptions = { keep: "shop ann", onKept: ({ method }, error) => console.log(method, error ?? "done") };
  */
 export interface BrowserOptions {
-  /** Returns headers, such as a token. Called for each request. Cookies of the page's own origin are sent anyway. */
-  readonly headers?: (() => Record<string, string> | Promise<Record<string, string>>) | undefined;
+  /** Headers, such as a token. A function is called for each request. Cookies of the page's own origin are sent anyway. */
+  readonly headers?:
+    | Readonly<Record<string, string>>
+    | (() => Record<string, string> | Promise<Record<string, string>>)
+    | undefined;
   /** How long a call is repeated, in ms; then it throws MK_CLIENT_UNREACHABLE. Default 30,000, and with `keep` 20 hours, which is also the limit. */
   readonly deadlineMs?: number | undefined;
   /**

@@ -10,7 +10,7 @@ export interface Requests {
   wake(): void;
 }
 
-export function requestsTo(url: string, options: BrowserOptions): Requests {
+export function requestsTo(url: string, { headers: given }: BrowserOptions): Requests {
   const paused = new Set<() => void>();
   return {
     async send(path, headers, signal, body) {
@@ -18,7 +18,11 @@ export function requestsTo(url: string, options: BrowserOptions): Requests {
         signal,
         // The page of a login is no answer.
         redirect: "manual",
-        headers: { ...(await options.headers?.()), ...headers, "content-type": "application/json" },
+        headers: {
+          ...(typeof given === "function" ? await given() : given),
+          ...headers,
+          "content-type": "application/json",
+        },
         ...(body ? { method: "POST", body: JSON.stringify(body) } : {}),
       });
       if (response.ok) return response;

@@ -259,6 +259,13 @@ test("a guard of a path in front of the node also guards the live question", asy
     assert.equal((await poll(url, body)).status, 413);
 });
 
+test("headers may be an object, as for `client`", async (t) => {
+  const { url } = await run(t, withUsers());
+  const api = browserClient<Shop>(url, { headers: { "x-user": "ann" }, deadlineMs: 10_000 });
+  await api.orders.place("tea");
+  await shows(listened(t, api.orders.mine.live()), ["tea"]);
+});
+
 test("after a login has changed, nothing of the user before is shown", async (t) => {
   const { node, url } = await run(t, withUsers());
   for (const user of ["ann", "bo"]) await node.client("orders", { user }).place(`for ${user}`);
