@@ -74,7 +74,12 @@ function sendFile(folder: string, { url, method }: IncomingMessage, response: Se
   if (file === undefined) return end(response, 404, "there is no such file");
   if (method !== "GET" && method !== "HEAD") return end(response, 405, "files can only be read");
   const type = mediaTypes[extname(file)] ?? "application/octet-stream";
-  response.writeHead(200, { "content-type": type, "cache-control": "no-store" });
+  // In a frame, another site could have its buttons pressed.
+  response.writeHead(200, {
+    "content-type": type,
+    "cache-control": "no-store",
+    "content-security-policy": "frame-ancestors 'self'",
+  });
   pipeline(createReadStream(file), response, () => {});
 }
 

@@ -1,0 +1,27 @@
+/** Goal: only the page of `maceken dev` itself can kill a node. Method: the requests that a browser lets another site make, to a node that counts its deaths. */
+import assert from "node:assert/strict";
+import { request, type IncomingMessage } from "node:http";
+import { test } from "node:test";
+import { servePage } from "#maceken/cli/run/dev-page.js";
+import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { freePorts } from "../lib/free-ports.ts";
+
+test("another site can neither kill a node, nor show the page in a frame to have its button pressed", async (t) => {
+  const folder = temporaryDirectory("dev-page");
+  t.after(() => removeDirectory(folder));
+  writeFiles(folder, { "index.html": "<button>" });
+  const [port, nodePort] = await freePorts(2);
+  let kills = 0;
+  t.after((await servePage(folder, port!, () => ({ port: nodePort!, kill: () => void kills++ })))!);
+  const ask = (method: string, path: string, headers = {}): Promise<IncomingMessage> =>
+    new Promise((resolve) =>
+      request({ host: "127.0.0.1", port, method, path, headers }, (answer) => resolve(answer.resume())).end(),
+    );
+
+  for (const method of ["GET", "POST", "OPTIONS"]) assert.equal((await ask(method, "/nodes/shop")).statusCode, 405);
+  assert.equal((await ask("DELETE", "/nodes/shop", { host: "other.example" })).statusCode, 403);
+  assert.equal(kills, 0);
+  assert.equal((await ask("GET", "/")).headers["content-security-policy"], "frame-ancestors 'self'");
+  await ask("DELETE", "/nodes/shop");
+  assert.equal(kills, 1);
+});
