@@ -174,6 +174,11 @@ export class NodeUnderTest {
     withTraps(() => this.machine.process?.driver?.end());
   }
 
+  /** What the app that runs now says about HTTP. */
+  get httpOptions(): AppDefinition["httpOptions"] {
+    return this.#app.httpOptions;
+  }
+
   /** Errors: those of a start; then the node goes on with its old app. */
   replaceApp(app: AppDefinition): void {
     const before = this.#given;

@@ -10,6 +10,7 @@ import type { Outcome } from "../base/rejection.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import { localClient, type CallOptions } from "../node/clients/local-client.ts";
 import { methodProxy } from "../node/clients/method-proxy.ts";
+import { statusChooser, type StatusChooser } from "../node/http/chosen-status.ts";
 import { loadRetired } from "../node/running/retired-modules.ts";
 import { printView } from "../observe/words/print-view.ts";
 import { defaultBounds, viewOf } from "../observe/words/view.ts";
@@ -189,7 +190,11 @@ export class SystemUnderTest {
       if (!outcome.ok) line.place(outcome.error);
       return outcome;
     };
-    const client = localClient(service, submit, options) as Record<string, (...args: unknown[]) => Promise<unknown>>;
+    const statusOf: StatusChooser = (error) => statusChooser(node.httpOptions, () => {})(error);
+    const client = localClient(service, submit, options, undefined, statusOf) as Record<
+      string,
+      (...args: unknown[]) => Promise<unknown>
+    >;
     return methodProxy((method, args) => this.#asked.pass(client[method]!(...args)));
   }
 

@@ -4,13 +4,15 @@ import type { HostPort } from "./transport.ts";
 import { isFingerprint } from "./identity-node.ts";
 
 /** Errors: MK_USAGE, which names `what`. */
-export function parseHostPort(text: string, what: string): HostPort {
+export function parseHostPort(given: string, what: string): HostPort {
+  // A program without types may give a port as a number.
+  const text = typeof given === "string" ? given : "";
   const colon = text.lastIndexOf(":");
   const host = text.slice(0, Math.max(colon, 0)).replace(/^\[(.*)\]$/, "$1");
   const digits = text.slice(colon + 1);
   const port = Number(digits);
   if (colon <= 0 || host === "" || !/^\d{1,5}$/.test(digits) || port > 65_535) {
-    throw new MaceKenError("MK_USAGE", `${what}: ${JSON.stringify(text)} is not HOST:PORT`, {
+    throw new MaceKenError("MK_USAGE", `${what}: ${JSON.stringify(given)} is not HOST:PORT`, {
       remedy: "Write it as 127.0.0.1:7101 or [::1]:7101.",
     });
   }
@@ -37,6 +39,7 @@ interface PeerAddress {
 /** `label` says in error messages where the text comes from. Errors: MK_USAGE. */
 export function parsePeerAddress(text: string | null, label: string): PeerAddress {
   if (text === null || text === "") return { address: undefined, key: undefined };
+  if (typeof text !== "string") return { address: parseHostPort(text, label), key: undefined };
   const [where = "", key, ...more] = text.split("#");
   if (more.length > 0 || (key !== undefined && !isFingerprint(key))) {
     throw new MaceKenError(

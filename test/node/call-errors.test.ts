@@ -24,6 +24,7 @@ import {
   type MaceNode,
   type Messages,
 } from "#maceken/index.js";
+import { startSystem } from "#maceken/testing/testing.js";
 import { freePorts } from "../lib/free-ports.ts";
 
 class Orders extends Service {
@@ -101,6 +102,25 @@ for (const [name, orders] of Object.entries(clients)) {
     );
   });
 }
+
+test("a client of a system under test has the app's status too", async () => {
+  await using system = await startSystem({ shop });
+  assert.equal((await route(() => system.client("shop/orders").refuse("later"))).status, 503);
+});
+
+test("an address that is no text is refused with a remedy", async () => {
+  for (const given of [
+    { http: 0 },
+    { admin: 8080 },
+    { listen: { port: 1 } },
+    { http: null },
+    { peers: { bank: 7101 } },
+  ])
+    await assert.rejects(startNode({ app: shop, name: "other", data, ...(given as object) }), {
+      code: "MK_USAGE",
+      message: /is not HOST:PORT/,
+    });
+});
 
 test("a program can still give an error another status, by either name", async () => {
   for (const name of ["status", "statusCode"]) {
