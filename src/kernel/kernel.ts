@@ -368,6 +368,11 @@ export class Kernel {
     return this.#requests.queue.length;
   }
 
+  /** Also answers the repeated requests that wait in the kernel of an earlier start in this process. */
+  joinRequestsOf(earlier: Kernel, stillWaits: (request: number) => boolean): void {
+    this.#requests.joinFrom(earlier.#requests, stillWaits);
+  }
+
   /** Adds a request to the next step, which has to follow at once. That takes less time than a step for each. */
   addRequest(input: ExternalRequest): void {
     const why = this.heldBack;

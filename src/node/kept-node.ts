@@ -5,13 +5,15 @@
  */
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
-import type { Driver } from "../driver/driver.ts";
+import { setImmediate } from "../base/timers-node.ts";
+import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { showHostPort } from "../transport/addresses.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { nodeInternals, standFor } from "./node.ts";
 import { EditedApps, forgetMissingFiles } from "./running/edited-apps.ts";
 import type { NodeOptions } from "./running/node-options.ts";
+import type { RunningNode } from "./running/running-node.ts";
 import { appOf, startOnce } from "./start-once.ts";
 
 type Methods = Record<string, (...args: readonly unknown[]) => Promise<unknown>>;
@@ -30,8 +32,8 @@ export class KeptNode<S> {
   #runsWith: NodeOptions<S> | undefined;
   /** Set while a start is under way. */
   #starting: Promise<MaceNode<S>> | undefined;
-  /** The drivers of earlier starts whose callers still wait. */
-  #earlier: Driver[] = [];
+  /** Earlier starts whose callers still wait. */
+  #earlier: RunningNode[] = [];
   #edits: EditedApps | undefined;
   #isEdited = false;
   #isStopped = false;
@@ -43,6 +45,7 @@ export class KeptNode<S> {
 
   /** Starts a node that finds the new versions of its app by itself. Errors: see startNode. */
   static async following<S>(options: NodeOptions<S>): Promise<MaceNode<S>> {
+    EditedApps.claim(appOf(options));
     // Otherwise this one could take the directory of a node that has let go of it for a moment.
     if (restarts.size > 0) await Promise.allSettled(restarts);
     const kept = new KeptNode(options);
@@ -70,10 +73,13 @@ export class KeptNode<S> {
   }
 
   #noteFailure(error: unknown): void {
-    if (this.#node === undefined) return;
     const message = `the node does not start with the edited code: ${messageOf(error)}`;
     const known = error instanceof MaceKenError && { code: error.code, fields: { remedy: error.remedy } };
-    nodeInternals(this.#node).options.onNote({ level: "error", message, ...known });
+    this.#note({ level: "error", message, ...known });
+  }
+
+  #note(note: Note): void {
+    if (this.#node !== undefined) nodeInternals(this.#node).options.onNote(note);
   }
 
   /** Starts the node unless it runs. The result stays valid when it starts again. */
@@ -93,12 +99,12 @@ export class KeptNode<S> {
   }
 
   async #start(): Promise<MaceNode<S>> {
-    // The module that has made the app is still running.
-    await undefined;
+    // The module that has made the app is still running, and its importer may want the app for another node.
+    await (this.#node && new Promise((next) => setImmediate(next)));
     try {
       do {
         this.#isEdited = false;
-        const app = this.#edits?.take();
+        const app = this.#edits?.take((note) => this.#note(note));
         if (app !== undefined) this.#options = { ...this.#options, app: app as never };
         if (this.#runsWith === this.#options) continue;
         await this.#startWith(this.#options).catch((error: unknown) => {
@@ -117,7 +123,7 @@ export class KeptNode<S> {
       const running = nodeInternals(before!);
       this.#runsWith = undefined;
       await running.stop(true);
-      this.#earlier = [...this.#earlier, running.driver].filter(({ unanswered }) => unanswered > 0);
+      this.#earlier = [...this.#earlier, running].filter(({ driver }) => driver.unanswered > 0);
     }
     if (before !== undefined) forgetMissingFiles();
     const node = await startOnce(before === undefined ? options : onSamePorts(options, before), this.#earlier);
@@ -184,7 +190,7 @@ export class KeptNode<S> {
       this.#edits?.stop();
       if (this.#starting !== undefined) await this.#starting.catch(() => {});
       await this.#node?.stop();
-      for (const driver of this.#earlier.splice(0)) driver.stop();
+      for (const { driver } of this.#earlier.splice(0)) driver.stop();
     },
   };
 

@@ -55,13 +55,13 @@ export function standFor(handle: object, node: object): void {
 }
 
 /**
- * What `opened` has is to be closed if this throws. `earlier`: the drivers of earlier starts in this process, whose
+ * What `opened` has is to be closed if this throws. `earlier`: earlier starts in this process, whose
  * callers still wait. Errors: see startNode.
  */
 export async function start<S>(
   options: CheckedOptions,
   opened: OpenedParts,
-  earlier: readonly Driver[],
+  earlier: readonly RunningNode[],
 ): Promise<MaceNode<S>> {
   const { onNote, listen, peers } = options;
   const { name, app, durable } = options.kernel;
@@ -89,7 +89,7 @@ export async function start<S>(
     ownership: storage.log,
     answerElsewhere(request, outcome) {
       old?.answer(request, outcome);
-      earlier.find((each) => each.awaits(request))?.answer(request, outcome);
+      earlier.find((each) => each.driver.awaits(request))?.driver.answer(request, outcome);
     },
     onFatal: (error) => node.failed(error),
   });
@@ -123,6 +123,7 @@ export async function start<S>(
     crashNote: effectWatch,
   };
   const kernel = new Kernel(kernelOptions);
+  for (const each of earlier) kernel.joinRequestsOf(each.kernel, (request) => each.driver.awaits(request));
   const notes = new ConnectionNotes(onNote);
   const transport = transportTo(driver, wire, notes);
   opened.closeWith(() => transport.stop());

@@ -1,6 +1,5 @@
 /** One start of a node, with what surrounds its steps (node.ts): the app's modules before, and cleaning up after a failure. */
 import { enterEmptyContext } from "../base/async-context.ts";
-import type { Driver } from "../driver/driver.ts";
 import { useInstancesOf } from "../heap/classes/module-instances.ts";
 import { AppDefinition, notAnApp } from "../service/app.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
@@ -10,6 +9,7 @@ import { checkedOptions } from "./running/checked-options.ts";
 import type { NodeOptions } from "./running/node-options.ts";
 import { OpenedParts } from "./running/opened-parts.ts";
 import { loadRetired } from "./running/retired-modules.ts";
+import type { RunningNode } from "./running/running-node.ts";
 
 /** Errors: MK_APP_INVALID. */
 export function appOf({ app }: { readonly app: unknown }): AppDefinition {
@@ -18,7 +18,10 @@ export function appOf({ app }: { readonly app: unknown }): AppDefinition {
 }
 
 /** `earlier`: see `start`. Errors: see startNode. */
-export async function startOnce<S>(options: NodeOptions<S>, earlier: readonly Driver[] = []): Promise<MaceNode<S>> {
+export async function startOnce<S>(
+  options: NodeOptions<S>,
+  earlier: readonly RunningNode[] = [],
+): Promise<MaceNode<S>> {
   const app = appOf(options);
   const opened = new OpenedParts();
   opened.closeWith(useInstancesOf(app.servicesAt));

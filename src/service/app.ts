@@ -128,6 +128,9 @@ export class AppDefinition {
   readonly httpOptions: HttpOptions<unknown> | undefined;
   /** What the program adds to the metrics, by name. */
   readonly metricReaders: Metrics<object>;
+  /** Tells apart the apps that were derived from one base. A further step in a chain does not change it. */
+  variant = "";
+  #derived = 0;
 
   constructor(
     options: AppOptions & Partial<Pick<AppDefinition, "file" | "madeAt" | "servicesAt" | "factories" | "perKey">>,
@@ -193,7 +196,9 @@ export class AppDefinition {
     changes: Partial<Pick<AppDefinition, "factories" | "effects" | "perKey" | "httpOptions" | "metricReaders">>,
   ): AppDefinition {
     const { factories, effects, perKey, httpOptions, metricReaders } = { ...this, ...changes };
-    return new AppDefinition(this, factories, effects, perKey, httpOptions, metricReaders);
+    const made = new AppDefinition(this, factories, effects, perKey, httpOptions, metricReaders);
+    made.variant = this.#derived++ === 0 ? this.variant : `${this.variant}.${this.#derived}`;
+    return made;
   }
 }
 

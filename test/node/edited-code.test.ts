@@ -39,6 +39,7 @@ const load = (file = "shop.ts") => import(\`./\${file}?\${++loads}\`);
 const edit = (from, to, file = "shop.ts") => writeFileSync(file, readFileSync(file, "utf8").replaceAll(from, to));
 const notes = [];
 const options = { name: "shop", data: "data", onNote: (note) => note.level === "info" || notes.push(note), slowTurnMs: 0 };
+const post = (node) => node.fetch(new Request("http://shop/orders/place", { method: "POST", body: "[]", headers: { "content-type": "application/json" } }));
 const start = async (more) => startNode({ ...options, app: (await load()).default, ...more });`;
 
 async function run(main: string, files: Readonly<Record<string, string>> = {}, more: object = {}): Promise<void> {
@@ -103,6 +104,72 @@ describe("an edited service", { concurrency: 2 }, () => {
       await load();
       await node.stop();
       await never;`));
+
+  test("answers all who wait with one idempotency key", () =>
+    run(`const node = await start();
+      const later = [];
+      for (const [from, to] of [['"old"', '"newer"'], ['"newer"', '"newest"']]) {
+        for (const _ of [1, 2]) later.push(node.client("orders", { idempotencyKey: "once" }).later());
+        await node.client("orders").place();
+        edit(from, to);
+        await load();
+      }
+      await node.client("orders").release();
+      await later[0];
+      await node.stop();
+      assert.deepEqual(await Promise.all(later), Array(4).fill("newest"));`));
+
+  test("keeps the `authenticate` and the effects that were added outside its module", () =>
+    run(
+      `const app = (await load()).default.http({ authenticate: () => undefined }).outside({ mail: async () => "sent" });
+      const node = await startNode({ ...options, app });
+      edit("place: true", "place: true, mail: true");
+      edit("  release()", "  async mail() { return await this.turn.outside('mail'); } release()");
+      await load();
+      assert.equal((await post(node)).status, 401);
+      assert.equal(await node.client("orders").mail(), "sent");
+      assert.match(notes[0].message, /authenticate/);
+      await node.stop();`,
+    ));
+
+  test("is not taken half made from a module that awaits something", () =>
+    run(`globalThis.login = async () => () => undefined;
+      edit("new Orders());", "new Orders()).http({ authenticate: await login() });");
+      const node = await start();
+      globalThis.login = async () => {
+        assert.equal((await post(node)).status, 401);
+        return () => "ann";
+      };
+      await load();
+      assert.equal((await post(node)).status, 200);
+      await node.stop();`));
+
+  test("is not an app that the program has made for another node", () =>
+    run(
+      `const nodes = [];
+      for (const data of ["ann", "bo"]) nodes.push(await startNode({ ...options, data, app: (await load("tenant.js")).default }));
+      const statuses = await Promise.all(nodes.map(async (node) => (await post(node)).status));
+      assert.deepEqual(statuses, [401, 402]);
+      for (const node of nodes) await node.stop();`,
+      {
+        "tenant.js": `import { app } from "maceken";
+        import { Orders } from "./orders.js";
+        const status = 400 + Number(import.meta.url.at(-1));
+        export default app({ version: 1 }).service("orders", () => new Orders()).http({ authenticate: () => new Response("", { status }) });`,
+        "orders.js": `import { Service } from "maceken";
+        export class Orders extends Service { static messages = { place: true }; place() {} }`,
+      },
+    ));
+
+  test("stays the same variant, if its module makes several of one app", () =>
+    run(`edit("export default app", "const base = app");
+      edit("new Orders());", \`new Orders());
+        export default base.http({ authenticate: () => undefined });
+        export const internal = base.http({ authenticate: () => "root" });\`);
+      const node = await start();
+      await load();
+      assert.equal((await post(node)).status, 401);
+      await node.stop();`));
 
   test("that does not compile changes nothing; one that does not fit the data fails each call until it is corrected", () =>
     run(`const node = await start();

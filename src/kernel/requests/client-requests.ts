@@ -106,10 +106,20 @@ export class ClientRequests {
     }
     if (answer !== undefined) return { kind: "answer", outcome: decodeAnswer(answer) };
     if (known.outcome !== null) return { kind: "answer", outcome: known.outcome };
-    const waiters = this.#waiters.get(key);
-    if (waiters === undefined) this.#waiters.set(key, [request.request]);
-    else waiters.push(request.request);
+    this.#join(key, request.request);
     return { kind: "join" };
+  }
+
+  #join(key: string, request: number): void {
+    const waiters = this.#waiters.get(key);
+    if (waiters === undefined) this.#waiters.set(key, [request]);
+    else waiters.push(request);
+  }
+
+  /** The state names only the first request with each key. The others that have waited in `earlier` wait here too. */
+  joinFrom(earlier: ClientRequests, stillWaits: (request: number) => boolean): void {
+    for (const [key, requests] of earlier.#waiters)
+      for (const request of requests) if (stillWaits(request)) this.#join(key, request);
   }
 
   /** The numbers of all requests in this process that wait for the answer. */
