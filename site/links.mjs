@@ -8,6 +8,8 @@ export function addLinks(app, documents, listOfNames) {
     const linkTo = (target, text) => `<a href="${app.renderer.router.relativeUrl(page.model, target)}">${text}</a>`;
     if (page.model === documents.get(listOfNames)) page.contents = withNames(page, linkTo);
     else if (!page.model.isDocument()) page.contents = withCodes(page.contents, documents, linkTo);
+    // Until its script has run, TypeDoc takes a heading called `app` for its own object.
+    page.contents = page.contents.replace("window.app?app.showPage()", "window.app?.showPage?app.showPage()");
     // Narrow tables can break a code at each of its parts.
     page.contents = page.contents.replace(/>MK_[A-Z_]+(?=<\/a>)/g, (code) => code.replaceAll("_", "_<wbr/>"));
   });

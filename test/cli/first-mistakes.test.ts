@@ -111,7 +111,7 @@ const mistakes: [what: string, make: () => unknown, message: RegExp, remedy: Reg
     "two nodes on one directory",
     start("shop"),
     /\/shop is in use by process \d+/,
-    /Stop the process that uses this data directory, or choose another/,
+    /Stop the first node before you start another/,
   ],
   [
     "a peer's name with a slip",

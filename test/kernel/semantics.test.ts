@@ -538,7 +538,7 @@ describe("what is easily written", () => {
     test.node("a", pair);
     assert.throws(
       () => test.node("b", pair),
-      ({ code, remedy }: MaceKenError) => code === "MK_VALUE_NOT_PERSISTENT" && /each node has its own/.test(remedy),
+      ({ code, remedy }: MaceKenError) => code === "MK_VALUE_NOT_PERSISTENT" && /structuredClone/.test(remedy),
     );
   });
 });

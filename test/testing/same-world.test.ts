@@ -60,8 +60,8 @@ describe("nodes that are not born yet, or are restarting", () => {
   });
 });
 
-class Hall extends Service {
-  static readonly messages: Messages<Hall> = {};
+class Theatre extends Service {
+  static readonly messages: Messages<Theatre> = {};
   readonly seats: unknown;
 
   constructor(seats: unknown) {
@@ -78,7 +78,7 @@ describe("one object for two nodes", () => {
   const folder = temporaryDirectory("same-world");
   after(() => removeDirectory(folder));
   let directories = 0;
-  const hallWith = (seats: () => unknown) => app({ version: 1 }).service("hall", () => new Hall(seats()));
+  const hallWith = (seats: () => unknown) => app({ version: 1 }).service("hall", () => new Theatre(seats()));
   type Halls = ReturnType<typeof hallWith>;
   const start = (name: string, halls: Halls) =>
     startNode({ name, app: halls, data: join(folder, String(directories++)), onNote() {} });
