@@ -379,6 +379,12 @@ export async function systemOf(given: object, settings: SystemSettings = {}): Pr
   for (const [name, path] of Object.entries(from))
     if (path !== undefined) data.set(name, await productionData(path, `${name}-restored`));
   const started = new SystemUnderTest(system, data, settings, line);
-  await started.begun();
+  try {
+    await started.begun();
+  } catch (error) {
+    // The test gets no system that it could stop.
+    await started.stop();
+    throw error;
+  }
   return started;
 }

@@ -45,7 +45,9 @@ describe("nodes that are not born yet, or are restarting", () => {
   test("hide no violation of the first state, and make nothing come true", async () => {
     const wrong = world({ nodes, properties: [always("wrong", (view) => sum(view) === 1)] });
     assert.equal((await simulate(wrong, { seeds: 1 })).violation?.property, "wrong");
+    const { now } = Date;
     await assert.rejects(startSystem(wrong), /wrong: it does not hold/);
+    assert.equal(Date.now, now, "a system that did not start leaves no traps");
     const few = world({ nodes, properties: [eventually("few", (view) => view.services("counter").length < 3)] });
     assert.equal((await simulate(few, { seeds: 1 })).violation?.property, "few");
   });
