@@ -91,11 +91,11 @@ export class NextProject {
   }
 
   /** The server with all its processes. */
-  async kill(): Promise<void> {
+  async kill(signal = "SIGKILL"): Promise<void> {
     const server = this.#server;
     this.#server = undefined;
     if (server === undefined || server.exitCode !== null) return;
-    process.kill(-server.pid!, "SIGKILL");
+    process.kill(-server.pid!, signal);
     await once(server, "close");
   }
 

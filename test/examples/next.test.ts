@@ -89,4 +89,11 @@ test("the page stays right through an edit, kill -9 and a deployment", { skip },
   await start();
   await shows(/live[^]*3: green tea, shipped/);
   assert.equal(((await (await call("mine", [], "ann")).json()) as unknown[]).length, 3);
+
+  // The page listens for a minute at a time, and would then ask again.
+  const askedAt = performance.now();
+  await project.kill("SIGTERM");
+  t.diagnostic(`ended after ${Math.round(performance.now() - askedAt)} ms`);
+  assert.ok(performance.now() - askedAt < 25_000, "an open page does not keep the server from ending");
+  await shows(/connecting/);
 });

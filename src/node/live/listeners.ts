@@ -7,15 +7,18 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { LiveFigures } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { HttpExchange } from "../http/http-exchange.ts";
-import type { LiveEdge } from "../http/http-live.ts";
+import { type LiveEdge, orComeAgain } from "../http/http-live.ts";
 import { LiveListener, type ListenRequest, type ListenerPorts } from "./listener.ts";
 import { LiveMemory } from "./live-memory.ts";
 import { LiveQuestions, type Asking } from "./live-questions.ts";
+import { onEndingSignal } from "./ending-signals.ts";
 
 /** Changes that follow each other faster are one. */
 const betweenRoundsMs = 10;
 /** Nobody tells of a standby's new turns. */
 const tickMs = 50;
+/** For so long after a signal, nobody may listen. A program that is still there then has not meant to end. */
+const endingMs = 30_000;
 const checkMs = 1_000;
 /** A node that cannot answer for so long ends the requests, so that pages know that they are out of date. */
 const patienceMs = 2_000;
@@ -38,6 +41,8 @@ export class Listeners {
   #isLookDue = false;
   #isShort = false;
   #turnedAway = 0;
+  #forgetSignals: (() => void) | undefined;
+  #endingUntilMs = 0;
 
   constructor(edge: LiveEdge) {
     const { node, memory, limits, answerOf, isKeyed, onNote } = edge;
@@ -68,6 +73,13 @@ export class Listeners {
 
   /** Errors: MK_HELD_BACK at a limit. */
   add(exchange: HttpExchange, listening: ListenRequest): void {
+    if (performance.now() < this.#endingUntilMs) {
+      const { headers, ...answer } = orComeAgain(
+        exchange,
+        this.#edge.refusal(new MaceKenError("MK_HELD_BACK", "the process was asked to end")),
+      );
+      return exchange.answer({ ...answer, headers: [...headers, "connection", "close"] });
+    }
     this.#demandRoom(listening.questions.flatMap(({ asking }) => ("text" in asking ? [] : [asking])));
     // What begins here serves all listeners, and must not keep the context of the first.
     enterEmptyContext(() => {
@@ -101,10 +113,15 @@ export class Listeners {
     this.#checked = { turn: node.turn(), atMs: this.#answeredMs };
     this.#timer = setInterval(() => this.#tick(), tickMs).unref();
     node.watch(() => this.#isLookDue || this.#look());
+    this.#forgetSignals = onEndingSignal(() => {
+      this.#endingUntilMs = performance.now() + endingMs;
+      this.endAll();
+    });
   }
 
   #rest(): void {
     clearInterval(this.#timer);
+    this.#forgetSignals?.();
     this.#edge.node.watch(undefined);
   }
 

@@ -4,13 +4,16 @@ import { useState, useSyncExternalStore } from "react";
 import type { default as shop, Order } from "../lib/shop"; // types, no code
 import { cancel } from "./actions";
 
-const api = browserClient<typeof shop>("/api/shop");
-const mine = api.orders.mine.live();
-
 export function Orders({ first }: { first: Order[] }) {
-  const { value: orders = first, isFresh } = useSyncExternalStore(mine.subscribe, mine.now, mine.now);
+  // Not in the module, where it would keep one user's answers for the next.
+  const [{ api, mine }] = useState(() => {
+    const api = browserClient<typeof shop>("/api/shop");
+    return { api, mine: api.orders.mine.live() };
+  });
+  const { value: orders = first, error, isFresh } = useSyncExternalStore(mine.subscribe, mine.now, mine.now);
   const [problem, setProblem] = useState<string>();
-  const place = (item: string) => api.orders.place(item).catch((error: Error) => setProblem(error.message));
+  const place = (item: string) => api.orders.place(item).catch(({ message }: Error) => setProblem(message));
+  if (error !== undefined) return <p role="alert">{error.message}</p>; // such as a login that has ended
   return (
     <>
       <button type="button" onClick={() => place("tea")}>

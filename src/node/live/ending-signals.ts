@@ -1,0 +1,20 @@
+/**
+ * A framework that is asked to end waits for its open requests, and pages would keep theirs open for ever. So whoever holds
+ * such requests has to hear the same signals.
+ */
+
+/** Calls `then` first when the program gets a signal that it handles itself, until the returned function is called. */
+export function onEndingSignal(then: () => void): () => void {
+  // A listener for any other would keep the signal from ending the process.
+  const signals = (["SIGTERM", "SIGINT"] as const).filter((signal) => process.listenerCount(signal) > 0);
+  const forget = (): void => {
+    for (const signal of signals) process.off(signal, heard);
+  };
+  const heard = (signal: NodeJS.Signals): void => {
+    forget();
+    then();
+    if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+  };
+  for (const signal of signals) process.prependListener(signal, heard);
+  return forget;
+}
