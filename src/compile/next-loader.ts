@@ -12,6 +12,7 @@ import { compileForBundler } from "./compile-for-bundler.ts";
 import { afterDirectives, type Node } from "./text/ast.ts";
 import { nearestPackage } from "./text/class-path.ts";
 import { isDependency } from "./text/module-format.ts";
+import { withAnsweredErrors } from "./next-routes.ts";
 
 interface LoaderContext {
   readonly resourcePath: string;
@@ -44,14 +45,19 @@ export default function load(this: LoaderContext, source: string, map?: unknown)
     const isLeftOut = !isForMaceken && (filename.endsWith("x") || isForReact(filename));
     const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule, isServed: true });
     if (compiled !== undefined)
-      return this.callback(null, compiled.code, compiled.map ? { ...compiled.map, sourcesContent: [source] } : map);
+      return this.callback(
+        null,
+        withAnsweredErrors(filename, compiled.code),
+        compiled.map ? { ...compiled.map, sourcesContent: [source] } : map,
+      );
   } catch (error) {
     if (!(error instanceof MaceKenError)) return this.callback(error);
     // Next.js accepts more, such as JSX in a .js file, and reports what it does not accept.
     if (isForMaceken || error.code !== "MK_COMPILE_FAILED")
       return this.callback(shown(`${error.code}: ${error.message}\n${error.remedy}`));
   }
-  this.callback(null, importsMaceken.test(source) ? withFirstImport(filename, source, layerModule) : source, map);
+  const code = importsMaceken.test(source) ? withFirstImport(filename, source, layerModule) : source;
+  this.callback(null, withAnsweredErrors(filename, code), map);
 }
 
 /** The layer loads maceken with `require`, which Node refuses while an `import` of it is under way. */

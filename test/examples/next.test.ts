@@ -4,7 +4,7 @@
  * test/builds/next.long.test.ts.
  */
 import assert from "node:assert/strict";
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { lacksNext, NextProject } from "../builds/next-project.ts";
@@ -48,6 +48,14 @@ test("the page stays right through an edit, kill -9 and a deployment", { skip },
 
   // So that no order is shipped before the test has cancelled it.
   project.edit("lib/shop.ts", '"10 s"', 'id === 1 ? "1 h" : "1 s"');
+  mkdirSync(join(project.folder, "app/api/own"));
+  const own = `import { node } from "../../../lib/node";
+export const dynamic = "force-dynamic";
+export async function GET(): Promise<Response> {
+  return Response.json(await node.client("orders", { user: "ann" }).place(""));
+}`;
+  writeFileSync(join(project.folder, "app/api/own/route.ts"), own);
+  const isRejected = async (): Promise<void> => assert.equal((await fetch(`${url}/api/own`)).status, 409);
   await project.serve(port, [project.next, "dev", "--hostname", "127.0.0.1"]);
   await browser.visit(url);
   await browser.evaluate(`document.querySelector("[name=name]").value = "ann"`);
@@ -57,6 +65,7 @@ test("the page stays right through an edit, kill -9 and a deployment", { skip },
   await shows(/1: tea, placed/);
   assert.equal((await call("place", ["cake"])).status, 401);
   assert.equal((await call("cancel", [1], "ben")).status, 409);
+  await isRejected();
 
   project.edit("lib/shop.ts", "item, state: ", "item: `green ${item}`, state: ");
   project.edit("lib/shop.ts", "name an item", "which item?");
@@ -82,6 +91,7 @@ test("the page stays right through an edit, kill -9 and a deployment", { skip },
   await shows(/live[^]*2: green cake, shipped/);
   await press("Cancel");
   await shows(/1: tea, cancelled/);
+  await isRejected();
 
   await project.kill();
   await shows(/connecting/);

@@ -75,3 +75,24 @@ test("a service that does not compile, and a package that is only linked, are re
   );
   await assert.rejects(loaded("shop.ts", "", repository), /--install-links/);
 });
+
+test("the handlers of a route answer the errors of calls, however they are exported", async () => {
+  const fail =
+    'const fail = (error) => { throw error; }; const both = { GET: fail, POST: fail }; const runtime = "nodejs";\n';
+  writeFiles(project, { "app/shared.mjs": `${fail}export { fail as GET, runtime };` });
+  const forms = [
+    "export async function GET(error) { fail(error); }\nexport { runtime };",
+    "export const GET = (error) => fail(error)\nexport { runtime }",
+    "export const { GET, POST } = both; export { runtime };",
+    "export { fail as GET, fail as POST,\n  runtime };",
+    'export { GET, runtime } from "./shared.mjs";',
+  ];
+  const ofCall = Object.assign(new Error("sold out"), { expose: true, getResponse: () => "409" });
+  const ofHono = Object.assign(new Error("other"), { getResponse: () => "418" });
+  for (const [at, form] of forms.entries()) {
+    writeFiles(project, { [`app/${at}.mjs`]: await loaded("app/route.js", fail + form) });
+    const { GET, runtime } = await import(pathToFileURL(join(project, `app/${at}.mjs`)).href);
+    assert.deepEqual([await GET(ofCall), runtime], ["409", "nodejs"], form);
+    await assert.rejects(GET(ofHono), /other/);
+  }
+});
