@@ -153,10 +153,11 @@ export function testPages(startBrowser: () => Promise<AnyBrowser>, { waits }: { 
       await ask("place", "egg");
       await until("the night is over", () => Date.now() > afterMs + 500);
       network.weather = {};
-      fault = undefined;
     });
     await shows("tea,jam,egg");
+    // Answers are still lost: a request from before the night may be under way.
     await becomes("outcomes", "MK_CLIENT_UNREACHABLE");
+    fault = undefined;
     assert.equal(await browser.evaluate("localStorage.length"), 0);
   });
 

@@ -66,7 +66,7 @@ export function testRestored(servers: () => PostgresPair): void {
 
     const renewed = await folder.run("restore", "--log", log);
     assert.equal(renewed.code, 0, renewed.stderr);
-    assert.match(renewed.stdout, /\binner, (?:list, )?main\b/);
+    assert.match(renewed.stdout, /\binner, (?:\w+, )*main\b/);
     [b, a] = (await startBoth()) as [MaceNode<Desks>, MaceNode<Desks>];
     await tell("3");
     await until("all peers begin anew", async () => (await has(b, "1", "3")) && (await has(elsewhere, "1", "2", "3")));

@@ -179,9 +179,9 @@ export class SocketTarget implements FuzzTarget {
       true,
     );
     const status = /^HTTP\/1\.1 (\d+)/.exec(answer)?.[1];
-    // RFC 9110 and 9112 want 501 for a method or a transfer coding that a server does not know.
+    // RFC 9110 and 9112 want 501 for a method or a transfer coding that a server does not know, and 505 for a version.
     assert.ok(
-      answer === "" || (status !== undefined && (status < "500" || status === "501")),
+      answer === "" || (status !== undefined && (status < "500" || status === "501" || status === "505")),
       `an answer that is no refusal: ${answer.slice(0, 300)}`,
     );
     this.tally[status === "200" ? "accepted" : "refused"]++;

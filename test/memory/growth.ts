@@ -142,7 +142,10 @@ class Node {
       });
       asked.on("error", lost).on("response", (response) => {
         let answer = "";
-        response.on("data", (piece) => (answer = answer.length < 2_000 ? answer + String(piece) : answer));
+        response.on(
+          "data",
+          (piece) => (answer = answer.length < 2_000 ? (answer + String(piece)).slice(0, 2_000) : answer),
+        );
         response.on("end", () => resolve({ status: response.statusCode!, body: answer })).on("error", lost);
       });
       asked.end(body);
