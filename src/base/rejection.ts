@@ -36,7 +36,7 @@ export interface Rejection<D = unknown> extends Partial<Record<"code", any>> {}
 recogniseCopies(Rejection, "Rejection", "details");
 
 /** The code in the details of a Rejection. Runs no getter. */
-export function codeIn(details: unknown): string | number | undefined {
+function codeIn(details: unknown): string | number | undefined {
   if (typeof details !== "object" || details === null) return undefined;
   const code: unknown = Object.getOwnPropertyDescriptor(details, "code")?.value;
   return typeof code === "string" || typeof code === "number" ? code : undefined;

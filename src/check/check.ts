@@ -4,14 +4,16 @@
  */
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
-import type { LossKind } from "./world/app-model.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
 import type { StoredNode } from "./node/stored-node.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
+import type { WalkOptions } from "./search/random-walk.ts";
+import type { LossKind } from "./world/model-losses.ts";
 
 export type { PropertyViolation, SentMessage, TraceStep } from "./trace/counterexample.ts";
 export type { CheckGap, GapKind, Verdict } from "./verdict/gaps.ts";
+export type { WalkOptions } from "./search/random-walk.ts";
 export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";
 export { closure } from "../sim/world/closure.ts";
@@ -69,14 +71,7 @@ export interface CheckOptions {
    * come true when nothing more can happen, or if it comes true neither in a long walk nor in any of many more walks
    * from where that one ended. `shrink`: whether the trace of a violation is made shorter, default true.
    */
-  readonly walk?:
-    | {
-        readonly steps: number;
-        readonly seed: number;
-        readonly maxSteps?: number | undefined;
-        readonly shrink?: boolean | undefined;
-      }
-    | undefined;
+  readonly walk?: WalkOptions | undefined;
   /**
    * Tells more apart, in all states: the order of keys counts, `restarted()` runs, time passes for programs that read the clock, and more random numbers
    * are tried. By default, a search that finds nothing looks at the nearest 10,000 states in this way if the program depends on any of these.

@@ -45,7 +45,7 @@ import type { Refinements } from "../tables/refinements.ts";
 import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
 
 /** Node time at birth, ms. */
-export const standingTimeMs = 1_700_000_000_000;
+const standingTimeMs = 1_700_000_000_000;
 
 const writer = new Writer(64 * 1024);
 const none: readonly never[] = [];
@@ -110,13 +110,13 @@ export class LoadedNode {
   /** Numbers of the calls that may still be answered. */
   readonly #calls = new Set<number>();
   /** Those of them whose answer something in the node waits for. */
-  #waiting: readonly ReplyState[] = none;
+  #waiting: ReplyState[] = [];
   /** Those of them that other nodes have to answer. */
-  #elsewhere: readonly number[] = none;
+  #elsewhere: number[] = [];
   /** The origin of the running request, if its number is free. */
   #unanswered: { call: number } | undefined;
   /** The timers to which more than the node's table refers. */
-  #heldTimers: readonly TimerState[] = none;
+  #heldTimers: TimerState[] = [];
   #timerIds: readonly number[] = none;
   #asleep: readonly string[] = none;
   readonly #looped = new Set<object>();
@@ -245,20 +245,22 @@ export class LoadedNode {
     const calls = this.#calls;
     if (calls.size > 0) calls.clear();
     replies.forget();
-    this.#waiting = this.#elsewhere = this.#heldTimers = none;
+    this.#waiting = [];
+    this.#elsewhere = [];
+    this.#heldTimers = [];
     this.#unanswered = undefined;
     this.#lastId = 0;
     let hasOpaque = false;
     for (const { cell, opaque, timers } of moment.images) {
       const { object } = cell;
-      if (timers.length > 0 && object !== state.timers) this.#heldTimers = [...this.#heldTimers, ...timers];
+      if (timers.length > 0 && object !== state.timers) for (const timer of timers) this.#heldTimers.push(timer);
       hasOpaque ||= opaque.length > 0;
       if (object instanceof ReplyState) {
         if (!object.isOpen) continue;
         replies.loaded(object);
         calls.add(object.call);
-        this.#waiting = [...this.#waiting, object];
-        if (object.node !== "") this.#elsewhere = [...this.#elsewhere, object.call];
+        this.#waiting.push(object);
+        if (object.node !== "") this.#elsewhere.push(object.call);
       }
       // Also one that has fired: the program may still cancel it.
       else if (object instanceof TimerState) this.#lastId = Math.max(this.#lastId, object.id);

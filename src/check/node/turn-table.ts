@@ -20,7 +20,7 @@ import type { RanTurn } from "./loaded-node.ts";
 import type { Image } from "./object-images.ts";
 import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
-import { programPlace, placeOfUse, placeOfError } from "../verdict/program-place.ts";
+import { programPlace, placeOfUse, placeOfError, framesOf } from "../verdict/program-place.ts";
 import { stateDifference } from "./state-difference.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
@@ -324,9 +324,7 @@ function timeInWords(ms: number): string {
  */
 function failureText(error: unknown): string {
   if (!(error instanceof Error) || stackOf(error) === undefined) return messageOf(error);
-  const frames = stackWithWaits(error)
-    .split("\n")
-    .filter((line) => /^\s*at /.test(line));
+  const frames = framesOf(stackWithWaits(error));
   const ours = frames.findIndex((frame) => /^\s*at (?:callHandler|callHook|TurnExecutor\.\w+) /.test(frame));
   // If the executor itself has thrown the error, as when a commit fails, no frame is the program's.
   const theirs = ours < 0 ? frames : frames[ours]!.includes("TurnExecutor") ? [] : frames.slice(0, ours);

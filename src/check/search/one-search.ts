@@ -15,6 +15,7 @@ import { endlessTimers, type WorldGrowth, growthAfter } from "./growth.ts";
 import type { SearchWatch } from "./search-watch.ts";
 import { type Found, walkAlike } from "./trace-walk.ts";
 import { Walks } from "./walks.ts";
+import type { WalkOptions } from "./random-walk.ts";
 
 /** After so many states, or so much work on the objects of nodes, it is first asked whether the world is endless. */
 const firstLook = { states: 1_000, work: 50_000 } as const;
@@ -25,14 +26,7 @@ export interface SearchOptions extends ModelOptions {
   /** The search ends after so much work on the objects of nodes. Periodic timers are not stopped then. */
   readonly maxWork?: number | undefined;
   readonly closely?: boolean | undefined;
-  readonly walk?:
-    | {
-        readonly steps: number;
-        readonly seed: number;
-        readonly maxSteps?: number | undefined;
-        readonly shrink?: boolean | undefined;
-      }
-    | undefined;
+  readonly walk?: WalkOptions | undefined;
 }
 
 export interface SearchOutcome {
@@ -134,6 +128,7 @@ async function searchModel(
 function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): Refinements | undefined {
   const { definition, refined } = model;
   const isLoose = model.nodes.some(({ states }) => states.ports.orders.isLoose);
+  if (found === undefined && !isLoose) return undefined;
   const paths = found === undefined ? model.witnesses.map((path) => path()) : [found.steps];
   const actions = paths.map((steps) =>
     steps.slice(1).map(({ action }, at) => [...model.actions(steps[at]!.state)][action]!),

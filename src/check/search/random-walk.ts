@@ -5,6 +5,21 @@
  */
 import { Successors, type Choose, type Model, type SearchRules } from "../tables/model.ts";
 
+/**
+ * The option `walk` of `check`.
+ * @group Supporting types
+ */
+export interface WalkOptions {
+  /** Of all walks together. */
+  readonly steps: number;
+  /** The same seed gives the same walks. */
+  readonly seed: number;
+  /** Of one walk. Default 1,000. */
+  readonly maxSteps?: number | undefined;
+  /** Whether the trace of a violation is made shorter. Default true. */
+  readonly shrink?: boolean | undefined;
+}
+
 /** Is notified when each walk begins and ends. */
 export interface WalkFollower {
   begun(): void;

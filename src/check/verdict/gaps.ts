@@ -152,7 +152,7 @@ export function wantsCloser(gaps: readonly CheckGap[], closer: NonNullable<GapRu
   return gaps.some(({ kind }) => rules[kind].closer === closer);
 }
 
-export function isFatal({ kind }: CheckGap): boolean {
+function isFatal({ kind }: CheckGap): boolean {
   return rules[kind].isFatal === true;
 }
 

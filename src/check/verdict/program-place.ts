@@ -1,6 +1,7 @@
 /** Finds the line of the program that uses something, from the stack. */
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { buildUrl, packageUrl } from "../../base/package-place-node.ts";
 
 export interface ProgramPlace {
   /** Such as `shop.ts:12`. */
@@ -13,9 +14,8 @@ export interface ProgramPlace {
 const frames = 14;
 
 const withoutScheme = (file: string): string => file.replace(/^file:\/\//, "").replaceAll("\\", "/");
-const ownFolder = withoutScheme(import.meta.url).replace(/\/(?:bundle|check\/verdict)\/[^/]*$/, "/");
 /** Source maps name the second. */
-const ownFolders = [ownFolder, ownFolder.replace(/\/dist\/$/, "/src/")];
+const ownFolders = [buildUrl, packageUrl("src/")].map(({ href }) => withoutScheme(href));
 
 /** The services of `maceken/services` count as a program. */
 function isOwn(file: string): boolean {
@@ -59,7 +59,7 @@ function stackAs(format: typeof Error.prepareStackTrace, above?: () => unknown):
   }
 }
 
-function framesOf(stack: string): string[] {
+export function framesOf(stack: string): string[] {
   return stack.split("\n").filter((line) => /^\s*at /.test(line));
 }
 

@@ -3,7 +3,7 @@
  * and an action is one turn of one node. This file says which actions a state has, and where each leads.
  *
  * A crash is an action only where an app can notice it, by a volatile field or `restarted()` (model-node.ts). Faults in
- * which a node loses data are actions only if the options ask for them.
+ * which a node loses data are actions only if the options ask for them (model-losses.ts).
  */
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
@@ -12,15 +12,7 @@ import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
 import { MessageTable } from "../node/messages.ts";
 import { eventInWords, EventTable, type NodeEvent } from "../node/node-events.ts";
-import {
-  unfair,
-  type Choose,
-  type Model,
-  Successors,
-  sourceBits,
-  sourceFlag,
-  type StepTaken,
-} from "../tables/model.ts";
+import { type Choose, type Model, Successors, sourceBits, sourceFlag, type StepTaken } from "../tables/model.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
 import type { StoredNode } from "../node/stored-node.ts";
 import { swapsOf } from "./swaps.ts";
@@ -32,6 +24,7 @@ import { StateLayout } from "./state-layout.ts";
 import type { Refinements } from "../tables/refinements.ts";
 import { CheckedTurn } from "../node/checked-turn.ts";
 import { TimerOrders } from "../node/timer-order.ts";
+import { ModelLosses, type LossKind } from "./model-losses.ts";
 
 /** More initial states than this are refused. */
 const mostInitial = 100_000;
@@ -51,9 +44,6 @@ export interface ModelOptions {
   readonly from?: ReadonlyMap<string, StoredNode> | undefined;
   readonly refined?: Refinements | undefined;
 }
-
-/** A node starts again as a new one, or with the state of a backup. */
-export type LossKind = "lost disk" | "restored backup";
 
 /** One of the turns that can happen next in a state. */
 export interface Action {
@@ -88,16 +78,6 @@ export interface FreeStep {
   readonly effect: TurnEffect;
   /** The name of the periodic timer whose turn it was. */
   readonly periodic: string | undefined;
-}
-
-/** A fault after which a node goes on with other data, or a backup that makes one possible. */
-interface Loss {
-  readonly node: ModelNode;
-  /** Undefined if a backup is taken. */
-  readonly birth: Birth | undefined;
-  /** What the state then has at the place of the backup. */
-  readonly backup: number;
-  readonly words: string;
 }
 
 export class AppModel implements Model {
@@ -138,9 +118,7 @@ export class AppModel implements Model {
   /** By node. */
   readonly births: readonly (readonly Birth[])[];
   readonly #initial: readonly Int32Array[];
-  readonly #losesDisks: boolean;
-  /** For all nodes together. */
-  readonly #mostLosses: number;
+  readonly #losses: ModelLosses;
   /** The events that may happen next in the state that is being expanded. */
   readonly #open: number[] = [];
 
@@ -156,14 +134,13 @@ export class AppModel implements Model {
       if (!names.includes(name))
         throw invalidWorld(`it has no node ${name}, but --from names a data directory of ${name}`);
     const hasBackup = faults.includes("restored backup");
-    this.#losesDisks = persistence === "none" || faults.includes("lost disk");
-    this.#mostLosses = hasBackup || this.#losesDisks ? crashes : 0;
     const linear = properties.filter(({ kind }) => kind === "linearizable");
     this.layout = new StateLayout(names.length, definition.clients.size, linear.length, hasBackup, bounded.length);
     this.#bounded = new Map(bounded.map((name, at) => [name, this.layout.firings + at]));
     this.#firings = refined.firings ?? usualFirings;
     this.#free = new Successors(this.layout.width);
     this.width = this.layout.width;
+    this.#losses = new ModelLosses(this, persistence === "none" || faults.includes("lost disk"), crashes);
 
     // Names are not exchanged if there are liveness properties: these need the source of each action, which depends on
     // the names of nodes, and are checked on the graph of all states. Nor if properties look at steps or histories.
@@ -258,21 +235,23 @@ export class AppModel implements Model {
       if (successors.wants(open[at + 2]!, effects.length))
         for (const effect of effects) this.#apply(state, open, at, effect, successors);
     }
-    if (this.#mostLosses > 0) for (const loss of this.#lossesIn(state)) this.#lose(loss, state, successors);
+    if (this.#losses.mayHappen(state))
+      for (const loss of this.#losses.in(state)) this.#losses.apply(loss, state, successors);
   }
 
   expandOne(state: Int32Array, successors: Successors, choose: Choose): void {
     const open = this.#open;
     const count = this.#whatMayHappen(state, open);
-    const losses = [...this.#lossesIn(state)];
+    const losses = [...this.#losses.in(state)];
     // A restart that nobody would notice has no effects.
-    const places = Array.from({ length: count / openWidth }, (_, at) => at * openWidth).filter(
+    const places = placesWhere(
+      count,
       (at) => (open[at + 2]! & sourceFlag.optional) === 0 || this.#effectsOf(state, open, at).length > 0,
     );
     if (places.length + losses.length === 0) return;
     const chosen = choose(places.length + losses.length);
     const at = places[chosen];
-    if (at === undefined) return this.#lose(losses[chosen - places.length]!, state, successors);
+    if (at === undefined) return this.#losses.apply(losses[chosen - places.length]!, state, successors);
     const effects = this.#effectsOf(state, open, at);
     this.#apply(state, open, at, effects.length === 1 ? effects[0]! : effects[choose(effects.length)]!, successors);
   }
@@ -282,7 +261,7 @@ export class AppModel implements Model {
     const open = this.#open;
     const count = this.#whatMayHappen(state, open);
     for (let at = 0; at < count; at += openWidth) see(open[at]!, open[at + 1]!);
-    if (state[this.layout.losses]! >= this.#mostLosses) return;
+    if (!this.#losses.mayHappen(state)) return;
     for (const { number } of this.nodes)
       for (const [peer, event] of this.lostEvents.entries()) if (peer !== number) see(number, event);
   }
@@ -295,7 +274,7 @@ export class AppModel implements Model {
     const agendaAt = (at: number): Agenda => this.nodes[open[at]!]!.agenda(state[open[at]!]!);
     const periodicAt = (at: number): string | undefined =>
       agendaAt(at).events.find(({ event }) => event === open[at + 1])?.periodic;
-    const places = Array.from({ length: count / openWidth }, (_, at) => at * openWidth).filter((at) => {
+    const places = placesWhere(count, (at) => {
       if ((open[at + 2]! & sourceFlag.optional) !== 0) return false;
       const name = periodicAt(at);
       if (name === undefined) return onlyTimers !== true;
@@ -418,7 +397,7 @@ export class AppModel implements Model {
     if (counter >= 0) successors.set(counter, state[counter]! + 1);
     successors.set(node, effect.to);
     const { sent, answered } = effect;
-    this.#send(node, sent, successors);
+    this.send(node, sent, successors);
     if (place >= layout.client(0)) successors.set(place, clients.states.call(successors.at(place)));
     // Messages of a node to itself are in the node's state, so the turn has not added to the queue that it consumes
     // from.
@@ -428,7 +407,7 @@ export class AppModel implements Model {
   }
 
   /** Adds messages to the queues of the newest successor. `sent`: pairs (node, message). */
-  #send(from: number, sent: readonly number[], successors: Successors): void {
+  send(from: number, sent: readonly number[], successors: Successors): void {
     for (let i = 0; i < sent.length; i += 2) {
       if (sent[i]! < 0) continue;
       this.nodes[sent[i]!]!.noteSender(from);
@@ -454,57 +433,6 @@ export class AppModel implements Model {
   processOf(source: number): number {
     const node = Math.floor((source & sourceBits) / (ownSourceCount + this.nodes.length));
     return node < this.nodes.length ? node : -1;
-  }
-
-  // ---- lost data
-
-  /** What may be lost next. */
-  *#lossesIn(state: Int32Array): Iterable<Loss> {
-    const { nodes, layout } = this;
-    if (state[layout.losses]! >= this.#mostLosses) return;
-    const backup = layout.hasBackup ? state[layout.backup]! : 0;
-    if (this.#losesDisks)
-      for (const node of nodes)
-        for (const birth of this.births[node.number]!)
-          yield { node, birth, backup, words: "crashes, and is born again" };
-    if (!layout.hasBackup) return;
-    if (backup === 0)
-      for (const node of nodes) {
-        const taken = 1 + node.number + state[node.number]! * nodes.length;
-        yield { node, birth: undefined, backup: taken, words: "is backed up" };
-      }
-    else {
-      const node = nodes[(backup - 1) % nodes.length]!;
-      let restored = Math.floor((backup - 1) / nodes.length);
-      // The calls in the backup that waited for other nodes fail.
-      for (const peer of nodes) if (peer !== node) restored = this.#afterLosing(node, restored, peer);
-      yield { node, birth: { state: restored, sent: [], drawn: "" }, backup: 0, words: "is restored from its backup" };
-    }
-  }
-
-  /**
-   * The node starts with other data: its state is lost, with the messages from it and to it. Its peers notice that, and
-   * calls that wait for its answer fail.
-   */
-  #lose({ node, birth, backup }: Loss, state: Int32Array, successors: Successors): void {
-    const { layout } = this;
-    successors.add(unfair);
-    if (layout.hasBackup) successors.set(layout.backup, backup);
-    if (birth === undefined) return;
-    successors.set(layout.losses, state[layout.losses]! + 1);
-    successors.set(node.number, birth.state);
-    for (const other of this.nodes) {
-      successors.set(layout.queue(other.number, node.number), 0);
-      successors.set(layout.queue(node.number, other.number), 0);
-      if (other !== node) successors.set(other.number, this.#afterLosing(other, state[other.number]!, node));
-    }
-    this.#send(node.number, birth.sent, successors);
-    this.clients.lose(node.number, successors);
-  }
-
-  /** The state of a node after the calls have failed that waited for this peer. */
-  #afterLosing(node: ModelNode, state: number, peer: ModelNode): number {
-    return node.turns.get(state, this.lostEvents[peer.number]!)[0]!.to;
   }
 
   // ---- for properties
@@ -620,7 +548,7 @@ export class AppModel implements Model {
         yield { node: name, words, effect, identity, kind: event.kind, ...source };
       }
     }
-    for (const { node, birth, words } of this.#lossesIn(state))
+    for (const { node, birth, words } of this.#losses.in(state))
       yield {
         node: node.name,
         words,
@@ -637,4 +565,11 @@ export class AppModel implements Model {
         },
       };
   }
+}
+
+/** Where those events begin in `open` for which `isWanted` is true. */
+function placesWhere(count: number, isWanted: (at: number) => boolean): number[] {
+  const places: number[] = [];
+  for (let at = 0; at < count; at += openWidth) if (isWanted(at)) places.push(at);
+  return places;
 }

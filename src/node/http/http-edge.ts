@@ -127,8 +127,8 @@ export class HttpEdge implements HttpHandler {
   readonly #shortText: number;
   readonly #options: EdgeOptions;
   readonly #http: HttpOptions<unknown>;
-  /** Report failures of the app's hooks. Strangers can cause as many as they like. */
-  readonly #notes: Readonly<Record<"authenticate", (note: Note) => void>>;
+  /** Reports failures of the app's `authenticate`. Strangers can cause as many as they like. */
+  readonly #noteAuthenticate: (note: Note) => void;
   readonly #statusOf: StatusChooser;
   readonly #routes: RouteNames | undefined;
   /** Undefined until somebody has asked for live answers. */
@@ -138,7 +138,7 @@ export class HttpEdge implements HttpHandler {
   constructor(options: EdgeOptions) {
     this.#options = options;
     const { onNote = () => {} } = options;
-    this.#notes = { authenticate: rareNotes(onNote) };
+    this.#noteAuthenticate = rareNotes(onNote);
     this.#statusOf = statusChooser(options.http, onNote);
     this.#http = options.http ?? {};
     this.#routes = options.activeRoute && new RouteNames(options.activeRoute, this.#http.basePath);
@@ -211,7 +211,7 @@ export class HttpEdge implements HttpHandler {
     // Not enumerable: programs log `asked`, and keep it with the user.
     if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
     const makeRequest = (): Request => webRequest(head(), target, this.#http.basePath);
-    return identify(makeRequest, asked, this.#http.authenticate!, this.#notes.authenticate);
+    return identify(makeRequest, asked, this.#http.authenticate!, this.#noteAuthenticate);
   }
 
   // ---- live answers
@@ -297,7 +297,7 @@ export class HttpEdge implements HttpHandler {
     const document = this.#options.document!;
     if (!isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) return false;
     this.#routes?.name(exchange, documentPath);
-    void documentAnswer(exchange, this.#http, document, this.#notes.authenticate).then((answer) =>
+    void documentAnswer(exchange, this.#http, document, this.#noteAuthenticate).then((answer) =>
       exchange.answer(answer),
     );
     return true;

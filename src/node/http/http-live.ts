@@ -16,7 +16,7 @@ import type { HttpAnswer, HttpExchange } from "./http-exchange.ts";
 import type { HttpLimits } from "./http-limits.ts";
 import type { Target } from "./http-request.ts";
 
-export const eventStream = "text/event-stream";
+const eventStream = "text/event-stream";
 export const ticketType = "application/vnd.maceken.ticket+json";
 
 export function isLiveQuestion({ method, headers: { accept } }: HttpExchange): boolean {

@@ -1,0 +1,94 @@
+/** The faults of a model in which a node loses data: which can happen in a state, and where each leads. */
+import { type Successors, unfair } from "../tables/model.ts";
+import type { ModelClients } from "./model-clients.ts";
+import type { Birth, ModelNode } from "./model-node.ts";
+import type { StateLayout } from "./state-layout.ts";
+
+/** A node starts again as a new one, or with the state of a backup. */
+export type LossKind = "lost disk" | "restored backup";
+
+/** A fault after which a node goes on with other data, or a backup that makes one possible. */
+export interface Loss {
+  readonly node: ModelNode;
+  /** Undefined if a backup is taken. */
+  readonly birth: Birth | undefined;
+  /** What the state then has at the place of the backup. */
+  readonly backup: number;
+  readonly words: string;
+}
+
+/** What faults need of their model (app-model.ts). */
+interface LosingModel {
+  readonly nodes: readonly ModelNode[];
+  readonly layout: StateLayout;
+  readonly clients: ModelClients;
+  readonly births: readonly (readonly Birth[])[];
+  readonly lostEvents: readonly number[];
+  send(from: number, sent: readonly number[], successors: Successors): void;
+}
+
+export class ModelLosses {
+  readonly #model: LosingModel;
+  readonly #losesDisks: boolean;
+  /** For all nodes together. */
+  readonly #most: number;
+
+  constructor(model: LosingModel, losesDisks: boolean, most: number) {
+    this.#model = model;
+    this.#losesDisks = losesDisks;
+    this.#most = losesDisks || model.layout.hasBackup ? most : 0;
+  }
+
+  mayHappen(state: Int32Array): boolean {
+    return state[this.#model.layout.losses]! < this.#most;
+  }
+
+  /** What may be lost next. */
+  *in(state: Int32Array): Iterable<Loss> {
+    const { nodes, layout, births } = this.#model;
+    if (!this.mayHappen(state)) return;
+    const backup = layout.hasBackup ? state[layout.backup]! : 0;
+    if (this.#losesDisks)
+      for (const node of nodes)
+        for (const birth of births[node.number]!) yield { node, birth, backup, words: "crashes, and is born again" };
+    if (!layout.hasBackup) return;
+    if (backup === 0)
+      for (const node of nodes) {
+        const taken = 1 + node.number + state[node.number]! * nodes.length;
+        yield { node, birth: undefined, backup: taken, words: "is backed up" };
+      }
+    else {
+      const node = nodes[(backup - 1) % nodes.length]!;
+      let restored = Math.floor((backup - 1) / nodes.length);
+      // The calls in the backup that waited for other nodes fail.
+      for (const peer of nodes) if (peer !== node) restored = this.#afterLosing(node, restored, peer);
+      yield { node, birth: { state: restored, sent: [], drawn: "" }, backup: 0, words: "is restored from its backup" };
+    }
+  }
+
+  /**
+   * The node starts with other data: its state is lost, with the messages from it and to it. Its peers notice that, and
+   * calls that wait for its answer fail.
+   */
+  apply({ node, birth, backup }: Loss, state: Int32Array, successors: Successors): void {
+    const model = this.#model;
+    const { layout } = model;
+    successors.add(unfair);
+    if (layout.hasBackup) successors.set(layout.backup, backup);
+    if (birth === undefined) return;
+    successors.set(layout.losses, state[layout.losses]! + 1);
+    successors.set(node.number, birth.state);
+    for (const other of model.nodes) {
+      successors.set(layout.queue(other.number, node.number), 0);
+      successors.set(layout.queue(node.number, other.number), 0);
+      if (other !== node) successors.set(other.number, this.#afterLosing(other, state[other.number]!, node));
+    }
+    model.send(node.number, birth.sent, successors);
+    model.clients.lose(node.number, successors);
+  }
+
+  /** The state of a node after the calls have failed that waited for this peer. */
+  #afterLosing(node: ModelNode, state: number, peer: ModelNode): number {
+    return node.turns.get(state, this.#model.lostEvents[peer.number]!)[0]!.to;
+  }
+}
