@@ -1,0 +1,40 @@
+/**
+ * Tables beside those of the logs. Each is made by the first process that needs it, so that a database of an older version, and a role that may not
+ * create tables, serve all nodes that can do without.
+ */
+import { MaceKenError, messageOf } from "../base/error.ts";
+import { errorStateOf } from "../database/failures.ts";
+import type { LogUrl } from "../database/log-url.ts";
+import type { DatabaseSession, Row } from "../database/session.ts";
+
+export const answerMs = 10_000;
+
+/** No rows if a table is missing. */
+export async function rowsIfThere(session: DatabaseSession, text: string, values: unknown[]): Promise<readonly Row[]> {
+  try {
+    return (await session.query(text, values, answerMs)).rows;
+  } catch (error) {
+    if (errorStateOf(error) === "42P01") return [];
+    throw error;
+  }
+}
+
+/** Runs `create` unless the table is there. Any number of processes may do so at once. */
+export async function makeTable(session: DatabaseSession, table: string, create: string): Promise<void> {
+  const isThere = async (): Promise<boolean> =>
+    (await session.query("SELECT WHERE to_regclass($1) IS NOT NULL", [table], answerMs)).count > 0;
+  // Also IF NOT EXISTS needs the right to create tables.
+  if (await isThere()) return;
+  await session.query(create, [], answerMs).catch(async (error: unknown) => {
+    if (errorStateOf(error) === "" || !(await isThere())) throw error;
+  });
+}
+
+/** MK_DATABASE_TABLE for an error that says that a table is missing, is different or may not be used; any other as it is. */
+export function hintTableError(error: unknown, { shown }: LogUrl, table: string): unknown {
+  if (!/^42(?!P05)/.test(errorStateOf(error))) return error;
+  return new MaceKenError("MK_DATABASE_TABLE", `${shown}: the table ${table} cannot be used: ${messageOf(error)}`, {
+    cause: error,
+    remedy: `Create ${table}, and let the user of --log read and change it: \`maceken explain MK_DATABASE_TABLE\` has the statement.`,
+  });
+}

@@ -1,0 +1,117 @@
+/**
+ * The table `maceken_parts`: how many parts a node has whose logs are in a database. It lets a start with another number be refused before any part is
+ * born, and keeps the names of parts and of other nodes apart. A node in one piece has no row.
+ */
+import { MaceKenError } from "../base/error.ts";
+import { findLogId, withSession } from "../database/claim.ts";
+import { errorStateOf } from "../database/failures.ts";
+import { type LogUrl, parseLogUrl } from "../database/log-url.ts";
+import type { DatabaseSession } from "../database/session.ts";
+import { manifestName } from "../log/disk/manifest.ts";
+import { answerMs, hintTableError, makeTable, rowsIfThere } from "./hint-tables.ts";
+
+/** `id` is that of the log of part 0. A row counts only while that log exists, so one that is left over from a removed node does no harm. */
+export const partsTable = `CREATE TABLE IF NOT EXISTS maceken_parts (
+  node text COLLATE "C" PRIMARY KEY,
+  id uuid NOT NULL,
+  parts int NOT NULL
+);`;
+
+const findCounts = "SELECT node, parts FROM maceken_parts JOIN maceken_nodes USING (node, id) WHERE node = ANY($1)";
+
+/** Logs that a process has, or that have files. Those of a first start that has failed do not count. */
+const findUsed = `SELECT node FROM maceken_nodes log WHERE node = ANY($1) AND (beat <> -1 OR EXISTS (
+  SELECT FROM maceken_files JOIN maceken_pieces USING (node, file)
+  WHERE node = log.node AND name = '${manifestName}' AND position('born 1'::bytea IN bytes) > 0)) ORDER BY node`;
+
+/** How many parts the node has; undefined if it is in one piece, or unknown. Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE. */
+export async function partsInDatabase(log: string, name: string): Promise<number | undefined> {
+  return withSession(parseLogUrl(log), 0, async (session) => (await readableCounts(session, [name])).get(name));
+}
+
+/**
+ * Stores the number of parts of a new node, or checks that of a known one; 1 stands for a node in one piece. `waitMs`: how long to wait for a database
+ * that is away, and `goesOn`: whether to wait longer. Errors: MK_PARTS_DIFFER, MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE, MK_USAGE.
+ */
+export async function claimPartsInDatabase(
+  log: string,
+  name: string,
+  count: number,
+  waitMs = 0,
+  goesOn?: () => boolean,
+): Promise<void> {
+  const url = parseLogUrl(log);
+  return withSession(url, url.ports.nowMs() + waitMs, (session) => claimPartsIn(session, url, name, count), goesOn);
+}
+
+/** The same in a session that is open. Close it if this throws. */
+export async function claimPartsIn(session: DatabaseSession, url: LogUrl, name: string, count: number): Promise<void> {
+  if (count === 1) return void isKnown(await readableCounts(session, [name, wholeOf(name).node]), url, name, 1);
+  const names = Array.from({ length: count }, (_, index) => (index === 0 ? name : `${name}.${index}`));
+  const isNew = async (): Promise<boolean> => {
+    // In this order: the row is there before any part has a log.
+    const [used] = await rowsIfThere(session, findUsed, [names]);
+    const counts = await countsOf(session, [...names, wholeOf(name).node]);
+    if (isKnown(counts, url, name, count)) return false;
+    const taken = names.find((each) => counts.has(each)) ?? (used?.["node"] as string | undefined);
+    if (taken !== undefined) throw nameTaken(url, name, count, taken);
+    return true;
+  };
+  try {
+    if (!(await isNew())) return;
+    const id = await findLogId(session, url, name);
+    await makeTable(session, "maceken_parts", partsTable);
+    await session.query("BEGIN; LOCK maceken_parts IN EXCLUSIVE MODE", [], answerMs);
+    const insert = "INSERT INTO maceken_parts VALUES ($1, $2, $3) ON CONFLICT (node) DO UPDATE SET id = $2, parts = $3";
+    if (await isNew()) await session.query(insert, [name, id, count], answerMs);
+    await session.query("COMMIT", [], answerMs);
+  } catch (error) {
+    throw hintTableError(error, url, "maceken_parts");
+  }
+}
+
+async function countsOf(session: DatabaseSession, names: readonly string[]): Promise<Map<string, number>> {
+  const rows = await rowsIfThere(session, findCounts, [names]);
+  return new Map(rows.map(({ node, parts }) => [node as string, parts as number]));
+}
+
+/** Nodes in one piece need no right to read the table. The stored state of a part refuses them too. */
+function readableCounts(session: DatabaseSession, names: readonly string[]): Promise<Map<string, number>> {
+  return countsOf(session, names).catch((error: unknown) => {
+    if (errorStateOf(error) === "42501") return new Map();
+    throw error;
+  });
+}
+
+/** The node of which this would be a part, by its name alone. */
+function wholeOf(name: string): { readonly node: string; readonly index: number } {
+  const [, node = "", index = "0"] = /^(.+)\.([1-9]\d?)$/.exec(name) ?? [];
+  return { node, index: Number(index) };
+}
+
+/** Whether the node has a row. Throws if that has another number, or if the name is that of another node's part. */
+function isKnown(counts: ReadonlyMap<string, number>, { shown }: LogUrl, name: string, count: number): boolean {
+  const { node, index } = wholeOf(name);
+  const ofWhole = counts.get(node) ?? 0;
+  if (index < ofWhole)
+    throw new MaceKenError("MK_USAGE", `${name} in ${shown} is one of the ${ofWhole} parts of ${node}`, {
+      remedy: `Start ${node} with --parts ${ofWhole}, or give this node another name.`,
+    });
+  const known = counts.get(name);
+  if (known === undefined || known === count) return known !== undefined;
+  throw new MaceKenError("MK_USAGE", `${name} in ${shown} has ${known} parts, not ${count}`, {
+    details: { stored: known, given: count },
+    remedy: `Start it with --parts ${known}, or give a new node another name.`,
+  });
+}
+
+function nameTaken({ shown }: LogUrl, name: string, count: number, taken: string): MaceKenError {
+  if (taken !== name)
+    return new MaceKenError("MK_USAGE", `${shown} has a node ${taken}, and a part of ${name} needs this name`, {
+      remedy: "Give the node with parts another name.",
+    });
+  return new MaceKenError("MK_USAGE", `${name} in ${shown} is a node in one piece, not in ${count} parts`, {
+    details: { stored: 1, given: count },
+    remedy: `Start it without --parts. To divide it, make a backup and restore that with --parts ${count}.`,
+  });
+}
