@@ -1,0 +1,173 @@
+/**
+ * The machines that run a node in parts, as each describes itself in the database. A machine is one `maceken run --parts`,
+ * so a host may have several. The rows are only hints for placement: who owns a part is decided by the epoch of its log (K1).
+ */
+import { randomBytes } from "node:crypto";
+import { hostName, processOf, withSession } from "../database/claim.ts";
+import { errorStateOf, isOutage, unavailable } from "../database/failures.ts";
+import { type LogUrl, parseLogUrl } from "../database/log-url.ts";
+import { DatabaseSession, type Row } from "../database/session.ts";
+
+/** What a machine says about itself. The lists have indexes of parts. */
+export interface MachineState {
+  /** Process and host, and a word that no other machine has. */
+  readonly id: string;
+  /** Of the app. */
+  readonly version: number;
+  readonly owns: readonly number[];
+  /** Its standbys that could take over at once. */
+  readonly follows: readonly number[];
+  /** Its other processes: they load, or wait to be started again. */
+  readonly starts: readonly number[];
+  readonly isLeaving: boolean;
+  /** It has --take-back, and some parts still have a higher version. */
+  readonly takesBack: boolean;
+}
+
+export interface Machine extends MachineState {
+  readonly host: string;
+  readonly pid: number;
+  /** Since its last beat, by the database's clock. */
+  readonly silentMs: number;
+  /** It has been silent for too long, so its lists say what it had. */
+  readonly isLost: boolean;
+}
+
+export interface Published {
+  readonly machines: readonly Machine[];
+  /** By part, the version of the app that has written its data, if a machine has noted it. */
+  readonly versions: ReadonlyMap<number, number>;
+}
+
+/** A machine that has not beaten for this time is lost. */
+export const lostMs = 4_000;
+/** Until then, operators can see that it was lost. */
+const forgottenMs = 60_000;
+/** A beat waits for the replica like any commit, and each new try would occupy another connection. A lost server is noticed sooner. */
+const answerMs = 120_000;
+
+/** `maceken_versions` outlives the machines, so that the first one to start knows whether it brings another version. */
+export const machineTables = `CREATE TABLE IF NOT EXISTS maceken_machines (
+  node text COLLATE "C",
+  machine text COLLATE "C",
+  beat timestamptz NOT NULL,
+  state jsonb NOT NULL,
+  PRIMARY KEY (node, machine)
+) WITH (fillfactor = 10);
+CREATE TABLE IF NOT EXISTS maceken_versions (
+  node text COLLATE "C",
+  part int,
+  version bigint NOT NULL,
+  PRIMARY KEY (node, part)
+);`;
+
+/** After a failover the clock may be behind the beats. */
+const silence = "abs(extract(epoch FROM clock_timestamp() - beat) * 1000)::bigint";
+
+const read = `SELECT machine, state::text, ${silence} AS silent_ms, NULL AS part, NULL AS version FROM maceken_machines WHERE node = $1
+  UNION ALL SELECT NULL, NULL, NULL, part, version FROM maceken_versions WHERE node = $1 ORDER BY machine`;
+
+const beat = `INSERT INTO maceken_machines (node, machine, beat, state) VALUES ($1, $2, clock_timestamp(), $3)
+  ON CONFLICT (node, machine) DO UPDATE SET beat = excluded.beat, state = excluded.state`;
+
+const noteVersion = `INSERT INTO maceken_versions AS old (node, part, version) SELECT $1, unnest($2::int[]), $3
+  ON CONFLICT (node, part) DO UPDATE SET version = excluded.version WHERE old.version < excluded.version OR $4`;
+
+/**
+ * The machines of a node, with those that were lost lately. Empty if it has never run with `maceken run --parts`.
+ * Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE.
+ */
+export async function machinesOf(url: string, node: string): Promise<readonly Machine[]> {
+  return withSession(parseLogUrl(url), 0, async (session) => {
+    const { rows } = await session.query(read, [node], answerMs).catch((error: unknown) => {
+      if (errorStateOf(error) === "42P01") return { rows: [] };
+      throw error;
+    });
+    return publishedIn(rows).machines.filter(({ silentMs }) => silentMs <= forgottenMs);
+  });
+}
+
+function publishedIn(rows: readonly Row[]): Published {
+  const machines: Machine[] = [];
+  const versions = new Map<number, number>();
+  for (const { machine, state, silent_ms, part, version } of rows) {
+    if (machine === null) versions.set(Number(part), Number(version));
+    else {
+      const [id, silentMs] = [String(machine), Number(silent_ms)];
+      const said = JSON.parse(String(state)) as MachineState;
+      machines.push({ ...said, id, ...processOf(id), silentMs, isLost: silentMs > lostMs });
+    }
+  }
+  return { machines, versions };
+}
+
+/**
+ * One machine's connection to the tables. Call one method at a time. Each throws what `isOutage` accepts while the database is away,
+ * and the next call connects again. Other errors: MK_DATABASE_UNAVAILABLE.
+ */
+export class MachinesTable {
+  /** Of this machine. */
+  readonly id = `${process.pid}@${hostName} ${randomBytes(6).toString("hex")}`;
+  readonly url: LogUrl;
+  readonly #node: string;
+  #session: DatabaseSession | undefined;
+  #isClosed = false;
+
+  /** Errors: MK_USAGE. */
+  constructor(url: string, node: string) {
+    this.url = parseLogUrl(url);
+    this.#node = node;
+  }
+
+  async read(): Promise<Published> {
+    return publishedIn(await this.#ask(read));
+  }
+
+  async beat({ id, ...state }: MachineState): Promise<void> {
+    await this.#ask(beat, id, JSON.stringify(state));
+  }
+
+  /** Without `mayLower` a version only rises, because a machine may not know yet that it has lost a part. */
+  async noteVersion(parts: readonly number[], version: number, mayLower: boolean): Promise<void> {
+    await this.#ask(noteVersion, parts, version, mayLower);
+  }
+
+  /** A machine that still lives comes back with its next beat. */
+  async remove(id: string): Promise<void> {
+    await this.#ask("DELETE FROM maceken_machines WHERE node = $1 AND machine = $2", id);
+  }
+
+  /** Removes the rows of machines that have been lost for long. */
+  async forget({ machines }: Published): Promise<void> {
+    for (const { id, silentMs } of machines) if (silentMs > forgottenMs) await this.remove(id);
+  }
+
+  /** Does not wait for a statement that is under way. */
+  close(): void {
+    this.#isClosed = true;
+    this.#session?.close();
+  }
+
+  async #ask(text: string, ...values: unknown[]): Promise<readonly Row[]> {
+    try {
+      const session = (this.#session ??= await DatabaseSession.open(this.url, "maceken machine"));
+      if (this.#isClosed) throw new Error("the connection is closed");
+      const ask = async (): Promise<readonly Row[]> =>
+        (await session.query(text, [this.#node, ...values], answerMs)).rows;
+      return await ask().catch(async (error: unknown) => {
+        if (errorStateOf(error) !== "42P01") throw error;
+        // Without the lock, machines that start together fail with names that another one has just taken.
+        await session.query(
+          `SELECT pg_advisory_xact_lock(hashtext('maceken_machines')); ${machineTables}`,
+          [],
+          answerMs,
+        );
+        return ask();
+      });
+    } catch (error) {
+      this.#session?.close();
+      this.#session = undefined;
+      throw isOutage(error) ? error : unavailable(error, this.url);
+    }
+  }
+}
