@@ -2,7 +2,7 @@
 import { fork } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import type { Ready } from "./dev-node.ts";
+import type { Ready } from "./dev-description.ts";
 
 /** A node that is busy for longer is killed, which loses nothing. */
 const mostStopMs = 3_000;

@@ -4,7 +4,7 @@
  */
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { type DevChild, startDevChild } from "./dev-child.ts";
-import type { Ready } from "./dev-node.ts";
+import type { Ready } from "./dev-description.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { type Stats, unwatchFile, watchFile } from "node:fs";
 

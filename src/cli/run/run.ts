@@ -5,16 +5,17 @@
 import { isName } from "../../base/address.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { parseHostPort, showHostPort, parsePeerAddress } from "../../transport/addresses.ts";
-import type { HostPort } from "../../transport/transport.ts";
+import { parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { demandFile, loadApp } from "../command/load-app.ts";
 import { notesToStderr } from "../../observe/words/notes.ts";
 import { programFrames } from "../../observe/words/program-frames.ts";
-import { printError, printNow } from "../command/output.ts";
+import { printError } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
+import { printDrained, printReady } from "../command/ready-line.ts";
 import { stopRequested } from "./stop-request.ts";
 
 const megabyte = 1024 * 1024;
@@ -28,6 +29,7 @@ export const command: CommandSpec = {
   description: [
     'Creates DIR if it does not exist, and then prints "a new node in DIR". A node that is already there continues where it was.',
     "With --log, a process is a standby as long as another one has the node, and takes over when that has stopped or is lost.",
+    "With --parts, this process starts one process for each part, starts those again that die, and has the ports for all of them.",
     "SIGTERM, SIGINT and SIGHUP stop the node cleanly; a second SIGTERM or SIGINT ends it at once. Killing it loses nothing.",
     "A node that should outlive its terminal needs setsid; nohup does not help, because Node.js undoes its setting.",
     "Without HOST, --http and --admin listen on loopback only. Port 0 picks a free port.",
@@ -43,6 +45,12 @@ export const command: CommandSpec = {
       type: "string",
       value: "URL",
       help: "keep the node's data in a PostgreSQL database instead: postgres://HOST,HOST/DATABASE",
+    },
+    parts: {
+      type: "number",
+      most: 64,
+      value: "N",
+      help: "divide the keys among N processes: 2, 4, 8 … 64. A node keeps the number with which it began; default 1",
     },
     archive: {
       type: "string",
@@ -169,12 +177,21 @@ function run(input: CommandInput): Promise<number> {
   return runNode(input, stopRequested());
 }
 
+/** For a node whose parent process speaks for it: it prints no line when it is ready or drained. */
+export interface ChildNode {
+  onNote(note: Note): void;
+  /** The node goes on until it is stopped. */
+  drained(): void;
+  takenOver(): void;
+}
+
 /** Runs until `stopping` resolves, with a reason if there is one to print, or until the node fails. `hidden`: more options of the node. */
 export async function runNode(
   input: CommandInput,
   stopping: Promise<string | undefined>,
   onReady: (node: object) => void = () => {},
   hidden: object = {},
+  child?: ChildNode,
 ): Promise<number> {
   const json = input.flags["json"] === true;
   const file = input.arguments["APP"]!;
@@ -201,6 +218,11 @@ export async function runNode(
     wait,
   } = input.numbers;
   demandFile(file);
+  if (child === undefined && (input.numbers["parts"] ?? 1) > 1) {
+    const { runParts } = await import("../parts/parent.ts");
+    const entry = new URL("./part-node.js", import.meta.url);
+    return runParts({ input, entry, http, admin, hidden, stopping, onReady });
+  }
 
   catchStrays(json);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
@@ -208,7 +230,7 @@ export async function runNode(
   const { nodeInternals } = await import("../../node/node.ts");
   (await import("../../node/watching/watchdog.ts")).ownProcess(json);
   const app = await loadApp(file);
-  const onNote = notesToStderr(json);
+  const onNote = child?.onNote ?? notesToStderr(json);
   let fatal: ((code: number) => void) | undefined;
   const failed = new Promise<number>((resolve) => (fatal = resolve));
   const ending = new AbortController();
@@ -249,6 +271,7 @@ export async function runNode(
     standbyReads: input.flags["standby-reads"] === true,
     onTakenOver() {
       onNote({ level: "info", message: "another process has taken over the node" });
+      child?.takenOver();
       fatal!(exitCode.ok);
     },
   });
@@ -261,12 +284,12 @@ export async function runNode(
       await Promise.race([starting.then((late) => late.stop()).catch(() => {}), delay(longestEndMs)]);
     return exitCode.ok;
   }
-  printReady(node, nodeInternals(node).isNew ? (data ?? "the database") : undefined, json);
+  if (child === undefined) printReady(node, nodeInternals(node).isNew, input);
   onReady(node);
   // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
   // does.
   setInterval(() => {}, 2 ** 30);
-  const drained = input.flags["drain-frames"] === true ? [drain(nodeInternals(node).kernel, json)] : [];
+  const drained = input.flags["drain-frames"] === true ? [drain(nodeInternals(node).kernel, json, child)] : [];
   const stopped = stopping.then((why) => {
     if (why !== undefined) onNote({ level: "warn", message: why });
     return exitCode.ok;
@@ -279,40 +302,11 @@ export async function runNode(
 const drainLookMs = 100;
 
 /** Resolves when no call is suspended any more. */
-async function drain({ state }: Kernel, json: boolean): Promise<number> {
+async function drain({ state }: Kernel, json: boolean, child: ChildNode | undefined): Promise<number> {
   while ((state.suspended?.size ?? 0) > 0) await delay(drainLookMs);
-  printNow(json ? `${JSON.stringify({ drained: true })}\n` : "maceken: no call is suspended any more\n");
+  if (child !== undefined) return new Promise(() => child.drained());
+  printDrained(json);
   return exitCode.ok;
-}
-
-interface Ready {
-  readonly name: string;
-  readonly key: string;
-  readonly turn: number;
-  readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
-}
-
-/** `newIn`: the data directory, if it did not contain a node before. Printing it reveals a mistyped --data. */
-function printReady(
-  { name, key, turn, address: { listen, http, admin } }: Ready,
-  newIn: string | undefined,
-  json: boolean,
-): void {
-  const ms = Math.round(performance.now());
-  // The time that Node itself needed before any of our code could run.
-  const bootMs = Math.round(performance.nodeTiming.bootstrapComplete);
-  if (json) {
-    printNow(
-      `${JSON.stringify({ ready: true, name, key, new: newIn !== undefined, listen: listen ?? null, http: http ?? null, admin: admin ?? null, turn, ms, bootMs, pid: process.pid })}\n`,
-    );
-    return;
-  }
-  const parts = [`maceken: ${name} ready`];
-  if (newIn !== undefined) parts.push(`a new node in ${newIn}`);
-  if (listen !== undefined) parts.push(`peers on ${showHostPort(listen)}`);
-  if (http !== undefined) parts.push(`http on ${showHostPort(http)}`);
-  if (admin !== undefined) parts.push(`admin on ${showHostPort(admin)}`);
-  printNow(`${[...parts, `turn ${turn}`, `${ms} ms`].join(", ")}\n`);
 }
 
 /** A port alone means loopback. To make the node reachable from other machines, the operator must name a host. */

@@ -108,7 +108,7 @@ export class TakeOver implements Predecessor {
   #hear(message: FromOld, handle: SocketHandle | undefined): void {
     if ("say" in message && message.say === "connection") {
       this.#channel.send({ say: "received" });
-      const accept = (http: NodeHttp): void => http.accept(message.port, message.listener, handle!);
+      const accept = (http: NodeHttp): void => void http.accept(message.port, message.listener, handle!);
       if (this.#http === undefined) this.#early.push(accept);
       else accept(this.#http);
       return;

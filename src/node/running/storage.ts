@@ -46,6 +46,8 @@ export interface StorageOptions extends ArchiveOptions {
   /** Aborted when this process need not wait any more. */
   readonly signal: { readonly aborted: boolean } | undefined;
   readonly hasSeenOwner?: StandbyOptions["hasSeenOwner"];
+  /** Called when this process has found that another one has the log in the database. */
+  onStandby?(standby: Pick<Predecessor, "isClose">): void;
 }
 
 /** Errors: MK_USAGE, MK_DIRECTORY_UNUSABLE, MK_DIRECTORY_LOCKED, and those of a log in a database. */
@@ -78,7 +80,7 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
 /** The node may be with another process. Then this one is its standby. */
 async function openDatabase(
   url: string,
-  { name, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner, history }: StorageOptions,
+  { name, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner, history, onStandby }: StorageOptions,
   archive: Archiving | undefined,
   onNote: (note: Note) => void,
 ): Promise<NodeStorage> {
@@ -106,6 +108,7 @@ async function openDatabase(
     const how = { asks, reads, signal, hasSeenOwner, waitMs: waitMs ?? Infinity };
     const standby = new Standby({ found, followed, log, startControl, collectGarbage, line, ...how });
     const old = (await standby.begin(onNote)) ? standby : undefined;
+    if (old !== undefined) onStandby?.(old);
     return {
       directory,
       get disk() {

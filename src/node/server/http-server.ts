@@ -64,6 +64,7 @@ export class HttpServer {
   readonly #latest = new WeakMap<Socket, ServerResponse>();
   readonly #failedSockets = new WeakSet<Socket>();
   #isForwarding = false;
+  #isUnbound = false;
   #closing: Promise<void> | undefined;
   #roomMadeMs = -makeRoomEveryMs;
 
@@ -80,6 +81,21 @@ export class HttpServer {
 
   /** Listens at one more address, or with a listener that another process has given. Resolves with the port. */
   listen(where: ListenOptions | SocketHandle): Promise<number> {
+    return this.#listen((server) => server.listen(where));
+  }
+
+  /** Another process listens at `address`, and all connections come through `accept`. Node's cluster workers listen in the same way. */
+  async listenUnbound({ host, port }: HostPort): Promise<void> {
+    this.#isUnbound = true;
+    const nothing = (): number => 0;
+    const getsockname = (into: object): number => (Object.assign(into, { address: host, port }), 0);
+    const handle = { listen: nothing, close: nothing, ref: nothing, unref: nothing, getsockname };
+    await this.#listen((server) =>
+      (Object.assign(server, { _handle: handle }) as unknown as { _listen2(): void })._listen2(),
+    );
+  }
+
+  #listen(begin: (server: Server) => void): Promise<number> {
     const server = this.#makeServer();
     const plain = new PlainConnections(server, {
       handler: this.#handler,
@@ -90,7 +106,7 @@ export class HttpServer {
     const open = this.#watchConnections(server, plain);
     return new Promise((resolve, reject) => {
       server.once("error", reject);
-      server.listen(where, () => {
+      server.once("listening", () => {
         // If a connection cannot be accepted (no descriptors, no memory), only that connection is lost, and not the
         // node.
         server.off("error", reject).on("error", () => {});
@@ -99,6 +115,7 @@ export class HttpServer {
         this.#paused.push(new PausedConnections(server, open, plain));
         resolve((server.address() as AddressInfo).port);
       });
+      begin(server);
     });
   }
 
@@ -190,7 +207,7 @@ export class HttpServer {
 
   /** For another process, which then accepts connections beside this one. */
   get listeners(): SocketHandle[] {
-    return this.#servers.map((server) => handleOf(server)!);
+    return this.#isUnbound ? [] : this.#servers.map((server) => handleOf(server)!);
   }
 
   /**
@@ -211,10 +228,11 @@ export class HttpServer {
     await waitUntil(() => this.#paused.every(({ count }) => count === 0), this.#limits.requestTimeoutMs);
   }
 
-  /** Accepts a connection that another process has given. */
-  accept(listener: number, connection: SocketHandle): void {
+  /** Accepts a connection that another process has given. False if this server does not listen any more. */
+  accept(listener: number, connection: SocketHandle): boolean {
     const handle = handleOf(this.#servers[listener] ?? this.#servers[0]!);
-    handle!.onconnection!(0, connection);
+    handle?.onconnection?.(0, connection);
+    return handle !== null;
   }
 
   /**

@@ -12,6 +12,7 @@ import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
 import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { startHttpServer, type SendConnection, HttpServer } from "./http-server.ts";
+import { parentAt, type ParentPorts } from "./parent-ports.ts";
 import type { SocketHandle } from "./paused-connections.ts";
 import { MountedExchange, type FrameworkRequest, type FrameworkResponse } from "./mounted-exchange.ts";
 
@@ -32,6 +33,7 @@ export class NodeHttp {
   readonly #admin: AdminPages;
   readonly #options: NodeHttpOptions;
   readonly #servers = new Map<HttpPort, HttpServer>();
+  #parent: ParentPorts | undefined;
 
   constructor(options: NodeHttpOptions) {
     this.#options = options;
@@ -45,9 +47,20 @@ export class NodeHttp {
   async listen(at: HostPort, to: HttpPort): Promise<HostPort> {
     const { limits, memory } = this.#edge;
     const { onRefused } = this.#options;
-    const server = await startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused });
+    const parent = parentAt(at, to);
+    const server = await (parent === undefined
+      ? startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused })
+      : this.#listenThrough(parent, to));
     this.#servers.set(to, server);
     return server.address;
+  }
+
+  async #listenThrough(parent: ParentPorts, to: HttpPort): Promise<HttpServer> {
+    const server = new HttpServer(this.#handler(to), this.#edge);
+    await server.listenUnbound(parent.addresses[to]!);
+    this.#parent = parent;
+    parent.served(this);
+    return server;
   }
 
   #handler(of: HttpPort): HttpHandler {
@@ -62,8 +75,9 @@ export class NodeHttp {
     this.#servers.set(to, server);
   }
 
-  accept(to: HttpPort, listener: number, connection: SocketHandle): void {
-    this.#servers.get(to)?.accept(listener, connection);
+  /** False if this process does not listen at that port. */
+  accept(to: HttpPort, listener: number, connection: SocketHandle): boolean {
+    return this.#servers.get(to)?.accept(listener, connection) === true;
   }
 
   get addresses(): HttpAddresses {
@@ -87,6 +101,7 @@ export class NodeHttp {
 
   /** Gives the ports that the other process has as well. Resolves when nobody is connected to them here any more. */
   async give(successor: HttpAddresses, send: SendToPort): Promise<void> {
+    this.#parent?.moved(false);
     this.#edge.endListeners();
     await Promise.all(
       Array.from(this.#servers, ([port, server]) => {
@@ -98,6 +113,7 @@ export class NodeHttp {
 
   /** The node goes on at `successor`, on another machine: passes requests on. Pages about this process stay here. */
   forward({ services }: HttpAddresses): void {
+    this.#parent?.moved(true);
     this.#edge.endListeners();
     for (const [port, server] of this.#servers)
       if (port === "services" && services !== undefined) server.forward(services);

@@ -19,6 +19,8 @@ export interface NotePrinterOptions {
   /** Colours a word of the line. */
   readonly paint?: (level: Note["level"], text: string) => string;
   readonly now?: () => Date;
+  /** Of the part that this process runs, if others share its output. */
+  readonly part?: number | undefined;
 }
 
 /** While more than this is unread, notes are dropped. The first line after that says how many. */
@@ -28,7 +30,7 @@ const longestValue = 500;
 export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}): (note: Note) => void {
   const now = options.now ?? (() => new Date());
   const format = (note: Note): string =>
-    options.json === true ? jsonLine(note, now()) : textLine(note, now(), options.paint);
+    options.json === true ? jsonLine(note, now(), options.part) : textLine(note, now(), options.part, options.paint);
   let missed = 0;
   return (note) => {
     if (output.writableLength > mostPendingBytes) {
@@ -44,10 +46,11 @@ export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}
   };
 }
 
-function jsonLine({ level, code, service, message, fields }: Note, now: Date): string {
+function jsonLine({ level, code, service, message, fields }: Note, now: Date, part: number | undefined): string {
   const line = {
     time: now.toISOString(),
     level,
+    ...(part === undefined ? {} : { part }),
     ...(code === undefined ? {} : { code }),
     ...(service === undefined ? {} : { service }),
     message,
@@ -59,9 +62,10 @@ function jsonLine({ level, code, service, message, fields }: Note, now: Date): s
 function textLine(
   { level, code, service, message, fields }: Note,
   now: Date,
+  part: number | undefined,
   paint = (_: Note["level"], text: string): string => text,
 ): string {
-  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${service}: `}${visibleLine(message)}`;
+  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${service}: `}${visibleLine(message)}`;
   let stack: string | undefined;
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {
@@ -76,7 +80,7 @@ function textLine(
       ? visibleText(programFrames(stack, remedy === undefined ? undefined : ""))
       : "";
   const advice = remedy === undefined ? "" : `    remedy: ${remedy}`;
-  return [line, frames, advice, ""].filter((part, i) => part !== "" || i === 3).join("\n");
+  return [line, frames, advice, ""].filter((piece, i) => piece !== "" || i === 3).join("\n");
 }
 
 function timeOfDay(now: Date): string {
@@ -112,18 +116,19 @@ function plain(value: unknown): unknown {
 const colours = { info: "cyan", warn: "yellow", error: "red" } as const;
 
 /** In colour on a terminal. The stream is only created for the first note, because most starts have none. */
-export function notesToStderr(json: boolean): (note: Note) => void {
+export function notesToStderr(json: boolean, part?: number): (note: Note) => void {
   let printer: ((note: Note) => void) | undefined;
-  return (note) => (printer ??= makePrinter(json))(note);
+  return (note) => (printer ??= makePrinter(json, part))(note);
 }
 
-function makePrinter(json: boolean): (note: Note) => void {
+function makePrinter(json: boolean, part: number | undefined): (note: Note) => void {
   const { stderr } = process;
   // If stderr is closed, notes are lost, but the node continues.
   stderr.on("error", () => {});
   const coloured = !json && stderr.isTTY && stderr.hasColors();
   return notePrinter(stderr, {
     json,
+    part,
     ...(coloured ? { paint: (level, text) => styleText(colours[level], text) } : {}),
   });
 }

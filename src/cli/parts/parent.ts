@@ -1,0 +1,207 @@
+/**
+ * `maceken run --parts`: the process that the operator starts. It runs no node, and loads the app only with --log. It has the ports
+ * (shared-ports.ts), keeps a child for each part (part-processes.ts), and speaks for all of them: one ready line, one error, one exit code.
+ */
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { HttpPort } from "../../node/server/node-http.ts";
+import { notesToStderr } from "../../observe/words/notes.ts";
+import { parseHostPort, showHostPort } from "../../transport/addresses.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import type { CommandInput } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { loadApp } from "../command/load-app.ts";
+import { printError } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { printDrained, printReady } from "../command/ready-line.ts";
+import type { ChildEnd } from "./part-child.ts";
+import { errorOfRefusal, type RunOrder } from "./part-messages.ts";
+import { type HowToStart, PartChildren } from "./part-processes.ts";
+import { SharedPorts } from "./shared-ports.ts";
+
+export interface ParentOptions {
+  /** Of `maceken run`, checked as for a node in one piece. */
+  readonly input: CommandInput;
+  /** The module of a child. */
+  readonly entry: URL;
+  /** `HOST:PORT`. */
+  readonly http: string | undefined;
+  readonly admin: string | undefined;
+  /** More options of each part. JSON can represent them. */
+  readonly hidden: object;
+  readonly stopping: Promise<string | undefined>;
+  /** Gets what part 0 says of itself to `maceken dev`. */
+  onReady(description: object): void;
+}
+
+const optionOfPort = { services: "http", operators: "admin" } as const;
+const httpPorts = ["services", "operators"] as const;
+
+/** Resolves with the exit code when all children have ended. Errors: those of a start. */
+export function runParts(options: ParentOptions): Promise<number> {
+  demandOptions(options.input);
+  return new Parent(options).run();
+}
+
+function demandOptions({ values, numbers, flags }: CommandInput): void {
+  const refuse = (message: string): never => {
+    throw usage({ name: "run" }, message);
+  };
+  const count = numbers["parts"]!;
+  if ((count & (count - 1)) !== 0) refuse(`--parts must be a power of two, not ${count}`);
+  if (flags["standby-reads"] === true)
+    refuse("--standby-reads cannot be combined with --parts: a standby has only the keys of its own part");
+  if (values["log"] === undefined) return;
+  if (flags["drain-frames"] === true)
+    refuse("--drain-frames cannot be combined with --parts and --log: one machine cannot tell when all parts are done");
+  if (numbers["wait"] !== undefined)
+    refuse("--wait cannot be combined with --parts and --log: a machine follows parts for as long as it runs");
+}
+
+class Parent {
+  readonly #options: ParentOptions;
+  readonly #input: CommandInput;
+  readonly #name: string;
+  readonly #json: boolean;
+  readonly #onNote: (note: Note) => void;
+  readonly #children: PartChildren;
+  readonly #ports: SharedPorts;
+  /** Ends the node with this exit code. Only the first call counts. */
+  #end: (code: number) => void = () => {};
+  #placed: Promise<{ leave(): Promise<void> }> | undefined;
+
+  constructor(options: ParentOptions) {
+    const { input, entry } = options;
+    this.#options = options;
+    this.#input = input;
+    this.#name = input.values["name"]!;
+    this.#json = input.flags["json"] === true;
+    this.#onNote = notesToStderr(this.#json);
+    this.#children = new PartChildren({
+      count: input.numbers["parts"] ?? 1,
+      entry,
+      orderOf: (index, how) => this.#orderOf(index, how),
+      onNote: this.#onNote,
+      returned: (port, handle) => this.#ports.accept(port, handle),
+      failed: (index, end) => this.#failed(index, end),
+    });
+    this.#ports = new SharedPorts(this.#name, this.#children);
+  }
+
+  async run(): Promise<number> {
+    const { data, log } = this.#input.values;
+    // Between two children, nothing else may keep the process alive.
+    setInterval(() => {}, 2 ** 30);
+    try {
+      return await new Promise<number>((resolve, reject) => {
+        this.#end = resolve;
+        void this.#options.stopping.then((why) => {
+          if (why !== undefined) this.#onNote({ level: "warn", message: why });
+          resolve(exitCode.ok);
+        });
+        (log === undefined ? this.#runHere(data!) : this.#runAmongMachines(log)).catch(reject);
+      });
+    } finally {
+      await this.#stop();
+    }
+  }
+
+  async #runHere(_directory: string): Promise<void> {
+    const children = this.#children;
+    await this.#listen();
+    for (let index = 0; index < children.count; index++)
+      children.start(index, { takeBack: this.#input.flags["take-back"] === true });
+    await children.until(() => children.runs.every((run) => run?.state === "owning"));
+    this.#ready();
+    if (this.#input.flags["drain-frames"] !== true) return;
+    await children.until(() => children.runs.every((run) => run?.isDrained === true));
+    printDrained(this.#json);
+    this.#end(exitCode.ok);
+  }
+
+  async #runAmongMachines(url: string): Promise<void> {
+    const children = this.#children;
+    const app = await loadApp(this.#input.arguments["APP"]!);
+    const takeBack = this.#input.flags["take-back"] === true;
+    await this.#listen();
+    const { placeParts } = await import("./machines.ts");
+    this.#placed = placeParts({ url, name: this.#name, app, takeBack, onNote: this.#onNote, processes: children });
+    await this.#placed;
+    this.#ports.isEarly = false;
+    const has = (state: string): boolean => children.runs.some((_, index) => children.stateOf(index) === state);
+    await children.until(() => has("owning") || has("following"));
+    children.isStrict = false;
+    await children.until(() => has("owning") && !has("starting"));
+    this.#ready();
+  }
+
+  #wanted(port: HttpPort): HostPort | undefined {
+    const option = optionOfPort[port];
+    const text = this.#options[option];
+    return text === undefined ? undefined : parseHostPort(text, `--${option}`);
+  }
+
+  async #listen(): Promise<void> {
+    for (const port of httpPorts) {
+      const at = this.#wanted(port);
+      if (at === undefined || this.#ports.addresses[port] !== undefined) continue;
+      for (const { code, message } of await this.#ports.listen(port, at))
+        this.#onNote({
+          level: "warn",
+          code,
+          message: `${message}: whoever chooses this address of the name does not reach this node`,
+        });
+    }
+  }
+
+  #orderOf(index: number, { takeOver = false, takeBack = false }: HowToStart): RunOrder {
+    const { addresses } = this.#ports;
+    const values = { ...this.#input.values };
+    // The host stays as it was given, because it decides who may use the dashboard.
+    for (const port of httpPorts) {
+      const at = this.#wanted(port);
+      if (at !== undefined)
+        values[optionOfPort[port]] = showHostPort({ ...at, port: addresses[port]?.port ?? at.port });
+    }
+    const input = {
+      ...this.#input,
+      values,
+      flags: { ...this.#input.flags, "take-over": takeOver, "take-back": takeBack },
+    };
+    return { do: "run", input, hidden: this.#options.hidden, index, count: this.#children.count, addresses };
+  }
+
+  #ready(): void {
+    const owners = this.#children.runs.map((run) => (run?.state === "owning" ? run : undefined));
+    const first = owners[0]?.ready;
+    const { services: http, operators: admin } = this.#ports.addresses;
+    this.#children.isStrict = this.#ports.isEarly = false;
+    printReady(
+      {
+        name: this.#name,
+        key: first?.key ?? null,
+        turn: owners.reduce((sum, run) => sum + (run?.ready?.turn ?? 0), 0),
+        address: { listen: first?.listen, http, admin },
+        pids: owners.map((run) => run?.child.pid ?? null),
+      },
+      first?.isNew === true,
+      this.#input,
+    );
+    if (first?.description !== undefined) this.#options.onReady(first.description);
+  }
+
+  #failed(index: number, { code, how, refusal }: ChildEnd): void {
+    // The mistake of the first one is that of the whole command.
+    const isFirst = this.#children.isStrict && this.#children.runs.every((run) => run === undefined);
+    if (refusal !== undefined) printError(errorOfRefusal(refusal, isFirst ? undefined : index), this.#json);
+    else if (!isFirst) this.#onNote({ level: "error", message: `part ${index} ${how}: the node stops` });
+    this.#end(code);
+  }
+
+  async #stop(): Promise<void> {
+    // Other machines take the parts while this one still answers.
+    await (await this.#placed?.catch(() => undefined))?.leave();
+    this.#ports.close();
+    await this.#children.closeHttp();
+    await this.#children.stopAll();
+  }
+}

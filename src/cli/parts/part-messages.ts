@@ -1,0 +1,80 @@
+/** What the parent of `maceken run --parts` and its children say to each other. Both are of one version of this package. */
+import { MaceKenError } from "../../base/error.ts";
+import type { ErrorCode } from "../../base/error-codes.ts";
+import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import type { CommandInput } from "../command/command.ts";
+
+/** The variable of the environment in which a child finds its order, as JSON. */
+export const orderVariable = "MACEKEN_PART_ORDER";
+
+export interface RunOrder {
+  readonly do: "run";
+  /** Of `maceken run`. */
+  readonly input: CommandInput;
+  readonly hidden: object;
+  readonly index: number;
+  readonly count: number;
+  /** Where the parent listens. */
+  readonly addresses: HttpAddresses;
+}
+
+/** Load the app, and try its first turn on the data in these directories. */
+export interface TrialOrder {
+  readonly do: "try";
+  readonly input: CommandInput;
+  readonly directories: readonly string[];
+}
+
+export interface ReadyPart {
+  readonly key: string;
+  readonly turn: number;
+  readonly isNew: boolean;
+  /** Of the app. */
+  readonly version: number;
+  readonly listen: HostPort | undefined;
+  /** For `maceken dev`. */
+  readonly description: object | undefined;
+}
+
+export type ToChild =
+  /** With its handle; without one it asks whether the connection has arrived. */
+  | { readonly say: "connection"; readonly id: number; readonly port: HttpPort }
+  /** The parent has the connection that was returned. */
+  | { readonly say: "received" }
+  /** The whole node stops: answer the requests that have come, and accept no more. */
+  | { readonly say: "close" }
+  | { readonly say: "stop" };
+
+export type FromChild =
+  | { readonly say: "following"; readonly isClose: boolean }
+  | { readonly say: "ready"; readonly part: ReadyPart }
+  | { readonly say: "refused"; readonly error: Refusal }
+  | { readonly say: "tried"; readonly version: number }
+  | { readonly say: "taken"; readonly id: number; readonly isTaken: boolean }
+  /** With the handle of a connection on which no request is under way. */
+  | { readonly say: "returned"; readonly port: HttpPort }
+  | { readonly say: "moved"; readonly forwards: boolean }
+  /** "signalled": somebody has asked the child to stop, and perhaps the parent too. */
+  | { readonly say: "signalled" | "closed" | "drained" };
+
+/** The error with which a start has ended. The parent prints it, so that a mistake is printed once. */
+export interface Refusal {
+  readonly code: string;
+  readonly message: string;
+  readonly remedy: string;
+  readonly details: unknown;
+  /** Of its cause, in the program. */
+  readonly stack: string | undefined;
+}
+
+export function refusalOfError({ code, message, remedy, details, cause }: MaceKenError): Refusal {
+  return { code, message, remedy, details, stack: cause instanceof Error ? cause.stack : undefined };
+}
+
+/** `index`: of the part, if the message is to name it. */
+export function errorOfRefusal({ code, message, remedy, details, stack }: Refusal, index?: number): MaceKenError {
+  const cause = stack === undefined ? undefined : Object.assign(new Error(), { stack });
+  const text = index === undefined ? message : `part ${index}: ${message}`;
+  return new MaceKenError(code as ErrorCode, text, { remedy, details, cause });
+}

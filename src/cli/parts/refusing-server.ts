@@ -1,0 +1,41 @@
+/**
+ * Answers the connections that the parent cannot give to a part: probes as a standby does, and all else with 503. Each connection is closed
+ * after its answer, so that the next one can go to a part.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { AdminPages } from "../../node/http/http-admin.ts";
+import { errorAnswer } from "../../node/http/http-answer.ts";
+import { BodyMemory } from "../../node/http/http-body.ts";
+import type { HttpAnswer, HttpExchange } from "../../node/http/http-exchange.ts";
+import { defaultHttpLimits } from "../../node/http/http-limits.ts";
+import { answerFormat, mayRepeat, pathOf } from "../../node/http/http-request.ts";
+import { HttpServer } from "../../node/server/http-server.ts";
+import type { HttpPort } from "../../node/server/node-http.ts";
+import type { SocketHandle } from "../../node/server/paused-connections.ts";
+
+/** Resolves with the function that takes a connection. */
+export async function refusingServer(
+  name: string,
+  why: () => string,
+  isStandby: () => boolean,
+): Promise<(port: HttpPort, handle: SocketHandle) => void> {
+  const refusal = (): MaceKenError => new MaceKenError("MK_HELD_BACK", why());
+  const probes = new AdminPages({
+    name,
+    notReady: why,
+    isStandby,
+    metrics: () => ({ contentType: "text/plain; version=0.0.4", body: "" }),
+    ask: () => Promise.reject(refusal()),
+  });
+  const answerTo = (exchange: HttpExchange): HttpAnswer => {
+    const { url, headers } = exchange;
+    if (probes.has(pathOf(url))) return probes.answer(pathOf(url), exchange);
+    return errorAnswer(refusal(), { format: answerFormat(headers), maxDepth: 0, isRepeated: mayRepeat(headers) });
+  };
+  const server = new HttpServer(
+    { handle: (exchange) => exchange.answer(answerTo(exchange), true) },
+    { limits: defaultHttpLimits, memory: new BodyMemory(defaultHttpLimits.maxBodiesBytes) },
+  );
+  await server.listenUnbound({ host: "", port: 0 });
+  return (_, handle) => void server.accept(0, handle);
+}

@@ -1,0 +1,138 @@
+/**
+ * The ports for HTTP of a node in parts. The parent accepts connections, reads nothing from them, and gives them in turn to the children
+ * that own a part. A child that is busy gets no second one before it has taken the first.
+ */
+import { createServer, type AddressInfo, type ListenOptions, type Server } from "node:net";
+import type { MaceKenError } from "../../base/error.ts";
+import type { HttpPort } from "../../node/server/node-http.ts";
+import { handleOf, type SocketHandle } from "../../node/server/paused-connections.ts";
+import { connectionBounds } from "../../transport/connection-bounds.ts";
+import { listenAtAll } from "../../transport/listen.ts";
+import type { HostPort } from "../../transport/transport.ts";
+import type { PartChild } from "./part-child.ts";
+import type { PartChildren } from "./part-processes.ts";
+
+/** How long a connection waits for a part that starts. Then its request is refused with 503. */
+const mostWaitMs = 10_000;
+/** Further connections are closed, as a node's own server does when it is full. */
+const mostWaiting = connectionBounds().http;
+
+type Accept = (port: HttpPort, handle: SocketHandle) => void;
+
+interface Waiting {
+  readonly port: HttpPort;
+  readonly handle: SocketHandle;
+  readonly untilMs: number;
+}
+
+export class SharedPorts {
+  readonly addresses: { [port in HttpPort]?: HostPort } = {};
+  readonly #name: string;
+  readonly #children: PartChildren;
+  readonly #servers: (readonly [HttpPort, Server])[] = [];
+  readonly #waiting: Waiting[] = [];
+  #turn = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #refusing: Promise<Accept> | undefined;
+  /** Set when this process does not listen any more. */
+  #elsewhere: Accept | undefined;
+  /** While it is set, connections wait although no part is starting yet. */
+  isEarly = true;
+
+  constructor(name: string, children: PartChildren) {
+    this.#name = name;
+    this.#children = children;
+    children.onChange(() => this.#give());
+  }
+
+  /** Returns the errors for further addresses of the host. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
+  async listen(port: HttpPort, at: HostPort): Promise<readonly MaceKenError[]> {
+    return (await listenAtAll(at, (each) => this.listenWith(port, { ...each, exclusive: true }))).refused;
+  }
+
+  /** At one address, or with a listener that another process has given. Resolves with the port's number. */
+  listenWith(port: HttpPort, where: ListenOptions | SocketHandle): Promise<number> {
+    const server = createServer();
+    return new Promise((resolve, reject) => {
+      server.once("error", reject).listen(where, () => {
+        // If a connection cannot be accepted (no descriptors, no memory), only that connection is lost.
+        handleOf(server)!.onconnection = (status, handle) => status === 0 && this.accept(port, handle);
+        const { address: host, port: number } = server.address() as AddressInfo;
+        this.addresses[port] ??= { host, port: number };
+        this.#servers.push([port, server]);
+        resolve(number);
+      });
+    });
+  }
+
+  /** For another process, which then accepts connections beside this one. */
+  get listeners(): (readonly [HttpPort, SocketHandle])[] {
+    return this.#servers.map(([port, server]) => [port, handleOf(server)!]);
+  }
+
+  accept(port: HttpPort, handle: SocketHandle): void {
+    if (this.#waiting.length >= mostWaiting) return handle.close();
+    this.#waiting.push({ port, handle, untilMs: performance.now() + mostWaitMs });
+    this.#give();
+  }
+
+  /** Stops listening. `elsewhere` gets the connections that no child has taken; without it, they are refused. */
+  close(elsewhere: Accept = (port, handle) => this.#refuse(port, handle)): void {
+    for (const [, server] of this.#servers.splice(0)) server.close();
+    this.#elsewhere ??= elsewhere;
+    this.#give();
+  }
+
+  #give(): void {
+    clearTimeout(this.#timer);
+    if (this.#waiting.length === 0) return;
+    const runs = this.#children.runs;
+    const owners = runs.filter((run) => run?.state === "owning");
+    const takers = (owners.length > 0 ? owners : runs.filter((run) => run?.forwards)).map((run) => run!.child);
+    const mayWait = takers.length > 0 || this.isEarly || this.#children.expectsOwner;
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      const child = this.#elsewhere === undefined ? this.#nextOf(takers) : undefined;
+      const leftMs = next.untilMs - performance.now();
+      if (child !== undefined) this.#offer(child, next);
+      else if (this.#elsewhere !== undefined) this.#elsewhere(next.port, next.handle);
+      else if (!mayWait || leftMs <= 0) this.#refuse(next.port, next.handle);
+      else return void (this.#timer = setTimeout(() => this.#give(), leftMs));
+      this.#waiting.shift();
+    }
+  }
+
+  #nextOf(takers: readonly PartChild[]): PartChild | undefined {
+    for (let tries = 0; tries < takers.length; tries++) {
+      const child = takers[this.#turn++ % takers.length]!;
+      if (child.isFree) return child;
+    }
+    return undefined;
+  }
+
+  #offer(child: PartChild, waiting: Waiting): void {
+    void child.offer(waiting.port, waiting.handle).then((isTaken) => {
+      if (isTaken) waiting.handle.close();
+      else if (performance.now() > waiting.untilMs) this.#refuse(waiting.port, waiting.handle);
+      else this.#waiting.unshift(waiting);
+      this.#give();
+    });
+  }
+
+  #refuse(port: HttpPort, handle: SocketHandle): void {
+    const isStandby = (): boolean => this.#children.runs.some((run) => run?.state === "following");
+    const why = (): string => {
+      if (this.#elsewhere !== undefined) return "the node is stopping";
+      return isStandby()
+        ? `this machine is a standby: the parts of ${this.#name} run elsewhere`
+        : "the node is not ready";
+    };
+    this.#refusing ??= import("./refusing-server.ts").then(({ refusingServer }) =>
+      refusingServer(this.#name, why, isStandby),
+    );
+    // An update of the package may have removed the file.
+    this.#refusing.then(
+      (accept) => accept(port, handle),
+      () => handle.close(),
+    );
+  }
+}

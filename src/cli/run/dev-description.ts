@@ -1,0 +1,65 @@
+/** What a node of `maceken dev` says of itself when it is ready: how to call it, and where its first values come from. */
+import { existsSync, readFileSync } from "node:fs";
+import { Declarations } from "../../compile/text/declarations.ts";
+import { isCompilable } from "../../compile/text/module-format.ts";
+import { programFiles } from "../../compile/loader/reachable-modules.ts";
+import type { MaceNode } from "../../node/clients/mace-node.ts";
+import { nodeInternals } from "../../node/node.ts";
+import { ExampleArguments } from "../../compile/text/example-arguments.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { entryOf } from "../../turn/running/dispatch.ts";
+
+/** What the process sends when its node is ready. */
+export interface Ready {
+  /** Lines for a shell that call the node. */
+  readonly calls: readonly string[];
+  /** The code that gives new services their first values, by place, such as `stock.items`. */
+  readonly initialisers: Readonly<Record<string, string>>;
+}
+
+export function describeForDev(node: MaceNode<object>, file: string): Ready {
+  const declarations = new Declarations();
+  for (const each of programFiles(file))
+    if (isCompilable(each) && existsSync(each)) declarations.add(each, readFileSync(each, "utf8"));
+  const {
+    state: { services },
+    options: { app },
+  } = nodeInternals(node).kernel;
+  const initialisers = [...services].flatMap(([name, { constructor }]) => [
+    [`the call of service("${name}", …)`, String(app.factories.get(name))],
+    ...Object.entries(declarations.initialisersOf(constructor.name)).map(([key, code]) => [`${name}.${key}`, code]),
+  ]);
+  return {
+    calls: exampleCalls(services, app, declarations, `localhost:${node.address.http!.port}`),
+    initialisers: Object.fromEntries(initialisers),
+  };
+}
+
+/**
+ * A `curl` line for each message that the node accepts over HTTP, with example arguments, ready to be pasted. `origin`:
+ * where the node accepts requests, such as `localhost:8080`.
+ */
+function exampleCalls(
+  services: ReadonlyMap<string, object>,
+  app: AppDefinition,
+  declarations: Declarations,
+  origin: string,
+): string[] {
+  const examples = new ExampleArguments(declarations);
+  const call = (service: string, className: string, method: string): string => {
+    const args = (examples.of(className, method) ?? []).map((value) => JSON.stringify(value)).join(", ");
+    return `curl --json '[${args.replaceAll("'", "'\\''")}]' ${origin}/${service}/${method}`;
+  };
+  // Keyed services do not exist before they are used, so only the sources show their class.
+  const keyed = /\bnew ([\w$]+)/.exec(String(app.perKey))?.[1] ?? "";
+  const ofKeys = declarations.messagesOf(keyed).map((method) => call("KEY", keyed, method));
+  const ofNames = [...services].flatMap(([name, service]) => {
+    const type = classOfService(service);
+    return Object.keys(type.messages ?? {}).flatMap((method) => {
+      const entry = entryOf(type, method);
+      return entry === undefined || entry.from === "peers" ? [] : [call(name, type.name, method)];
+    });
+  });
+  return [...ofNames, ...ofKeys];
+}

@@ -1,0 +1,185 @@
+/**
+ * A child of `maceken run --parts` (../parts/parent.ts): runs one part with the connections that the parent gives it, or tries an app. It
+ * stops when the parent says so or has ended.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import type { MaceNode } from "../../node/clients/mace-node.ts";
+import { nodeInternals } from "../../node/node.ts";
+import type { NodeHttp } from "../../node/server/node-http.ts";
+import { useParentPorts } from "../../node/server/parent-ports.ts";
+import type { SocketHandle } from "../../node/server/paused-connections.ts";
+import { notesToStderr } from "../../observe/words/notes.ts";
+import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
+import { demandFile, loadApp } from "../command/load-app.ts";
+import { printError } from "../command/output.ts";
+import {
+  errorOfRefusal,
+  type FromChild,
+  orderVariable,
+  refusalOfError,
+  type RunOrder,
+  type ToChild,
+  type TrialOrder,
+} from "../parts/part-messages.ts";
+import { runNode } from "./run.ts";
+import { stopRequested } from "./stop-request.ts";
+
+const lookMs = 50;
+/** How long requests may take when the whole node stops; a node in one piece gives them as long. */
+const closeMs = 1_000;
+/** The same when only this part stops. */
+const leaveMs = 5_000;
+
+/** Resolves when the message is on its way, or the parent is gone. */
+function tell(message: FromChild, handle?: SocketHandle): Promise<void> {
+  return new Promise((resolve) =>
+    process.connected ? process.send!(message, handle as never, {}, () => resolve()) : resolve(),
+  );
+}
+
+class ChildPart {
+  readonly #order: RunOrder;
+  readonly #received: (() => void)[] = [];
+  #http: NodeHttp | undefined;
+  #isReady = false;
+  /** No more connections are accepted. */
+  #isClosing = false;
+  #lastOffer = 0;
+  #following: NodeJS.Timeout | undefined;
+  #stop: (why: undefined) => void = () => {};
+  readonly #stopping = new Promise<undefined>((resolve) => (this.#stop = resolve));
+
+  constructor(order: RunOrder) {
+    this.#order = order;
+  }
+
+  async run(): Promise<number> {
+    const { input, hidden, index, count, addresses } = this.#order;
+    const describe = "dev" in hidden && index === 0 ? (await import("./dev-description.ts")).describeForDev : undefined;
+    useParentPorts({
+      addresses,
+      served: (http) => void (this.#http = http),
+      moved: (forwards) => {
+        this.#isClosing ||= !forwards;
+        void tell({ say: "moved", forwards });
+      },
+    });
+    process.on("message", (message: ToChild, handle) => this.#hear(message, handle as SocketHandle | undefined));
+    whenOrphaned(() => {
+      // `maceken dev --page` kills a node to show what a crash does.
+      if ("dev" in hidden) process.kill(process.pid, "SIGKILL");
+      this.#isClosing = true;
+      void this.#leave();
+    });
+    void stopRequested().then(() => tell({ say: "signalled" }));
+    const ready = (node: object): void => {
+      const { key, turn, address } = node as MaceNode<object>;
+      const { isNew, kernel } = nodeInternals(node);
+      const description = describe?.(node as MaceNode<object>, demandFile(input.arguments["APP"]!));
+      const { version } = kernel.options.app;
+      this.#isReady = true;
+      clearInterval(this.#following);
+      void tell({ say: "ready", part: { key, turn, isNew, version, listen: address.listen, description } });
+    };
+    const onStandby = (standby: { readonly isClose?: boolean }): void => this.#follow(standby);
+    return runNode(
+      input,
+      this.#stopping,
+      ready,
+      { ...hidden, onStandby, ...(count > 1 && { part: `${index}/${count}` }) },
+      {
+        onNote: notesToStderr(input.flags["json"] === true, count > 1 ? index : undefined),
+        drained: () => void tell({ say: "drained" }),
+        takenOver: () => void tell({ say: "moved", forwards: false }),
+      },
+    );
+  }
+
+  #follow(standby: { readonly isClose?: boolean }): void {
+    let told = false;
+    clearInterval(this.#following);
+    this.#following = setInterval(() => {
+      if (told === (standby.isClose === true)) return;
+      told = !told;
+      void tell({ say: "following", isClose: told });
+    }, lookMs);
+  }
+
+  #hear(message: ToChild, handle: SocketHandle | undefined): void {
+    switch (message.say) {
+      case "connection":
+        return this.#take(message, handle);
+      case "received":
+        return this.#received.shift()?.();
+      case "close":
+        this.#isClosing = true;
+        return void Promise.resolve(this.#http?.close(closeMs)).then(() => tell({ say: "closed" }));
+      case "stop":
+        return void this.#leave();
+    }
+  }
+
+  #take({ id, port }: Extract<ToChild, { say: "connection" }>, handle: SocketHandle | undefined): void {
+    if (id === this.#lastOffer) return;
+    this.#lastOffer = id;
+    const isTaken = handle !== undefined && !this.#isClosing;
+    // Read only when the parent is sure to learn of it: if this process dies, it gives the connection to another one.
+    void tell({ say: "taken", id, isTaken }).then(() => {
+      if (!isTaken || this.#http?.accept(port, 0, handle) !== true) handle?.close();
+    });
+  }
+
+  /** Other parts go on with the connections of this one. */
+  async #leave(): Promise<void> {
+    // A start may take long, or never end. Nothing is lost, but a standby has a copy of the data to remove.
+    if (!this.#isReady && this.#following === undefined) process.exit();
+    if (this.#isReady && !this.#isClosing) {
+      const given = this.#http?.give(this.#order.addresses, (port, _, connection) => {
+        void tell({ say: "returned", port }, connection);
+        return new Promise((resolve) => this.#received.push(resolve));
+      });
+      await Promise.race([given, delay(leaveMs)]);
+    }
+    this.#stop(undefined);
+  }
+}
+
+function whenOrphaned(action: () => void): void {
+  if (process.connected) process.once("disconnect", action);
+  else action();
+}
+
+async function trial({ input, directories }: TrialOrder): Promise<number> {
+  whenOrphaned(() => process.exit());
+  // The parent gets the signal too, and ends this process.
+  void stopRequested();
+  const app = await loadApp(input.arguments["APP"]!);
+  if (directories.length > 0) {
+    const [{ tryUpgrade }, { whileRunning }, { loadRetired }] = await Promise.all([
+      import("../data/try-upgrade.ts"),
+      import("../../observe/log/read-directory.ts"),
+      import("../../node/running/retired-modules.ts"),
+    ]);
+    await loadRetired(app);
+    for (const [index, directory] of directories.entries()) {
+      const { error } = await whileRunning(directory, () =>
+        tryUpgrade(directory, app, input.flags["take-back"] === true),
+      );
+      if (error !== null) throw errorOfRefusal(refusalOfError(error), index === 0 ? undefined : index);
+    }
+  }
+  await tell({ say: "tried", version: app.version });
+  return exitCode.ok;
+}
+
+const order = JSON.parse(process.env[orderVariable]!) as RunOrder | TrialOrder;
+delete process.env[orderVariable];
+try {
+  process.exitCode = await (order.do === "run" ? new ChildPart(order).run() : trial(order));
+} catch (error) {
+  if (error instanceof MaceKenError) await tell({ say: "refused", error: refusalOfError(error) });
+  else printError(error, order.input.flags["json"] === true);
+  process.exitCode = exitCodeOf(error);
+}
+process.exit();
