@@ -102,6 +102,9 @@ export const errorCodes = {
     "Fix the code and start again, or start the previous version: the data are unchanged. `maceken upgrade --dry-run` tries an upgrade without starting the node.",
   ),
   MK_START_FAILED: code("Fix the code and start again: the data are unchanged."),
+  MK_PARTS_DIFFER: code(
+    "Start the node with the number of parts that its data have. `maceken restore BACKUP TARGET --parts N` divides it into more.",
+  ),
   MK_VERSION_LOWER: code(
     "Start the newer version of the app. To go back to this one, see what would be lost with `maceken upgrade --dry-run --take-back DIR APP`, and then start it with `--take-back`.",
   ),

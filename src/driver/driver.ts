@@ -7,6 +7,7 @@
  */
 import { leaveUnknownContext, runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
+import type { NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { heldBackOutcome } from "../kernel/requests/client-requests.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
@@ -14,8 +15,8 @@ import type { ExternalRequest, KernelInput, Operation } from "../kernel/contract
 import { isExhaustion } from "../log/disk/log-error.ts";
 import { defaultSnapshotPolicy, isSnapshotDue, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
-import type { HostPort } from "../transport/transport.ts";
 import { Callers } from "./callers.ts";
+import { mostRequestNumber, PassedRequests } from "./passed-requests.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
 import { SnapshotTaking } from "./snapshot-taking.ts";
@@ -53,6 +54,8 @@ export class Driver {
   failure: Failure | undefined;
   #failed = false;
   readonly #callers: Callers<Answered>;
+  /** Undefined before `begin`, and in a node in one piece. */
+  passed: PassedRequests | undefined;
   #alarm: Scheduled | undefined;
   #again = false;
   #roundQueued = false;
@@ -77,7 +80,7 @@ export class Driver {
     this.#ports = ports;
     // Deferred answers of an earlier process contain the numbers of its requests, so two processes must not use the
     // same ones.
-    this.#callers = new Callers(1 + Math.floor(ports.random() * 2 ** 51));
+    this.#callers = new Callers(1 + Math.floor((ports.random() * mostRequestNumber) / 2));
     this.#snapshotPolicy = ports.snapshots ?? defaultSnapshotPolicy;
   }
 
@@ -90,6 +93,7 @@ export class Driver {
     const { kernel } = node;
     this.#node = node;
     this.#begun = true;
+    this.passed = kernel.options.part && this.#passing(kernel.options.part);
     this.#begunTurn = kernel.executed;
     this.#onBegun = begun;
     this.#orFail(() => this.#perform(effects));
@@ -103,6 +107,32 @@ export class Driver {
         () => this.step({ kind: "tick" }),
       );
     this.#considerBegun();
+  }
+
+  #passing(part: NodePart): PassedRequests {
+    const { kernel, transport } = this.#node;
+    const { scheduler, parts } = this.#ports;
+    return new PassedRequests(part, {
+      kernel,
+      scheduler,
+      acceptsJson: parts?.acceptsJson,
+      command: parts?.command,
+      write: (connection, bytes) => void transport.write(connection, bytes),
+      close: (connection) => {
+        transport.close(connection);
+        this.passed!.closed(connection);
+        this.step({ kind: "closed", connection });
+      },
+      take: (request) => {
+        const why = this.heldBack;
+        if (why !== undefined) return this.answer(request.request, heldBackOutcome(request, why));
+        this.#gathered.push(request);
+        this.#queueRound();
+      },
+      answered: (request, outcome) => this.answer(request, outcome),
+      changed: () => this.onDurable?.(),
+      wantsFlush: () => this.#queueRound(),
+    });
   }
 
   #considerBegun(): void {
@@ -124,6 +154,8 @@ export class Driver {
     const why = this.heldBack;
     if (why !== undefined) return answered(heldBackOutcome(request, why));
     if (this.#failed) return answered(hasStopped());
+    const part = this.passed?.otherPartOf(request.service);
+    if (part !== undefined) return this.passed!.pass(part, this.#callers.add(answered), request);
     // Written out, because it takes less time than `...request`.
     const { service, method, args, via, key, session, caller, accepts, mustRead, trace, context, effects } = request;
     const input: ExternalRequest = {
@@ -152,8 +184,15 @@ export class Driver {
     this.step({ kind: "operate", request: this.#callers.add(answered), operation }, true);
   }
 
+  /** Runs an operator's command in another part of the node (PartPorts). */
+  askPart(index: number, command: string, answered: Answered): void {
+    if (this.#failed) return answered(hasStopped());
+    this.passed!.pass(index, this.#callers.add(answered), command);
+  }
+
   /** Called by this process, and by one that has taken over the node: for clients that still wait here. */
   answer(request: number, outcome: Outcome<unknown>): void {
+    if (request < 0) return this.passed?.answer(request, outcome);
     const answer = this.#callers.take(request);
     if (answer === undefined) this.#ports.answerElsewhere?.(request, outcome);
     else answer(outcome);
@@ -197,6 +236,7 @@ export class Driver {
 
   #kernelStep(input: KernelInput): KernelEffect[] {
     const { clock, watch } = this.#ports;
+    if (input.kind === "closed") this.passed?.closed(input.connection);
     const time = clock.now();
     watch.stepBegins(clock.readMs);
     return this.#node.kernel.step(input, time);
@@ -246,6 +286,10 @@ export class Driver {
           break;
         case "admit":
           transport.admit(effect.connection, effect.maxFrameBytes);
+          if (effect.part !== undefined) this.passed!.opened(effect.connection, effect.part);
+          break;
+        case "passed":
+          this.passed!.hear(effect.connection, effect.frame);
           break;
         case "writeBlock":
           this.#inputs.push({
@@ -278,9 +322,10 @@ export class Driver {
           break;
         case "close":
           transport.close(effect.connection);
+          this.passed?.closed(effect.connection);
           break;
         case "dial":
-          this.#dial(effect.peer, effect.delayMs, this.#ports.peers.get(effect.peer));
+          this.#dial(effect.peer, effect.delayMs);
           break;
         case "answer": {
           const { ownership } = this.#ports;
@@ -328,10 +373,14 @@ export class Driver {
     }
   }
 
-  #dial(peer: string, delayMs: number, address: HostPort | undefined): void {
-    if (address === undefined) return;
-    const { ownership, scheduler } = this.#ports;
-    const dial = (): void => void (this.#failed || this.#node.transport.dial(peer, address));
+  #dial(peer: string, delayMs: number): void {
+    const { ownership, scheduler, peers } = this.#ports;
+    const dial = (): void => {
+      if (this.#failed) return;
+      const address = peers.get(peer);
+      if (address !== undefined) this.#node.transport.dial(peer, address);
+      else this.step({ kind: "dialFailed", peer, reason: "it has not said where it listens" });
+    };
     // A peer gives up its other connection to this node, which may be that of the new owner.
     const dialAsOwner = ownership === undefined ? dial : () => ownership.whenOurs(dial);
     if (delayMs === 0) dialAsOwner();
@@ -370,6 +419,8 @@ export class Driver {
     this.#ports.scheduler.nextRound(() => {
       this.#roundQueued = false;
       if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
+      // Before the log, whose sync may block.
+      if (!this.#failed) this.passed?.flush();
       this.#orFail(() => this.#flush(true));
     });
   }
@@ -382,7 +433,9 @@ export class Driver {
 
   /** Frames of a peer. After a long read, more frames are probably on their way, and their turns share the group. */
   frames(connection: number, frames: readonly Uint8Array[]): void {
-    this.step({ kind: "frames", connection, frames }, isLongRead(frames));
+    const { passed } = this;
+    if (passed !== undefined) this.#orFail(() => runIn(undefined, () => (frames = passed.others(connection, frames))));
+    if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
   }
 
   becameDurable(turn: number): void {
@@ -390,6 +443,7 @@ export class Driver {
     // Then the log waits for the turns of those who get their answers now.
     const waits = log !== null && !log.isSyncing && log.pendingBytes > 0;
     this.step({ kind: "durable", turn }, waits);
+    this.passed?.becameDurable();
     this.#considerBegun();
     if (this.#markTimer === undefined) this.#armMark();
     this.#considerSnapshot();
@@ -459,9 +513,24 @@ export class Driver {
 
   // ---- the end
 
+  /** Takes no more requests from other parts of the node: they keep them for the next process. */
+  leave(): void {
+    if (this.passed === undefined || this.#failed || this.#isSuspended) return;
+    this.passed.leave();
+    this.#drain();
+    this.#queueRound();
+  }
+
+  #left(): void {
+    if (this.passed === undefined || this.#failed) return;
+    const { durable, executed, waitingRequests } = this.#node.kernel;
+    if (durable >= executed && waitingRequests === 0 && this.#ports.ownership?.isOurs !== false) this.passed.left();
+  }
+
   /** Writes the last record. No turn runs after it, but outputs that it releases still leave. */
   end(): void {
     if (!this.#begun || this.#isSuspended) return;
+    this.leave();
     this.#drain();
     this.#orFail(() => this.#perform(this.#node.kernel.end(this.#ports.clock.now())));
     this.#orFail(() => this.#flush(false));
@@ -469,6 +538,7 @@ export class Driver {
 
   /** Call it after `end`, when everything is durable: from now on the node does nothing, and its log may be closed. */
   suspend(): void {
+    this.#left();
     this.#isSuspended = true;
   }
 
@@ -477,6 +547,7 @@ export class Driver {
     this.#node = { ...this.#node, log };
     this.#isSuspended = false;
     this.#orFail(() => this.#perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
+    this.passed?.stay();
     this.#drain();
     this.#orFail(() => this.#flush(true));
   }
@@ -498,6 +569,8 @@ export class Driver {
 
   /** `keepsCallers`: they go on waiting, for `answer` or another call of this. */
   stop(keepsCallers = false): void {
+    if (!this.#isSuspended) this.#left();
+    this.passed?.stop(keepsCallers);
     this.#failed = true;
     const { scheduler } = this.#ports;
     scheduler.cancel(this.#alarm);

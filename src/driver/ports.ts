@@ -7,6 +7,7 @@ import type { Outcome } from "../base/rejection.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
+import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { HostPort, Transport } from "../transport/transport.ts";
@@ -57,12 +58,22 @@ export interface Ownership {
   readonly lack: string | undefined;
 }
 
+/** What a part of a node does for the other parts, beside running their requests. */
+export interface PartPorts {
+  /** Judges the answer to a request that came as JSON. Default: any answer will do. */
+  readonly acceptsJson?: AcceptsAnswer | undefined;
+  /** Runs an operator's command. Default: it is refused. */
+  readonly command?: ((text: string, answer: (outcome: Outcome<unknown>) => void) => void) | undefined;
+}
+
 export interface DriverPorts {
+  readonly parts?: PartPorts | undefined;
   /** Missing where the log cannot be taken over, because its directory is locked. */
   readonly ownership?: Ownership | undefined;
   readonly scheduler: Scheduler;
   readonly clock: StepClock;
   readonly watch: StepWatch;
+  /** Asked at each dial, because a peer may move. */
   readonly peers: Pick<ReadonlyMap<string, HostPort>, "get">;
   /** An alarm rings after this time at the latest, to notice that the machine was suspended. Default 10,000. */
   readonly longestAlarmMs?: number | undefined;

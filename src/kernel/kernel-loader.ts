@@ -11,7 +11,7 @@ import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
 import { applyFates, frameInWords } from "../turn/failures/outdated-frames.ts";
 import { callOf } from "../turn/state/payload.ts";
-import { checkApp, countEqual } from "./start/check-app.ts";
+import { checkApp, countEqual, demandPart } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
 import type { KernelEffect } from "./contract/kernel-effect.ts";
 import type { TimeOfStep } from "./time/kernel-clock.ts";
@@ -215,6 +215,7 @@ export class KernelLoader {
       stuck: [],
     };
     this.#look?.(kernel.state);
+    demandPart(this.state, kernel.options.name, kernel.options.part);
     const { lost, resumed, fates, stuck } = checkApp(
       { state: kernel.state, missing: this.#heap.classes.missing, changes },
       kernel.options.app,

@@ -32,6 +32,7 @@ import {
   type KernelLimits,
   type KernelOptions,
 } from "./contract/kernel-options.ts";
+import { partRecordFormat, recordFormat } from "./records/record.ts";
 import { RunLedger, type RunEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import { OutboxStorage } from "./peers/outbox-storage.ts";
@@ -119,6 +120,7 @@ export class Kernel {
     if ((options.audit ?? "off") !== "off") this.heap.openAudit(options.audit === "full");
     this.executor = new TurnExecutor(this.heap, options.app, {
       nodeName: options.name,
+      part: options.part,
       random: () => options.random(),
       maxDeferred: this.limits.maxDeferred,
       maxSuspended: this.limits.maxSuspended,
@@ -147,9 +149,11 @@ export class Kernel {
     this.#unsynced = new UnsyncedTurns(this.limits.unsyncedBytes);
     this.peers = new Peers(this, (effect) => void this.#effects.push(effect));
     this.restarts = new ChannelRestarts(this);
-    this.recorder = new TurnCommit(this.channels, this.clock, (channel) => this.#unsynced.addChannel(channel));
+    const format = options.part === undefined ? recordFormat : partRecordFormat;
+    this.recorder = new TurnCommit(this.channels, this.clock, (channel) => this.#unsynced.addChannel(channel), format);
     this.queue = new TurnQueue({
       requests: this.#requests,
+      part: options.part,
       watch: options.watch,
       takesRequests: () => this.#requests.memoryShortage === undefined,
       isPutOff: (method) => this.executor.isPutOff(method),
@@ -221,6 +225,8 @@ export class Kernel {
     };
     const result = this.executor.restart(this.recorder.writer, this.#turnClock(), { ...work, adoptIncarnation });
     this.#record(result, undefined, began);
+    // An upgrade may have added one.
+    declareTables(this.heap, this.state);
     // Like turns, they wait for the record that says that this run has begun: otherwise one that ends it at once would
     // never be counted.
     for (const key of effects) this.#whenDurable({ kind: "outside", key });
@@ -301,6 +307,9 @@ export class Kernel {
         break;
       case "dialFailed":
         this.peers.dialFailed(input.peer, input.reason);
+        break;
+      case "moved":
+        this.peers.moved(input.peer);
         break;
       case "blockWritten":
         this.storage.wrote(input.block, input.isKept);

@@ -140,6 +140,9 @@ export class KeptNode<S> {
       get name() {
         return current().name;
       },
+      get part() {
+        return current().part;
+      },
       get key() {
         return current().key;
       },

@@ -29,7 +29,8 @@ import { MemoryWatch } from "./watching/memory-watch.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
 import type { OpenedParts } from "./running/opened-parts.ts";
-import { openWire, transportTo } from "./running/open-peers.ts";
+import { openPlaces, openWire, transportTo } from "./running/open-peers.ts";
+import type { OtherParts } from "./parts/other-parts.ts";
 import { OutsideEffects } from "./effects/outside-effects.ts";
 import { newIncarnation } from "./process/random-name.ts";
 import { RunningNode } from "./running/running-node.ts";
@@ -63,8 +64,8 @@ export async function start<S>(
   opened: OpenedParts,
   earlier: readonly RunningNode[],
 ): Promise<MaceNode<S>> {
-  const { onNote, listen, peers } = options;
-  const { name, app, durable } = options.kernel;
+  const { onNote, peers } = options;
+  const { name, app, durable, part } = options.kernel;
 
   // The data. Another process may still have them.
   const storage = await openStorage(options.storage, onNote);
@@ -73,18 +74,24 @@ export async function start<S>(
     () => old?.close(),
     () => storage.release(),
   );
+  const places = await openPlaces(options);
+  opened.closeWith(() => places?.close());
+  const listen = options.listen ?? (places && { host: places.host, port: 0 });
+  const parts: OtherParts | undefined =
+    part && new (await import("./parts/other-parts.ts")).OtherParts(part, () => node);
 
   // The driver is made before what it drives, because all of that reports to it. It keeps what it hears until it begins.
   const watchdog = options.maxTurnMs === 0 ? undefined : new Watchdog(options.maxTurnMs, onNote);
   opened.closeWith(() => watchdog?.stop());
-  const isKeyed = app.perKey !== undefined;
+  const isKeyed = (service: string): boolean => app.isKeyed(service);
   const watch = new TurnStopwatch({ slowTurnMs: options.slowTurnMs, isKeyed, watchdog, onNote });
   const clock = new MachineClock(machineTime);
   const driver = new Driver({
     scheduler: nodeScheduler,
     clock,
     watch,
-    peers,
+    peers: { get: (peer) => peers.get(peer) ?? places?.of(peer) },
+    parts,
     random: Math.random,
     ownership: storage.log,
     answerElsewhere(request, outcome) {
@@ -114,7 +121,7 @@ export async function start<S>(
   const restoredAs = found?.directory.manifest.restoredAs;
   const kernelOptions: KernelOptions = {
     ...options.kernel,
-    peering: { ...options.peering, key: options.isPlain ? "" : key },
+    peering: { ...options.peering, key: options.isPlain ? "" : key, publishedKey: (peer) => places?.of(peer)?.key },
     random: Math.random,
     newIncarnation,
     ...(restoredAs === undefined ? {} : { restoredAs }),
@@ -142,7 +149,7 @@ export async function start<S>(
   );
   watchdog?.watchEffects({ running: () => effectWatch.running, all: () => effects.underWay });
   opened.closeWith(() => effects.stop());
-  const node = new RunningNode({
+  const node: RunningNode = new RunningNode({
     options,
     storage,
     kernel,
@@ -152,6 +159,7 @@ export async function start<S>(
     effects,
     watch,
     tracer,
+    parts,
     opened,
   });
   opened.closeWith(() => node.http.close(0));
@@ -186,6 +194,8 @@ export async function start<S>(
     ...(http && { http }),
     ...(admin && { admin }),
   };
+  if (node.address.listen !== undefined)
+    places?.publish({ ...node.address.listen, key }, (peer) => driver.step({ kind: "moved", peer }));
 
   // The first write.
   const first =
@@ -214,7 +224,7 @@ export async function start<S>(
   // What only a running node has.
   storage.archive?.begin(kernel, directory, node.snapshot);
   watchAbsentPeers({
-    peers: [...options.peering.listed].filter((peer) => !peers.has(peer)),
+    peers: [...options.peering.listed].filter((peer) => !kernelOptions.peering.dials.has(peer)),
     listen: node.address.listen && showHostPort(node.address.listen),
     isAway: (peer) => node.isReady && kernel.peers.reachOf(peer).state === "away",
     onNote,
@@ -260,8 +270,10 @@ async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined
 function maceNode<S>(running: RunningNode, key: string, tracer: Tracer | undefined): MaceNode<S> {
   const { kernel, http, address } = running;
   const statusOf = statusChooser(kernel.options.app.httpOptions, running.options.onNote);
+  const { name, part } = kernel.options;
   const node: MaceNode<S> = {
-    name: kernel.options.name,
+    name: part?.node ?? name,
+    ...(part && { part: `${part.index}/${part.count}` }),
     key,
     address,
     get turn() {

@@ -22,6 +22,7 @@ export async function startOnce<S>(
   options: NodeOptions<S>,
   earlier: readonly RunningNode[] = [],
 ): Promise<MaceNode<S>> {
+  if (options.parts !== undefined) return (await import("./all-parts.ts")).startAllParts(options, earlier, startOnce);
   const app = appOf(options);
   const opened = new OpenedParts();
   opened.closeWith(useInstancesOf(app.servicesAt));

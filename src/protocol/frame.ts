@@ -29,6 +29,12 @@ export const traceFrame = 64;
  */
 export const fateFrame = 65;
 
+/** Between the parts of one node, before any message: the number of parts, and the version of the sender's app. */
+export const partFrame = 66;
+
+/** Between the parts of one node: about requests from outside. Drivers write and read it, and nothing of it is stored. */
+export const passedFrame = 67;
+
 /**
  * Whether this frame says that the peer skips unknown frames. It is an acknowledgement of message 0, before everything
  * else on an open connection. Nodes of commit 1d47747 never send one, and ignore it. The greeting has no room for this:

@@ -7,7 +7,7 @@ import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Writer } from "../codec/writer.ts";
 import type { Channel } from "./channel.ts";
-import { fateFrame, frameType, traceFrame, writeHello, type Hello } from "./frame.ts";
+import { fateFrame, frameType, partFrame, traceFrame, writeHello, type Hello } from "./frame.ts";
 
 /** Room for the names and numbers around the arguments: the limit of a message counts only the arguments. */
 export const frameOverheadBytes = 4096;
@@ -48,6 +48,8 @@ export class Session {
   /** Whether the peer skips frames that it does not know (firstOptionalFrame). The first thing that it says shows it. */
   peerSkips: "unknown" | "yes" | "no" = "unknown";
   #isAsked = false;
+  /** The peer is a part of the same node, and is not known to run this version of the app yet: messages wait. */
+  isHeldBack = false;
   /** Told by the peer of a message that is still to come. */
   heardFate: { readonly number: number; readonly fate: number } | undefined;
   readonly #fateAt: (payload: Uint8Array) => number;
@@ -85,6 +87,16 @@ export class Session {
     this.#acknowledge(0);
   }
 
+  /** Called after `open`, if the peer is a part of the same node. */
+  introducePart(count: number, version: number): void {
+    this.isHeldBack = true;
+    this.#frame(() => {
+      this.output.u8(partFrame);
+      this.output.uint(count);
+      this.output.uint(version);
+    });
+  }
+
   #acknowledge(number: number): void {
     this.#frame(() => {
       this.output.u8(frameType.acknowledgement);
@@ -107,6 +119,7 @@ export class Session {
       this.#unsaidBytes = 0;
       this.#acknowledge(channel.consumed);
     }
+    if (this.isHeldBack) return false;
     if (this.#cursor <= channel.acknowledged) this.#cursor = channel.acknowledged + 1;
     while (this.#cursor <= channel.released && output.length < batchBytes) {
       const payload = channel.outbox.payloadOf(this.#cursor);

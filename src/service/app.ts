@@ -5,6 +5,7 @@
 import { fileInStack } from "../async/passages.ts";
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
+import { partOfName } from "../base/part.ts";
 import { keyOfName, nameOfKey } from "../base/service-key.ts";
 import { type CodeMoment, takeMoment } from "../heap/classes/module-instances.ts";
 import { checkedHttpOptions, type HttpOptions } from "./http-options.ts";
@@ -19,6 +20,10 @@ declare const appBrand: unique symbol;
 export type OutsideOf<T> = T extends Service<infer O, any> ? O : {};
 /** The type of the users for which a service is declared: `Service<Effects, User>`. */
 export type UserOf<T> = T extends Service<any, infer U> ? U : unknown;
+/** The services that an app names, without those of keys. */
+export type NamedOf<S> = string extends keyof S
+  ? { readonly [K in keyof S as string extends K ? never : number extends K ? never : K]: S[K] }
+  : S;
 
 /**
  * An app: the services of a node. `S` has their types by name, `O` the effects that they need and that `outside` has yet to supply, `U` the users that
@@ -35,19 +40,19 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * app({ version: 1 }).service("bank", () => new Bank());
    */
   service<const K extends string, T extends Service<any>>(
-    name: K extends keyof S ? never : K,
-    make: (made: S) => T,
+    name: K extends keyof NamedOf<S> ? never : K,
+    make: (made: NamedOf<S>) => T,
   ): App<S & { readonly [P in K]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
    * Adds a service for each key, such as a shopping cart for each customer: `make` runs when a key is first used. Any text is a key, and
    * `ref<Cart>("carts", key)` leads to its service on the node "carts". What a key's first message only reads is not stored, and `this.turn.end()`
-   * deletes a service. An app has keyed services or those that it names, not both.
+   * deletes a service. The app may also name services: their names are then not keys.
    * @example
    * app({ version: 1 }).keyed((customer) => new Cart(customer));
    */
   keyed<T extends Service<any>>(
     make: (key: string) => T,
-  ): App<{ readonly [key: string]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
+  ): App<S & { readonly [key: string]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
    * Supplies the effects that services declare with `extends Service<typeof effects>`: functions that act outside of the node, such as sending a mail.
    * @example
@@ -121,7 +126,7 @@ export class AppDefinition {
   readonly madeAt: CodeMoment;
   readonly servicesAt: CodeMoment;
   readonly factories: ReadonlyMap<string, (made: object) => unknown>;
-  /** Makes the service of a key. Undefined if the app names its services. */
+  /** Makes the service of a key. Undefined if the app only names its services. */
   readonly perKey: ((key: string) => unknown) | undefined;
   readonly effects: Outside;
   /** Undefined if the program did not call `http`. */
@@ -159,24 +164,36 @@ export class AppDefinition {
 
   /** Whether a node with this app has, or makes, a service of this name. */
   has(name: string): boolean {
-    return this.perKey === undefined ? this.factories.has(name) : keyOfName(name) !== undefined;
+    return this.factories.has(name) || (this.perKey !== undefined && keyOfName(name) !== undefined);
+  }
+
+  /** Whether the name stands for a key, and not for a service that the app names. */
+  isKeyed(name: string): boolean {
+    return this.perKey !== undefined && !this.factories.has(name);
+  }
+
+  /** Which of so many parts has the service. */
+  partOf(name: string, count: number): number {
+    return this.isKeyed(name) ? partOfName(name, count) : 0;
   }
 
   /** The name of the service that a caller outside means: with keyed services it gives a key. Undefined if that is too long. */
   nameOf(asked: string): string | undefined {
-    return this.perKey === undefined ? asked : nameOfKey(asked);
+    return this.isKeyed(asked) ? nameOfKey(asked) : asked;
   }
 
   service(name: string, make: (made: object) => unknown): AppDefinition {
     if (!isName(name))
       throw new MaceKenError("MK_SERVICE_INVALID", `${JSON.stringify(name)} is not a name for a service`);
     if (this.factories.has(name)) throw new MaceKenError("MK_SERVICE_INVALID", `two services are called ${name}`);
-    if (this.perKey !== undefined) throw bothKinds();
     return this.#with({ factories: new Map([...this.factories, [name, make]]) });
   }
 
   keyed(make: (key: string) => unknown): AppDefinition {
-    if (this.factories.size > 0 || this.perKey !== undefined) throw bothKinds();
+    if (this.perKey !== undefined)
+      throw new MaceKenError("MK_SERVICE_INVALID", "an app has only one `keyed`", {
+        remedy: "Put the other keyed services into an app of their own, for a node of its own.",
+      });
     return this.#with({ perKey: make });
   }
 
@@ -200,12 +217,6 @@ export class AppDefinition {
     made.variant = this.#derived++ === 0 ? this.variant : `${this.variant}.${this.#derived}`;
     return made;
   }
-}
-
-function bothKinds(): MaceKenError {
-  return new MaceKenError("MK_SERVICE_INVALID", "an app has either one `keyed` or services with names", {
-    remedy: "Put the keyed services into an app of their own, for a node of its own.",
-  });
 }
 
 /**

@@ -77,7 +77,7 @@ function demandRef(address: string): Ref<unknown> {
 }
 
 type ServicesOf<N> = N extends App<infer S, any, any, any> ? S : N;
-type ServiceNames<N> = keyof ServicesOf<N>;
+type Refs<S> = { readonly [K in keyof S]: Ref<S[K]> };
 
 /**
  * References to the services of another node, with names and types from its app. Throws MK_ADDRESS_INVALID if the name of the node is invalid.
@@ -85,14 +85,14 @@ type ServiceNames<N> = keyof ServicesOf<N>;
  * const bankApp = app({ version: 1 }).service("bank", () => new Bank());
  * const { bank } = peer<typeof bankApp>("bank");
  */
-export function peer<N extends object>(node: string): { readonly [K in ServiceNames<N>]: Ref<ServicesOf<N>[K]> } {
+export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
   return new Proxy(
     {},
     {
       get: (_, service) =>
         typeof service === "symbol" || service === "then" ? undefined : demandRef(`${node}/${service}`),
     },
-  ) as { readonly [K in ServiceNames<N>]: Ref<ServicesOf<N>[K]> };
+  ) as Refs<ServicesOf<N>>;
 }
 
 type Target = Address | { readonly address: Address };

@@ -22,8 +22,8 @@ export class AspectWatcher {
   readonly #heap: Heap;
   #watched: Watched[] = [];
   #changed = false;
-  /** Whether the values are those of one turn. */
-  #isPassing = false;
+  /** How many of them are of named services. The others are those of one turn. */
+  #lasting = 0;
   /** A service that this turn has made: the heap does not notice its changes. */
   #newborn: object | undefined;
 
@@ -34,6 +34,7 @@ export class AspectWatcher {
   reset(services: Iterable<object>): void {
     this.#watched = [];
     for (const service of services) this.#watch(service);
+    this.#lasting = this.#watched.length;
   }
 
   #watch(service: object): void {
@@ -46,7 +47,6 @@ export class AspectWatcher {
   /** In a turn of a keyed service, before its code runs: only this service can change. */
   enter(service: object, isNew = false): void {
     if (this.#watched.some((each) => each.service === service)) return;
-    this.#isPassing = true;
     if (isNew) this.#newborn = service;
     this.#watch(service);
   }
@@ -74,16 +74,16 @@ export class AspectWatcher {
 
   committed(): void {
     this.#changed = false;
-    if (this.#isPassing) this.#forget();
+    this.#forget();
   }
 
   #forget(): void {
-    this.#watched = [];
+    if (this.#watched.length > this.#lasting) this.#watched.length = this.#lasting;
     this.#newborn = undefined;
   }
 
   undone(): void {
-    if (this.#isPassing) this.#forget();
+    this.#forget();
     if (!this.#changed) return;
     this.#changed = false;
     for (const each of this.#watched) each.value = each.before;

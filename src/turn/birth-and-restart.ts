@@ -22,12 +22,19 @@ import { allServices } from "./state/service-table.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function runBirth(turn: ActiveTurn, app: AppDefinition): void {
+  const { part } = turn.ports;
+  if (part !== undefined) touch(turn.state).part = { index: part.index, count: part.count };
   if (app.perKey !== undefined) touch(turn.state).keyed = new Map();
-  for (const name of app.factories.keys())
+  for (const name of namedServices(turn.state, app))
     asPartOf("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
   for (const [name, service] of turn.state.services)
     asPartOf("MK_START_FAILED", `born() of ${name}`, () => callHook(service, "born"));
   noteConstructed(turn.state, new Map());
+}
+
+/** The services that the app names and that belong into this state: in a node in parts, part 0 has them. */
+export function namedServices({ part }: NodeState, app: AppDefinition): string[] {
+  return part === undefined || part.index === 0 ? [...app.factories.keys()] : [];
 }
 
 /** The next version of the program is compared with this one. */
@@ -66,13 +73,15 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   let stayed = [...state.services];
   if (from !== app.version) {
     const isWayBack = from > app.version;
-    const removed = isWayBack ? [...state.services.keys()].filter((name) => !app.has(name)) : app.removed;
+    const removed = isWayBack ? [...state.services.keys()].filter((name) => !app.factories.has(name)) : app.removed;
     for (const name of removed) state.services.delete(name);
+    if (app.perKey === undefined && state.keyed !== undefined) delete touch(state).keyed;
+    else if (app.perKey !== undefined && state.keyed === undefined) touch(state).keyed = new Map();
     stayed = [...state.services];
     // Existing services are upgraded before the constructors of new services get them. The older code knows nothing of the way back.
     for (const [name, service] of isWayBack ? [] : [...stayed, ...(state.keyed ?? [])])
       asPartOf("MK_UPGRADE_FAILED", `upgraded(${from}) of ${name}`, () => callHook(service, "upgraded", from));
-    const added = [...app.factories.keys()].filter((name) => !state.services.has(name));
+    const added = namedServices(state, app).filter((name) => !state.services.has(name));
     for (const name of added)
       asPartOf("MK_UPGRADE_FAILED", `the constructor of the new service ${name}`, () => construct(turn, app, name));
     for (const name of added)

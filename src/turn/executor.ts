@@ -7,6 +7,7 @@
 import { hasAsyncWork, hasReadyJobs } from "../async/ready-jobs.ts";
 import { keepSpares } from "../async/spare-values.ts";
 import { outermost } from "../async/suspended-calls.ts";
+import { type Address, nodeOfAddress } from "../base/address.ts";
 import { runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
@@ -43,6 +44,7 @@ import { refusedLetter } from "./failures/refused-letters.ts";
 import { ActiveTurn, activeTurn, type TurnHost } from "./running/active-turn.ts";
 import { findService } from "./state/service-table.ts";
 import type { TurnOutputs } from "./running/turn-outputs.ts";
+import { Routes } from "./running/routes.ts";
 import { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnClock, TurnPorts } from "./running/turn-ports.ts";
 import { postponeFunctions } from "./returned-work.ts";
@@ -79,7 +81,7 @@ export class TurnExecutor {
   readonly #ports: TurnPorts;
   readonly #host: TurnHost;
   readonly #aspects: AspectWatcher;
-  /** Undefined if the app names its services. */
+  /** Undefined if the app has no keyed services. */
   readonly #keyed: KeyedServices | undefined;
   readonly replies = new WaitingReplies(() => this.state);
   /** Whether all that turns change is undone when they end: the state belongs to another process. */
@@ -93,6 +95,8 @@ export class TurnExecutor {
     this.#host = {
       ports,
       effectNames: new Set(Object.keys(app.effects)),
+      routes: ports.part && new Routes(ports.part, app),
+      isKeyed: (name) => app.isKeyed(name),
       isWaitedFor: (call) => this.replies.to(call) !== undefined,
     };
     this.#aspects = new AspectWatcher(heap);
@@ -129,9 +133,13 @@ export class TurnExecutor {
       return this.#run(input, writer, clock, options);
     if (input.kind === "request" && input.mustRead === "live") return this.#run(input, writer, clock, options);
     const cause = traceOfInput(input, this.state, this.replies.to(this.replies.callSettledBy(input)));
-    const handler =
-      input.kind === "request" && this.#isInvented(input.request) ? "unknown message" : handlerOf(input, this.state);
-    return tracer.run(handler, cause, () => this.#run(input, writer, clock, options));
+    return tracer.run(this.#tracedName(input), cause, () => this.#run(input, writer, clock, options));
+  }
+
+  #tracedName(input: TurnInput): string {
+    if (input.kind !== "request") return handlerOf(input, this.state);
+    if (this.#host.routes?.onwardAddress(input.request.service) !== undefined) return "passed on";
+    return this.#isInvented(input.request) ? "unknown message" : handlerOf(input, this.state);
   }
 
   /** Whether there is no such message. Its name is then somebody's invention, of which there may be any number. */
@@ -192,7 +200,7 @@ export class TurnExecutor {
     lost: LostCalls | undefined,
   ): TurnResult & { readonly lost?: LostCalls | undefined } {
     const state = this.state;
-    const turn = this.#begin(state, senderOf(input, state), clock, lost);
+    const turn = this.#begin(state, this.#senderOf(input), clock, lost);
     turn.comesAgain = input.kind !== "system" && input.kind !== "request";
     const settledCall = this.replies.callSettledBy(input);
     try {
@@ -244,7 +252,7 @@ export class TurnExecutor {
             caught: undefined,
             hasLetter: letter !== undefined,
           };
-    const turn = this.#begin(this.state, senderOf(input, this.state), clock, lost);
+    const turn = this.#begin(this.state, this.#senderOf(input), clock, lost);
     try {
       if (lost !== undefined) {
         turn.work.endLost();
@@ -369,6 +377,15 @@ export class TurnExecutor {
       );
       turn.addLocal({ call: reply.call, outcome: { ok: false, error } });
     }
+  }
+
+  /** In a part, an outcome comes from the next hop. The program gets to see the node that it has called. */
+  #senderOf(input: TurnInput): Sender {
+    const { part } = this.#ports;
+    const called = part !== undefined && input.kind === "outcome" ? this.replies.to(input.call)?.what : undefined;
+    if (called === undefined) return senderOf(input, this.state);
+    const name = nodeOfAddress(called as Address);
+    return name === part!.node ? { kind: "self" } : { kind: "node", name };
   }
 
   #begin(state: NodeState, sender: Sender, clock: TurnClock, lost?: LostCalls): ActiveTurn {

@@ -4,6 +4,7 @@
  */
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
 import { keepSpares } from "../async/spare-values.ts";
+import type { Address } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { contextToKeep, keepContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -18,7 +19,7 @@ import { PutOff } from "./running/async-turn.ts";
 import { callHandler, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
 import { findMethod } from "./running/continuation.ts";
-import { dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
+import { demandReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "./failures/failed-effects.ts";
 import type { KeyedServices } from "./keyed-services.ts";
@@ -114,6 +115,8 @@ export class InputRunner {
   #request(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean): Rejection | MaceKenError | undefined {
     const what = `${request.service}.${request.method}`;
     turn.origin = request.origin;
+    const onward = turn.onwardAddress(request.service);
+    if (onward !== undefined) return this.#passOn(turn, request, onward);
     this.#ports.watch?.begins(request.service, request.method);
     let dispatched;
     try {
@@ -157,6 +160,22 @@ export class InputRunner {
     return undefined;
   }
 
+  /** The service is in another part, or behind this one in another node (routes.ts). The answer comes back the same way. */
+  #passOn(turn: ActiveTurn, request: RequestMessage, address: Address): MaceKenError | undefined {
+    const { method, args, sender, origin } = request;
+    if (turn.mustRead) return new MaceKenError("MK_HTTP_METHOD", `${address} is in another part`);
+    try {
+      demandReadable(request);
+      const reply = turn.send(address, method, args, sender.kind === "self" ? undefined : sender);
+      if (turn.isAnswered(origin)) this.#answer(turn, origin, reply, `${address}.${method}`, false);
+      return undefined;
+    } catch (error) {
+      // A full outbox makes the message wait.
+      if (error instanceof MaceKenError && error.code !== "MK_OUTBOX_FULL") return error;
+      throw error;
+    }
+  }
+
   /** Whether the call leaves nothing but what the one leaves whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
     return this.#heap.dirtyCount === dirtyCountBefore && turn.onlyAsks(reply);
@@ -168,7 +187,7 @@ export class InputRunner {
    */
   #dispatch(turn: ActiveTurn, request: RequestMessage): Dispatch {
     const { service: name, method, args, sender, origin } = request;
-    const service = this.#keyed === undefined ? turn.state.services.get(name) : this.#keyed.getOrCreate(turn, name);
+    const service = turn.state.services.get(name) ?? this.#keyed?.getOrCreate(turn, name);
     if (service !== undefined && sender.kind === "self" && origin.kind === "local" && sender.name) {
       const { messages = {} } = classOfService(service);
       const handler = Object.hasOwn(messages, method) ? undefined : findMethod(service, method);
@@ -307,7 +326,7 @@ export class InputRunner {
   ): Rejection | undefined {
     const name = serviceName(service, turn.state);
     this.#ports.watch?.begins(name, method);
-    this.#keyed?.enter(service);
+    this.#keyed?.enter(turn, service);
     const result = callHandler(turn, handler, service, args);
     if ("rejection" in result) return result.rejection;
     if (result.value instanceof DurablePromise) {

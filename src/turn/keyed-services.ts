@@ -13,7 +13,7 @@ import type { ActiveTurn } from "./running/active-turn.ts";
 import type { AspectWatcher } from "./aspects.ts";
 import { callHook } from "./running/call-handler.ts";
 import { demandService } from "./birth-and-restart.ts";
-import { nameOfService, noteKeyed } from "./state/service-table.ts";
+import { isNamed, nameOfService, noteKeyed } from "./state/service-table.ts";
 import { keyedThatWaits } from "./running/who-waits.ts";
 import type { AwakeServices } from "./running/turn-ports.ts";
 
@@ -48,7 +48,7 @@ export class KeyedServices {
   getOrCreate(turn: ActiveTurn, name: string): object | undefined {
     const known = turn.state.keyed!.get(name);
     if (known !== undefined) {
-      this.enter(known);
+      this.#enter(known);
       return known;
     }
     const key = keyOfName(name);
@@ -67,8 +67,12 @@ export class KeyedServices {
     return service;
   }
 
-  /** To be called before code of the service runs. */
-  enter(service: object): void {
+  /** To be called before code of any service runs. */
+  enter({ state }: ActiveTurn, service: object): void {
+    if (!isNamed(state, service)) this.#enter(service);
+  }
+
+  #enter(service: object): void {
     this.#aspects.enter(service);
     if (this.#awake.has(service) || service === this.#newborn?.service) return;
     callHook(service, "restarted");
@@ -76,9 +80,9 @@ export class KeyedServices {
   }
 
   /** Functions that wait for the promise are about to go on. */
-  enterWaiting({ state }: ActiveTurn, promise: DurablePromise): void {
-    const service = keyedThatWaits(promise, (object) => nameOfService(state, object) !== undefined);
-    if (service !== undefined) this.enter(service);
+  enterWaiting(turn: ActiveTurn, promise: DurablePromise): void {
+    const service = keyedThatWaits(promise, (object) => nameOfService(turn.state, object) !== undefined);
+    if (service !== undefined) this.enter(turn, service);
   }
 
   /** Whether the service, which a timer calls, has ended. */

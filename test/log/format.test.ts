@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { beginRecord, endRecord, readRecord, recordFormat, RecordNames } from "#maceken/kernel/records/record.js";
+import { beginRecord, endRecord, partRecordFormat, readRecord, recordFormat, RecordNames } from "#maceken/kernel/records/record.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, TestNode } from "./harness.ts";
 
@@ -81,9 +81,9 @@ test("newer records, and those of before the first release: by the format that t
     endRecord(writer, beginRecord(writer), { ...head, format }, new RecordNames());
     return writer.copy();
   };
-  for (const format of [undefined, recordFormat])
+  for (const format of [undefined, recordFormat, partRecordFormat])
     assert.deepEqual(readRecord(new Reader(encode(format)), new RecordNames()).head, { ...head, format });
-  for (const format of [recordFormat + 1, 1, 0])
+  for (const format of [partRecordFormat + 1, 1, 0])
     assert.equal(
       codeOf(() => void readRecord(new Reader(encode(format)), new RecordNames())),
       "MK_DIRECTORY_FORMAT",

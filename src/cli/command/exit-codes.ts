@@ -48,6 +48,7 @@ const byCode: Partial<Record<ErrorCode, number>> = {
   MK_WORLD_INVALID: exitCode.appFailed,
   MK_SERVICE_INVALID: exitCode.appFailed,
   MK_NOT_COMPILED: exitCode.appFailed,
+  MK_PARTS_DIFFER: exitCode.appFailed,
   MK_VERSION_LOWER: exitCode.appFailed,
   MK_UPGRADE_FAILED: exitCode.appFailed,
   MK_START_FAILED: exitCode.appFailed,

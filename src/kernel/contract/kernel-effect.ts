@@ -17,8 +17,10 @@ export type KernelEffect =
    * send `drained`.
    */
   | { readonly kind: "transmit"; readonly connection: number; readonly bytes: Uint8Array; readonly more: boolean }
-  /** The other side has sent a valid greeting, so its frames may now be this long. */
-  | { readonly kind: "admit"; readonly connection: number; readonly maxFrameBytes: number }
+  /** The other side has sent a valid greeting, so its frames may now be this long. `part`: which one it is, if it is of this node. */
+  | { readonly kind: "admit"; readonly connection: number; readonly maxFrameBytes: number; readonly part?: number }
+  /** A frame of another part that is meant for the driver (driver/passed-requests.ts). */
+  | { readonly kind: "passed"; readonly connection: number; readonly frame: Uint8Array }
   /**
    * Store the bytes as the block with this number, which is new, and send `blockWritten`. The block has to be durable
    * only when a snapshot that names it is installed. The driver may keep the bytes.

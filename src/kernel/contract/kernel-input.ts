@@ -20,6 +20,8 @@ export type KernelInput =
   | { readonly kind: "drained"; readonly connection: number }
   | { readonly kind: "closed"; readonly connection: number }
   | { readonly kind: "dialFailed"; readonly peer: string; readonly reason: string }
+  /** The peer has published another address, so a connection to the old one may be dead. */
+  | { readonly kind: "moved"; readonly peer: string }
   /** The block is written. `isKept` is false if there was no room for it. */
   | { readonly kind: "blockWritten"; readonly block: number; readonly isKept: boolean }
   /** The bytes of a block, as they were written. The kernel may keep them. */

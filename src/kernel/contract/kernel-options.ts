@@ -2,13 +2,16 @@
  * The options of a kernel: the app, the nodes that may connect, the source of randomness, and limits with their
  * defaults. Also the kernel's counters.
  */
+import type { NodePart } from "../../base/part.ts";
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
 import type { TurnTracer, TurnWatch } from "../../turn/running/turn-ports.ts";
 
 export interface KernelOptions {
+  /** Of a part: its own name, such as `carts.3`. The other parts have to be among the peers that it dials. */
   readonly name: string;
+  readonly part?: NodePart | undefined;
   readonly app: AppDefinition;
   readonly peering: Peering;
   /** 0 <= x < 1. */
@@ -57,6 +60,8 @@ export interface Peering {
   readonly dials: Names;
   /** Those whose key the configuration gives. */
   readonly keys: Pick<ReadonlyMap<string, string>, "get" | "has">;
+  /** The key that a peer has published with its address. It counts only until one is pinned. */
+  readonly publishedKey?: ((peer: string) => string | undefined) | undefined;
   /** Any node may connect. Its name is believed, and its key is pinned. */
   readonly acceptsAny: boolean;
   /**

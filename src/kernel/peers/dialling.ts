@@ -64,10 +64,12 @@ export class Dialling {
     this.#emit({ kind: "dial", peer, delayMs });
   }
 
-  failed(peer: string, reason: string, nowMs: number): void {
+  /** `isPart`: the peer is a part of this node. These start together, and move. */
+  failed(peer: string, reason: string, nowMs: number, isPart = false): void {
     const { count, sinceMs } = this.#failures.get(peer) ?? { count: 0, sinceMs: nowMs };
     this.#failures.set(peer, { count: count + 1, sinceMs, reason });
-    if (count + 1 === notedFailures) this.#note({ level: "warn", message: `${peer} cannot be reached: ${reason}` });
+    if (count + 1 === (isPart ? 10 : 1) * notedFailures)
+      this.#note({ level: "warn", message: `${peer} cannot be reached: ${reason}` });
   }
 
   /** The failed dials since the last session with the peer. */

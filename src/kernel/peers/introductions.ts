@@ -6,6 +6,7 @@
  * durable before this node says anything that depends on it.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { indexOfPart } from "../../base/part.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import { protocolVersion, type Hello } from "../../protocol/frame.ts";
 import { checkGreeting, judgeGreeting, newerWins, type Judgement } from "../../protocol/handshake.ts";
@@ -19,7 +20,7 @@ import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts"
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 
 export interface IntroductionPorts {
-  readonly options: Pick<KernelOptions, "name" | "peering">;
+  readonly options: Pick<KernelOptions, "name" | "part" | "peering">;
   readonly limits: Pick<KernelLimits, "maxMessageBytes">;
   readonly channels: ChannelTable;
   readonly restarts: Pick<ChannelRestarts, "isUnderWay" | "learnIncarnation">;
@@ -52,6 +53,11 @@ export class Introductions {
   isListed(peer: string): boolean {
     const { acceptsAny, listed } = this.#kernel.options.peering;
     return acceptsAny || listed.has(peer);
+  }
+
+  /** Whether the peer is another part of this node. */
+  isPart(peer: string): boolean {
+    return indexOfPart(this.#kernel.options.part, peer) !== undefined;
   }
 
   /** Whether to greet the node that was dialled. Throws when it is not `peer`. */
@@ -89,10 +95,10 @@ export class Introductions {
       peer,
       key,
       pinned,
-      configured: peering.keys.get(peer),
+      configured: peering.keys.get(peer) ?? (pinned === "" ? peering.publishedKey?.(peer) : undefined),
       dialled: dialled !== undefined,
       dials: peering.dials.has(peer),
-      acceptsAny: peering.acceptsAny,
+      acceptsAny: peering.acceptsAny && !this.isPart(peer),
     });
   }
 
@@ -109,7 +115,8 @@ export class Introductions {
     const channel = channels.getOrCreate(peer);
     if (channel.key === key) return;
     channels.pin(channel, key, executed);
-    const given = peering.keys.has(peer);
+    if (this.isPart(peer)) return;
+    const given = peering.keys.has(peer) || peering.publishedKey?.(peer) === key;
     this.#kernel.note({
       level: given ? "info" : "warn",
       message: given

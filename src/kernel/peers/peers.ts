@@ -7,12 +7,15 @@
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
+import { indexOfPart, partsDiffer } from "../../base/part.ts";
 import { DecodeError, Reader } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import {
   fateFrame,
   firstOptionalFrame,
   frameType,
+  partFrame,
+  passedFrame,
   readHello,
   saysItSkips,
   traceFrame,
@@ -41,6 +44,10 @@ const answerWithinMs = 10_000;
 /** For a connection that the peer wants to replace by a new one: it may be alive at this end only. */
 const doubtedAnswerWithinMs = 2_000;
 const greetingTimeoutMs = 10_000;
+/** A node moves when its process has been silent for a second. */
+const movedAfterMs = 900;
+/** Requests from outside and their answers travel between parts, and may be longer than messages. */
+const partFrameBytes = 2 ** 31 - 1;
 
 /** Whether this node can talk to a peer, as far as it knows. */
 export type Reach =
@@ -116,8 +123,24 @@ export class Peers {
   }
 
   dialFailed(peer: string, reason: string): void {
-    this.#dialling.failed(peer, reason, this.#now);
+    this.#dialling.failed(peer, reason, this.#now, this.#introductions.isPart(peer));
     if (!this.#open.has(peer)) this.#redial(peer);
+  }
+
+  /** The peer has published another address. Its new process may have connected already. */
+  moved(peer: string): void {
+    const session = this.#open.get(peer);
+    if (session === undefined) return;
+    if (this.#now - session.lastReceivedAt < movedAfterMs) return this.#doubt(session);
+    this.#close(session);
+    if (session.dialled === undefined) this.#redial(peer);
+  }
+
+  /** The connection may be alive at this end only. */
+  #doubt(session: Session): void {
+    session.ping(this.#now + doubtedAnswerWithinMs);
+    this.#watched.add(session);
+    this.#touched.add(session);
   }
 
   #redial(peer: string): void {
@@ -281,7 +304,24 @@ export class Peers {
         return;
       default:
         if (type < firstOptionalFrame) reader.fail(`unknown frame type ${type}`);
+        if (!this.#introductions.isPart(channel.peer)) return;
+        if (type === partFrame) this.#meetPart(session, reader.uint(), reader.uint());
+        else if (type === passedFrame)
+          this.#emit({ kind: "passed", connection: session.connection, frame: reader.bytes });
     }
+  }
+
+  /** A newer version may send what an older one does not understand. Inside one process, that cannot happen. */
+  #meetPart(session: Session, count: number, version: number): void {
+    const { options, state } = this.#kernel;
+    if (count !== options.part!.count) throw partsDiffer(session.peer!, count, options.part!.count);
+    session.isHeldBack = version < state.version;
+    this.#touched.add(session);
+    if (session.isHeldBack)
+      this.#kernel.note({
+        level: "info",
+        message: `messages for ${session.peer} wait until it runs version ${state.version} of the app`,
+      });
   }
 
   #message(session: Session, channel: Channel, number: number, payload: Uint8Array): void {
@@ -328,9 +368,7 @@ export class Peers {
         this.#open.set(channel.peer, session);
         this.#close(existing);
       } else {
-        existing.ping(this.#now + doubtedAnswerWithinMs);
-        this.#watched.add(existing);
-        this.#touched.add(existing);
+        this.#doubt(existing);
         return this.#close(session);
       }
     }
@@ -349,17 +387,22 @@ export class Peers {
       Math.min(channel.transmitted, channel.released) - Math.max(hello.received, channel.acknowledged),
     );
     session.open(channel, hello);
-    this.#emit({
-      kind: "admit",
-      connection: session.connection,
-      maxFrameBytes: this.#kernel.limits.maxMessageBytes + frameOverheadBytes,
-    });
+    const { options, limits, state } = this.#kernel;
+    const { connection } = session;
+    const part = indexOfPart(options.part, peer);
+    if (part === undefined)
+      this.#emit({ kind: "admit", connection, maxFrameBytes: limits.maxMessageBytes + frameOverheadBytes });
+    else {
+      session.introducePart(options.part!.count, state.version);
+      this.#emit({ kind: "admit", connection, maxFrameBytes: partFrameBytes, part });
+      this.#watched.add(session);
+    }
     this.#open.set(peer, session);
     // A refusal because of a message that is too long is remembered: only sending that message again shows whether it
     // fits now.
     if (this.#refused.get(peer) !== "MK_TOO_LARGE") this.#refused.delete(peer);
     this.#dialling.met(peer);
-    if (session.dialled === undefined && this.#dialling.canDial(peer)) this.#mayRest.add(session);
+    if (session.dialled === undefined && part === undefined && this.#dialling.canDial(peer)) this.#mayRest.add(session);
     channel.transmitted = channel.released;
   }
 
@@ -468,8 +511,7 @@ export class Peers {
       }
       if (!session.isOpen) {
         if (silentMs > greetingTimeoutMs) this.#close(session);
-      } else if (session.answerDueAt === Infinity && session.channel!.acknowledged === session.channel!.released)
-        this.#watched.delete(session);
+      } else if (this.#owesNothing(session)) this.#watched.delete(session);
       else if (this.#pressure.isPaused(session)) continue;
       else if (this.#now >= session.answerDueAt) {
         this.#close(session);
@@ -483,6 +525,12 @@ export class Peers {
     }
     for (const session of this.#pressure.tick(this.#now)) this.#touched.add(session);
     this.#restIdle();
+  }
+
+  /** Another part may owe answers to requests of which only the driver knows. */
+  #owesNothing({ answerDueAt, channel }: Session): boolean {
+    const { acknowledged, released, peer } = channel!;
+    return answerDueAt === Infinity && acknowledged === released && !this.#introductions.isPart(peer);
   }
 
   #restIdle(): void {

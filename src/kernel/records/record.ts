@@ -16,6 +16,11 @@ import type { StoredBlock } from "../../protocol/outbox-block.ts";
  * format stops before it misreads anything.
  */
 export const recordFormat = 2;
+/**
+ * That of a part of a node. The bytes are the same, but versions that know no parts must not open them: they would take
+ * the part for the whole node.
+ */
+export const partRecordFormat = 3;
 /** The format of the first release. It never rises: what a release has written stays readable. */
 const oldestFormat = 2;
 
@@ -34,12 +39,12 @@ const allFlags = 511;
 
 /** Errors: MK_DIRECTORY_FORMAT. */
 export function demandRecordFormat(format: number): void {
-  if (format >= oldestFormat && format <= recordFormat) return;
-  const details = { format, expected: recordFormat };
-  if (format > recordFormat)
+  if (format >= oldestFormat && format <= partRecordFormat) return;
+  const details = { format, expected: partRecordFormat };
+  if (format > partRecordFormat)
     throw new MaceKenError(
       "MK_DIRECTORY_FORMAT",
-      `the log holds records of format ${format}, which is newer than ${recordFormat}, the one this version writes`,
+      `the log holds records of format ${format}, which is newer than ${partRecordFormat}, the latest that this version writes`,
       { details },
     );
   throw new MaceKenError("MK_DIRECTORY_FORMAT", `the log holds records of format ${format}, which no release reads`, {
@@ -166,7 +171,7 @@ function readHeadBeginning(reader: Reader): HeadBeginning {
   // An unknown flag means that the record has a part that this version cannot read.
   const format = (flags & flag.format) !== 0 ? reader.uint() : undefined;
   if (format !== undefined) demandRecordFormat(format);
-  else if ((flags & ~allFlags) !== 0) demandRecordFormat(recordFormat + 1);
+  else if ((flags & ~allFlags) !== 0) demandRecordFormat(partRecordFormat + 1);
   return { flags, format, turn: reader.uint(), elapsedMs: reader.uint() };
 }
 

@@ -12,7 +12,7 @@ import type { OutgoingMessage } from "../../turn/running/turn-outputs.ts";
 import type { ChannelTable } from "./channel-table.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
 import type { RunEvent } from "./run-ledger.ts";
-import { beginRecord, endRecord, recordFormat, type RecordHead, RecordNames } from "./record.ts";
+import { beginRecord, endRecord, type RecordHead, RecordNames } from "./record.ts";
 
 /** A smaller change of the wall clock's lead is noise, which is not recorded. */
 const skewToleranceMs = 2;
@@ -27,12 +27,14 @@ export class TurnCommit {
   #skew = 0;
   #lastId = 0;
   #start = -1;
+  readonly format: number;
   #saidFormat = false;
   #label: string | undefined;
   readonly #names = new RecordNames();
 
   /** `addChannel` is called for each channel on which a turn sends or consumes. */
-  constructor(channels: ChannelTable, clock: KernelClock, addChannel: (channel: Channel) => void) {
+  constructor(channels: ChannelTable, clock: KernelClock, addChannel: (channel: Channel) => void, format: number) {
+    this.format = format;
     this.#channels = channels;
     this.#clock = clock;
     this.#addChannel = addChannel;
@@ -90,7 +92,7 @@ export class TurnCommit {
     const clock = this.#clock;
     const acknowledged = channels.takeAcknowledged();
     const head: RecordHead = {
-      format: this.#saidFormat ? undefined : recordFormat,
+      format: this.#saidFormat ? undefined : this.format,
       turn,
       elapsedMs: clock.now - this.#now,
       lastId: lastId === this.#lastId ? undefined : lastId,

@@ -5,12 +5,14 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
+import { type NodePart, partsDiffer } from "../../base/part.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { findPaths } from "../../codec/value-path.ts";
 import { classOfInstance, demandProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { namedServices } from "../../turn/birth-and-restart.ts";
 import { findLostWork, lostFrame, type LostWork } from "../../turn/failures/lost-work.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -51,9 +53,8 @@ export function checkApp({ state, missing, changes }: StoredData, app: AppDefini
   const isWayBack = app.version < state.version;
   checkServices(state, app, isWayBack);
   if (isWayBack) checkFields(state, app, changes);
-  const staying = new Set(
-    Array.from(allServices(state)).flatMap(([name, service]) => (app.has(name) ? [service] : [])),
-  );
+  const staying = new Set(state.keyed?.values());
+  for (const [name, service] of state.services) if (app.factories.has(name)) staying.add(service);
   const outdated = missing.length > 0 ? checkClasses(state, staying, missing) : [];
   const fates = new Map(outdated.map((frame) => [frame, fateOf(frame)]));
   const stuck = missing.length > 0 ? addHeld(fates, state) : [];
@@ -104,6 +105,15 @@ function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
   return stuck;
 }
 
+/** `part`: as which one the data were opened. Errors: MK_PARTS_DIFFER. */
+export function demandPart({ part: stored }: NodeState, name: string, part: NodePart | undefined): void {
+  if (stored?.count !== part?.count) throw partsDiffer(part?.node ?? name, stored?.count ?? 1, part?.count ?? 1);
+  if (stored?.index !== part?.index)
+    throw new MaceKenError("MK_PARTS_DIFFER", `the data of ${name} are those of part ${stored!.index}`, {
+      remedy: "Put the data of each part back where they were.",
+    });
+}
+
 /** Errors: MK_VERSION_LOWER. */
 export function demandVersion(state: NodeState, app: AppDefinition, takesBack: boolean): void {
   if (app.version < state.version && !takesBack)
@@ -135,15 +145,40 @@ function checkFields({ version }: NodeState, app: AppDefinition, changes: readon
     );
 }
 
-function checkServices(state: NodeState, app: AppDefinition, isWayBack: boolean): void {
-  if ((app.perKey === undefined) !== (state.keyed === undefined))
+/** Another version of the app may add `keyed`, and may remove it as long as no key is stored. */
+function checkKeyed({ keyed, version }: NodeState, app: AppDefinition): void {
+  const isSameVersion = app.version === version;
+  if (app.perKey === undefined && keyed !== undefined && (isSameVersion || keyed.size > 0))
     throw new MaceKenError(
       "MK_APP_INVALID",
-      state.keyed === undefined
-        ? "the data are of an app that names its services, and this app has one for each key"
-        : "the data are of an app with a service for each key, and this app names its services",
-      { remedy: "Give the new app a node of its own, with another name and data directory." },
+      "the data are of an app with a service for each key, and this app names its services",
+      {
+        remedy: "Keep `keyed` in the app, or give the new app a node of its own, with another name and data directory.",
+      },
     );
+  if (app.perKey !== undefined && keyed === undefined && isSameVersion)
+    throw new MaceKenError(
+      "MK_APP_INVALID",
+      "the data are of an app that names its services, and this app has one for each key",
+      {
+        remedy: "Raise the app's version, or give the new app a node of its own, with another name and data directory.",
+      },
+    );
+  const taken = [...app.factories.keys()].filter((name) => keyed?.has(name));
+  if (taken.length > 0)
+    throw new MaceKenError(
+      "MK_APP_INVALID",
+      `the app has new services with the names of stored keys: ${taken.join(", ")}`,
+      {
+        details: taken,
+        remedy:
+          "Give the service another name, or let the key's service call this.turn.end() under the previous version.",
+      },
+    );
+}
+
+function checkServices(state: NodeState, app: AppDefinition, isWayBack: boolean): void {
+  checkKeyed(state, app);
   const gone = [...state.services.keys()].filter((name) => !app.factories.has(name));
   const unlisted = isWayBack ? [] : gone.filter((name) => !app.removed.includes(name));
   if (unlisted.length > 0)
@@ -152,7 +187,7 @@ function checkServices(state: NodeState, app: AppDefinition, isWayBack: boolean)
       `the data contain services that the app does not have: ${unlisted.join(", ")}`,
       { details: unlisted },
     );
-  const added = [...app.factories.keys()].filter((name) => !state.services.has(name));
+  const added = namedServices(state, app).filter((name) => !state.services.has(name));
   if (app.version !== state.version) return;
   const remedy = "Raise the app's version: services are added and removed by an upgrade.";
   if (gone.length > 0)

@@ -6,6 +6,7 @@
  */
 import { Queue } from "../../base/queue.ts";
 import { messageOf } from "../../base/error.ts";
+import type { NodePart } from "../../base/part.ts";
 import { DecodeError } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -36,6 +37,7 @@ export interface NextTurn {
 
 export interface TurnQueuePorts {
   readonly requests: ClientRequests;
+  readonly part: NodePart | undefined;
   readonly watch: TurnWatch | undefined;
   /**
    * False while there is no memory for requests of peers. These then stay in the node's inboxes and, when those are
@@ -274,7 +276,8 @@ export class TurnQueue {
           message: `${channel.peer}: ${payload.what} failed, and no caller waits for the answer: ${messageOf(payload.error)}`,
         });
       const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
-      const input = messageInput(channel.peer, payload, begun, channel.traces.received.of(channel.executed + 1));
+      const trace = channel.traces.received.of(channel.executed + 1);
+      const input = messageInput(channel.peer, payload, begun, trace, this.#ports.part);
       return this.#aside.isEmpty ? input : this.#unlessBehind(channel, input);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;

@@ -1,5 +1,6 @@
 /** The node as the program that has started it sees it: calls, HTTP for frameworks, and the end. */
 /// <reference lib="esnext.disposable" preserve="true" />
+import type { Part } from "../../base/part.ts";
 import type { UserOf } from "../../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../../service/http-options.ts";
 import type { Client } from "../../service/messages.ts";
@@ -29,6 +30,8 @@ type Middleware = (
 export interface MaceNode<S> extends AsyncDisposable {
   /** The node's name. */
   readonly name: string;
+  /** Which part of the node this process runs; undefined if it runs all of it. */
+  readonly part?: Part | undefined;
   /** Where it listens, with the ports that it took for port 0. */
   readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
   /** The fingerprint of the node's key, by which peers recognise it. */

@@ -78,8 +78,8 @@ export interface EdgeOptions {
   readonly activeRoute?: ActiveRoute | undefined;
   /** Whether a service certainly has such a message. */
   isKnown?(target: Target): boolean;
-  /** Whether the app has a service for each key, so that paths have keys in the place of services. */
-  readonly isKeyed?: boolean | undefined;
+  /** Whether what a path has in the place of a service is a key. */
+  readonly isKeyed?: ((asked: string) => boolean) | undefined;
   /** What the app says about HTTP. */
   readonly http?: HttpOptions<unknown> | undefined;
   /** The OpenAPI document, with this URL in front of its paths. Absent unless the app serves one. */
@@ -203,7 +203,7 @@ export class HttpEdge implements HttpHandler {
     target: Target,
     head: () => RequestHead,
   ): Promise<Identified> {
-    const asked = askedMessage(target, this.#options.isKeyed);
+    const asked = askedMessage(target, this.#options.isKeyed?.(target.service));
     if (asked === undefined) {
       const error = new MaceKenError("MK_ADDRESS_INVALID", "the key of a service is too long");
       return Promise.resolve({ refusal: undefined, error });
@@ -238,7 +238,7 @@ export class HttpEdge implements HttpHandler {
   }
 
   #liveEdge(): LiveEdge {
-    const { live, notReady, ageMs, isKeyed = false, onNote = () => {} } = this.#options;
+    const { live, notReady, ageMs, isKeyed = () => false, onNote = () => {} } = this.#options;
     return {
       node: live!,
       limits: this.limits,
@@ -305,7 +305,7 @@ export class HttpEdge implements HttpHandler {
 
   #routeOf(target: Target): string {
     const isKnown = this.#options.isKnown?.(target) === true;
-    const service = this.#options.isKeyed === true ? "{key}" : isKnown ? target.service : "{service}";
+    const service = this.#options.isKeyed?.(target.service) === true ? "{key}" : isKnown ? target.service : "{service}";
     return `/${service}/${isKnown ? encodeURIComponent(target.method) : "{message}"}`;
   }
 

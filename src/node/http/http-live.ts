@@ -77,7 +77,7 @@ export interface LiveEdge {
   readonly node: LiveNode;
   readonly limits: HttpLimits;
   readonly memory: BodyMemory;
-  readonly isKeyed: boolean;
+  readonly isKeyed: (service: string) => boolean;
   /** Why there are no live answers now. */
   lack(): string | undefined;
   isStandby(): boolean;

@@ -76,7 +76,7 @@ export interface QuestionsOptions {
   readonly node: LiveNode;
   readonly answerOf: AnswerOf;
   readonly memory: LiveMemory;
-  readonly isKeyed: boolean;
+  readonly isKeyed: (service: string) => boolean;
   onNote(note: Note): void;
 }
 
@@ -108,7 +108,7 @@ export class LiveQuestions {
     const key = keyOf(asking);
     let question = this.#questions.get(key);
     if (question === undefined) {
-      const name = `${this.#options.isKeyed ? "*" : asking.service}.${asking.method}`;
+      const name = `${this.#options.isKeyed(asking.service) ? "*" : asking.service}.${asking.method}`;
       question = { key, asking, name, users: new Map(), isPersonal: false, slowRuns: undefined };
       this.#questions.set(key, question);
     }

@@ -18,6 +18,7 @@ import { waitUntil } from "../process/node-time.ts";
 
 const mostInAMinute = 10;
 const minuteMs = 60_000;
+const longestPassedMs = 500;
 const longestDrainMs = 5_000;
 const arrivalRounds = 5;
 /** How long the new process may take for its first record, beside the time that it needed in the rehearsal. */
@@ -151,13 +152,18 @@ export class HandOver {
     const http = await this.#node.http.loaded;
     const untilMs = performance.now() + longestDrainMs;
     http?.pause();
+    driver.leave();
+    // Other parts answer within this time, unless a call is suspended. Its answer comes through the new process.
+    const passedUntilMs = performance.now() + longestPassedMs;
+    const waitsForParts = (): boolean => (driver.passed?.size ?? 0) > 0 && performance.now() < passedUntilMs;
     // What has begun to arrive is usually there after some rounds of the event loop.
-    for (let round = 0; round < arrivalRounds || kernel.waitingRequests > 0; round++) {
+    for (let round = 0; round < arrivalRounds || kernel.waitingRequests > 0 || waitsForParts(); round++) {
       if (performance.now() > untilMs) break;
       await this.#nextRound(http);
     }
     if (kernel.waitingRequests > 0) {
       this.#phase = "serving";
+      driver.passed?.stay();
       http?.resume();
       if (!this.#channel.isOpen) return this.#isAlone();
       return this.#channel.send({ say: "busy", why: `${kernel.waitingRequests} requests still wait for their turns` });

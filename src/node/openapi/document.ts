@@ -9,7 +9,7 @@ import type { MessageEntry } from "../../service/messages.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
 import { didNotRunHeader } from "../http/http-protocol.ts";
 import { complaintOf, unusedName, Schemas, type JsonSchema } from "./json-schemas.ts";
-import type { ServiceClasses } from "./service-classes.ts";
+import { anyKey, type ServiceClasses } from "./service-classes.ts";
 
 export interface Description {
   /** `server`: the URL in front of the paths. */
@@ -73,7 +73,6 @@ export function describe(app: AppDefinition, classes: ServiceClasses, name: stri
   const { title = name, description, securitySchemes, exampleKey } = openApiOptionsOf(app.httpOptions) ?? {};
   const hasUsers = app.httpOptions?.authenticate !== undefined;
   const operations = new Operations(hasUsers);
-  const isKeyed = app.perKey !== undefined;
   const key = {
     name: "key",
     in: "path",
@@ -88,9 +87,10 @@ export function describe(app: AppDefinition, classes: ServiceClasses, name: stri
     for (const method of Object.keys(type.messages ?? {})) {
       const entry = entryOf(type, method);
       if (entry === undefined || entry.from === "peers") continue;
-      paths[`/${isKeyed ? "{key}" : service}/${encodeURIComponent(method)}`] = isKeyed
-        ? { parameters: [key], ...operations.of(method, entry) }
-        : operations.of(`${service}.${method}`, entry, service);
+      paths[`/${service}/${encodeURIComponent(method)}`] =
+        service === anyKey
+          ? { parameters: [key], ...operations.of(method, entry) }
+          : operations.of(`${service}.${method}`, entry, service);
     }
   const schemes = securitySchemes ?? (hasUsers ? usualSchemes : undefined);
   const security = Object.keys(schemes ?? {}).map((scheme) => ({ [scheme]: [] }));

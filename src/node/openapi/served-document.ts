@@ -7,7 +7,7 @@ import type { MessageEntry } from "../../service/messages.ts";
 import type { Target } from "../http/http-request.ts";
 import { describe, type Description } from "./document.ts";
 import { complaintOf } from "./json-schemas.ts";
-import { classesOf, classesOfApp, type ServiceClasses } from "./service-classes.ts";
+import { anyKey, classesOf, classesOfApp, type ServiceClasses } from "./service-classes.ts";
 
 export class ServedDocument {
   readonly #kernel: Kernel;
@@ -28,7 +28,7 @@ export class ServedDocument {
     const { options, hasState } = this.#kernel;
     if (!hasState) throw new MaceKenError("MK_HELD_BACK", "the node is not ready");
     if (this.#description === undefined) {
-      this.#description = describe(options.app, this.#classes(), options.name);
+      this.#description = describe(options.app, this.#classes(), options.part?.node ?? options.name);
       for (const warning of this.#description.warnings)
         this.#onNote({ level: "warn", message: `in openapi.json, ${warning}` });
     }
@@ -38,11 +38,12 @@ export class ServedDocument {
   #classes(): ServiceClasses {
     const { options, state } = this.#kernel;
     if (state.keyed === undefined) return classesOf(state.services);
-    const [any] = state.keyed;
-    if (any !== undefined) return classesOf([any]);
+    const [any] = state.keyed.values();
+    if (any !== undefined && state.services.size === options.app.factories.size)
+      return classesOf([...state.services, [anyKey, any]]);
     if (this.#failure !== undefined) throw this.#failure;
     try {
-      return classesOfApp(options.app, options.name);
+      return classesOfApp(options.app, options.part?.node ?? options.name);
     } catch (error) {
       if (error instanceof MaceKenError) this.#failure = error;
       throw error;

@@ -11,8 +11,11 @@ import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { newIncarnation } from "../process/random-name.ts";
 
-/** By the names of the services. With a service for each key, there is one class, under any name. */
+/** By the names of the services. That of keyed services is under `anyKey`. */
 export type ServiceClasses = ReadonlyMap<string, ServiceClass>;
+
+/** As in the paths of the document. No service can have this name. */
+export const anyKey = "{key}";
 
 export function classesOf(services: Iterable<readonly [string, object]>): ServiceClasses {
   return new Map(Array.from(services, ([name, service]) => [name, classOfService(service)]));
@@ -25,11 +28,15 @@ export function classesOfApp(
   key = openApiOptionsOf(app.httpOptions)?.exampleKey ?? "1",
 ): ServiceClasses {
   const { perKey, factories, version, effects } = app;
-  const all = new Map(perKey === undefined ? factories : [["example", () => madeFor(key, perKey)]]);
+  const all = new Map(factories);
+  // Its constructor may ask for its own address, which needs a valid name.
+  let example = "example";
+  while (all.has(example)) example += "-key";
+  if (perKey !== undefined) all.set(example, () => madeFor(key, perKey));
   let classes: ServiceClasses | undefined;
   // No service can have this name.
   all.set("", (made) => {
-    classes = classesOf(Object.entries(made));
+    classes = classesOf(Object.entries(made).map(([each, service]) => [each === example ? anyKey : each, service]));
     throw new MaceKenError("MK_START_FAILED", "all services are known");
   });
   const trial = new AppDefinition({ version, failure: app.failure }, all, effects);

@@ -3,6 +3,7 @@ import { isName } from "../../base/address.ts";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { indexOfPart, nameOfPart, type NodePart, otherParts, parsePart } from "../../base/part.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions, Peering } from "../../kernel/contract/kernel-options.ts";
 import { notesToStderr, warningsToStderr } from "../../observe/words/notes.ts";
@@ -49,21 +50,27 @@ export function checkedOptions(
   options: NodeOptions<unknown> & Pick<StartAgain["options"], "hasSeenOwner"> & { readonly dev?: DevAccess },
   app: AppDefinition,
 ): CheckedOptions {
-  const { name, takeOver = false, standbyReads = false, signal } = options;
+  const { takeOver = false, standbyReads = false, signal } = options;
+  const part = partIn(options, app);
+  const name = part === undefined ? options.name : nameOfPart(part.node, part.index);
   if (!isName(name))
     throw new MaceKenError("MK_USAGE", `${JSON.stringify(name)} is not a name for a node`, {
       remedy: "Use letters, digits, '.', '_' and '-'.",
     });
+  // Only part 0 talks with other nodes.
+  const isInner = part !== undefined && part.index > 0;
+  const own = part === undefined ? [] : otherParts(part);
   const durable = options.durable !== false;
   const isPlain = options.insecurePlaintext === true;
-  const configured = Object.entries(options.peers ?? {}).map(
+  const configured = Object.entries(isInner ? {} : (options.peers ?? {})).map(
     ([peer, text]) => [peer, parsePeerAddress(text, `the address of ${peer}`)] as const,
   );
   const peers = new Map(
     configured.flatMap(([peer, { address }]) => (address === undefined ? [] : [[peer, address] as const])),
   );
   const keys = new Map(configured.flatMap(([peer, { key }]) => (key === undefined ? [] : [[peer, key] as const])));
-  const listen = addressOf(options.listen, "--listen");
+  const asked = addressOf(options.listen, "--listen");
+  const listen = isInner ? innerAddress(asked, part, options.log !== undefined) : asked;
   const maxTurnMs = durationOf(options.maxTurnMs, "maxTurnMs") ?? 30_000;
   const http = { services: addressOf(options.http, "--http"), operators: addressOf(options.admin, "--admin") };
   const access = http.operators && (options.dev ?? accessOn(http.operators, options.adminToken));
@@ -76,6 +83,7 @@ export function checkedOptions(
   return {
     kernel: {
       name,
+      part,
       app,
       limits: limitsOf(options),
       audit: options.audit ?? (isUnderTest() ? "full" : "rolling"),
@@ -85,6 +93,8 @@ export function checkedOptions(
     },
     storage: {
       ...options,
+      name,
+      part,
       waitMs: durationOf(options.waitForDirectoryMs, "waitForDirectoryMs"),
       history: historyOf(options),
       takeOver: takeOver && durable,
@@ -92,10 +102,10 @@ export function checkedOptions(
       signal,
     },
     peering: {
-      listed: new Set(Object.keys(options.peers ?? {})),
-      dials: new Set(peers.keys()),
+      listed: new Set([...configured.map(([peer]) => peer), ...own]),
+      dials: new Set([...peers.keys(), ...own]),
       keys,
-      acceptsAny: options.accept === "any",
+      acceptsAny: options.accept === "any" && !isInner,
     },
     peers,
     listen,
@@ -114,6 +124,40 @@ export function checkedOptions(
       }),
     onTakenOver: options.onTakenOver ?? (() => process.exit(0)),
   };
+}
+
+/** Errors: MK_USAGE. */
+function partIn({ name, part: text, peers, durable }: NodeOptions<unknown>, app: AppDefinition): NodePart | undefined {
+  const part = text === undefined ? undefined : parsePart(name, text);
+  if (part === undefined) return undefined;
+  if (app.perKey === undefined)
+    throw new MaceKenError(
+      "MK_USAGE",
+      `${name} cannot run in ${part.count} parts, because its app has no keyed services`,
+      {
+        remedy: "Parts divide keys: write app(…).keyed((key) => new Cart(key)), or run the node in one piece.",
+      },
+    );
+  if (durable === false) throw new MaceKenError("MK_USAGE", "a node without durability cannot run in parts");
+  if (!isName(nameOfPart(name, part.count - 1)) && isName(name))
+    throw new MaceKenError("MK_USAGE", `the name ${name} is too long for a node in parts`);
+  const taken = Object.keys(peers ?? {}).find((peer) => indexOfPart(part, peer) !== undefined);
+  if (taken !== undefined)
+    throw new MaceKenError("MK_USAGE", `the peer ${taken} has the name of a part of ${name}`, {
+      remedy: "Leave it out: parts find each other by themselves.",
+    });
+  return part;
+}
+
+/** Only other parts connect to a part above 0. Those of other machines need ports that a firewall can name. */
+function innerAddress(first: HostPort | undefined, { index }: NodePart, isInDatabase: boolean): HostPort | undefined {
+  if (first === undefined || !isInDatabase) return undefined;
+  if (first.port + index > 65_535)
+    throw new MaceKenError(
+      "MK_USAGE",
+      `part ${index} would listen on port ${first.port + index}, which does not exist`,
+    );
+  return first.port === 0 ? first : { host: first.host, port: first.port + index };
 }
 
 export function isUnderTest(): boolean {

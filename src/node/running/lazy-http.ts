@@ -71,7 +71,7 @@ export class LazyHttp {
       answers,
       name: kernel.options.name,
       http: app.httpOptions,
-      isKeyed: app.perKey !== undefined,
+      isKeyed: (asked) => app.isKeyed(asked),
       kindOf: (target) => kindOf(kernel, target),
       isKnown: (target) => knownEntry(kernel, target) !== undefined,
       missing: (target) => missing(kernel, target),
@@ -128,9 +128,9 @@ function kindOf(kernel: Kernel, { service, method }: Target): MessageKind {
   return entry === undefined ? "unknown" : entry.readOnly === true ? "reads" : "writes";
 }
 
-/** The service, or another one of the same class. The class of keyed services is unknown until there is one. */
+/** The service, or another one of the same class. The class of keyed services is unknown until there is one, and that of named ones outside of part 0. */
 function serviceLike({ state, options }: Kernel, name: string): object | undefined {
-  return options.app.perKey === undefined ? state.services.get(name) : state.keyed!.values().next().value;
+  return options.app.isKeyed(name) ? state.keyed?.values().next().value : state.services.get(name);
 }
 
 function knownEntry(kernel: Kernel, { service, method }: Target): MessageEntry | undefined {

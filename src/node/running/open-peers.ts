@@ -1,8 +1,10 @@
 /** The key of a node that starts, and its connections with peers. */
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import type { FoundLog } from "../../driver/node-log.ts";
+import type { Places } from "../../places/places.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import { plainWire, type Wire } from "../../transport/wire.ts";
+import type { CheckedOptions } from "./checked-options.ts";
 import type { NodeStorage } from "./storage.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { TcpTransport } from "../../transport/tcp-transport.ts";
@@ -29,6 +31,12 @@ export async function openWire(
   if (plain || !needed) return { key: identity.fingerprint, wire: plainWire };
   const { tlsWire } = await import("../../transport/tls-wire-node.ts");
   return { key: identity.fingerprint, wire: tlsWire(identity) };
+}
+
+/** Where peers without an address are found; undefined if this node seeks none, and none seeks it. */
+export async function openPlaces({ storage: { data, part } }: CheckedOptions): Promise<Places | undefined> {
+  if (part === undefined || data === undefined) return undefined;
+  return new (await import("../../places/directory-places.ts")).DirectoryPlaces(resolve(data), part);
 }
 
 /** Peers, as the driver hears of them. */

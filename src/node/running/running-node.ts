@@ -20,6 +20,7 @@ import type { SubmittedRequest } from "../http/http-edge.ts";
 import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
 import type { OpenedParts } from "./opened-parts.ts";
+import type { OtherParts } from "../parts/other-parts.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { NodeStorage } from "./storage.ts";
 import type { Tracer } from "../watching/tracer.ts";
@@ -41,6 +42,7 @@ export interface NodeParts {
   readonly effects: OutsideEffects;
   readonly watch: TurnStopwatch;
   readonly tracer: Tracer | undefined;
+  readonly parts: OtherParts | undefined;
   /** Closed when the node ends. */
   readonly opened: OpenedParts;
 }
@@ -52,6 +54,8 @@ export class RunningNode {
   readonly driver: Driver;
   readonly effects: OutsideEffects;
   readonly http: LazyHttp;
+  /** Undefined in a node in one piece. */
+  readonly parts: OtherParts | undefined;
   /** Where it listens. */
   address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort } = {};
   /** True if this start created the node, in a directory that contained none. */
@@ -74,6 +78,7 @@ export class RunningNode {
     this.kernel = parts.kernel;
     this.driver = parts.driver;
     this.effects = parts.effects;
+    this.parts = parts.parts;
     this.http = this.#makeHttp(parts);
   }
 
@@ -227,11 +232,22 @@ export class RunningNode {
   /** The node is in another process, and this one only passes requests on. */
   moved(): void {
     this.#phase = "moved";
+    this.driver.passed?.stop(true);
     this.#parts.transport.stop();
     this.effects.stop();
   }
 
   // ---- the end
+
+  /** Whether no request waits for another part, and none for its turn. */
+  get isIdleAsPart(): boolean {
+    return (this.driver.passed?.size ?? 0) + this.kernel.waitingRequests === 0;
+  }
+
+  /** Called when the node has stopped. */
+  closeLast(close: () => Promise<unknown>): void {
+    this.#parts.opened.closeWith(close);
+  }
 
   /** The driver cannot go on. */
   failed(error: unknown): void {
@@ -256,8 +272,10 @@ export class RunningNode {
     // The other process still answers clients that are connected here.
     if (this.#phase === "moved") await waitUntil(() => driver.unanswered === 0, 8_000, 2);
     this.#phase = "stopping";
+    driver.leave();
     kernel.stop();
     await this.http.close(1_000);
+    if (driver.passed !== undefined) await waitUntil(() => this.isIdleAsPart, 1_000, 2);
     driver.end();
     // Then their outputs have been released.
     await waitUntil(() => kernel.durable >= kernel.executed, 2_000, 2);

@@ -2,12 +2,14 @@
  * Where a node's files are: in a data directory of its own, or in a database, with a working copy on this machine. Locks
  * the directory for this process. Reads and writes nothing of the node's.
  */
-import { resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
 import type { ArchiveOptions, Archiving } from "../../archive/archiving.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { type NodePart, partsDiffer } from "../../base/part.ts";
 import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import { ensureDirectory } from "../../log/disk/data-directory.ts";
+import { ensureDirectory, partsName } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { HistoryQuota } from "../../log/writing/history.ts";
@@ -33,7 +35,9 @@ export interface NodeStorage {
 }
 
 export interface StorageOptions extends ArchiveOptions {
+  /** Of a part: its own name. `data` is then the directory of all parts. */
   readonly name: string;
+  readonly part?: NodePart | undefined;
   readonly data?: string | undefined;
   readonly log?: string | undefined;
   readonly history: HistoryQuota;
@@ -62,8 +66,8 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
     ? new (await import("../../archive/archiving.ts")).Archiving(options, [identityName], onNote)
     : undefined;
   if (log !== undefined) return openDatabase(log, options, archive, onNote);
-  const directory = resolve(data!);
   const disk = new NodeDisk();
+  const directory = await ownDirectory(resolve(data!), options.part);
   ensureDirectory(disk, directory);
   const lock = new RenewableLock(directory);
   const old = takeOver
@@ -75,6 +79,15 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
     await lock.release();
   };
   return { directory, disk, lock, old, log: undefined, archive, history, release };
+}
+
+/** Errors: MK_PARTS_DIFFER, and those of `claimParts`. */
+async function ownDirectory(data: string, part: NodePart | undefined): Promise<string> {
+  if (part === undefined && !existsSync(join(data, partsName))) return data;
+  const { claimParts, partDirectory, readParts } = await import("../../places/parts-directory.ts");
+  if (part === undefined) throw partsDiffer(`the node in ${data}`, readParts(data)!.count, 1);
+  claimParts(data, part.node, part.count);
+  return partDirectory(data, part.index);
 }
 
 /** The node may be with another process. Then this one is its standby. */

@@ -56,11 +56,11 @@ export class Tracer implements TurnTracer {
   readonly #trace: Otel.TraceAPI;
   readonly #tracer: Otel.Tracer;
   readonly #node: string;
-  readonly #isKeyed: boolean;
+  readonly #isKeyed: (service: string) => boolean;
   /** Of the turn that runs. */
   #turn: Otel.Span | undefined;
 
-  private constructor({ context, trace }: typeof Otel, node: string, isKeyed: boolean) {
+  private constructor({ context, trace }: typeof Otel, node: string, isKeyed: (service: string) => boolean) {
     this.#node = node;
     this.#isKeyed = isKeyed;
     this.#context = context;
@@ -69,7 +69,7 @@ export class Tracer implements TurnTracer {
   }
 
   /** Undefined if the program is not traced. */
-  static find(node: string, isKeyed: boolean): Tracer | undefined {
+  static find(node: string, isKeyed: (service: string) => boolean): Tracer | undefined {
     const registered = (globalThis as { [registry]?: { readonly trace?: unknown } })[registry];
     if (registered?.trace === undefined) return undefined;
     const require = createRequire(import.meta.url);
@@ -130,14 +130,15 @@ export class Tracer implements TurnTracer {
     const dot = handler.lastIndexOf(".");
     if (dot < 0) return this.#begin(handler, { kind: consumer, attributes }, cause);
     const name = handler.slice(0, dot);
-    const service = this.#isKeyed ? anyKey : name;
+    const isKeyed = this.#isKeyed(name);
+    const service = isKeyed ? anyKey : name;
     const method = handler.slice(dot + 1);
     attributes["maceken.service"] = service;
     attributes["maceken.method"] = method;
-    if (this.#isKeyed) attributes["maceken.key"] = keyOfName(name);
+    if (isKeyed) attributes["maceken.key"] = keyOfName(name);
     attributes["rpc.system.name"] = "maceken";
     attributes["rpc.method"] = `${service}/${method}`;
-    return this.#begin(this.#isKeyed ? `${service}.${method}` : handler, { kind: consumer, attributes }, cause);
+    return this.#begin(isKeyed ? `${service}.${method}` : handler, { kind: consumer, attributes }, cause);
   }
 
   #begin(name: string, options: Otel.SpanOptions, cause: string | undefined): Otel.Span {

@@ -33,8 +33,8 @@ const mostLately = 100;
 export interface StopwatchOptions {
   /** 0 means no warnings. */
   readonly slowTurnMs: number;
-  /** Whether the app has a service for each key. Callers choose the keys, so there may be any number. */
-  readonly isKeyed?: boolean;
+  /** Whether the service is that of a key. Callers choose the keys, so there may be any number. */
+  isKeyed?(service: string): boolean;
   /** Undefined if turns have no time limit. */
   readonly watchdog: Watchdog | undefined;
   onNote(note: Note): void;
@@ -80,7 +80,7 @@ export class TurnStopwatch implements TurnWatch {
     this.#running = true;
     this.#service = service;
     this.#method = method;
-    this.#group = this.#options.isKeyed === true && service !== "" ? anyKey : service;
+    this.#group = service !== "" && this.#options.isKeyed?.(service) === true ? anyKey : service;
     // Turns of recovery come before the first step.
     if (this.#sinceMs === 0) this.#sinceMs = performance.now();
     this.#watchdog?.begins(service, method);
@@ -103,8 +103,9 @@ export class TurnStopwatch implements TurnWatch {
   }
 
   failed(handler: string, error: unknown): void {
-    const method = handler.slice(handler.lastIndexOf(".") + 1);
-    this.failing.add(handler, error, wallMs(), this.#options.isKeyed === true ? nameOf(anyKey, method) : handler);
+    const dot = handler.lastIndexOf(".");
+    const isKeyed = this.#options.isKeyed?.(handler.slice(0, dot)) === true;
+    this.failing.add(handler, error, wallMs(), isKeyed ? nameOf(anyKey, handler.slice(dot + 1)) : handler);
   }
 
   /** Joining the names for each turn would cost more than all the rest. */

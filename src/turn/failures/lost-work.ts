@@ -11,7 +11,7 @@ import { findMethod } from "../running/continuation.ts";
 import type { NodeState, ReplyState, RequestMessage, TimerState } from "../state/node-state.ts";
 import { failFrame, frameInWords } from "./outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { findService } from "../state/service-table.ts";
+import { findService, isNamed } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { serviceName } from "../running/turn-input.ts";
@@ -43,7 +43,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
   const missing = (service: object, method: string): Missing | undefined => {
     const name = serviceName(service, state);
     // A keyed service that has ended is in no table, and its timers are ignored.
-    if (!staying.has(service) && state.keyed === undefined) return ofRemoved(name, method);
+    if (!staying.has(service) && (state.keyed === undefined || isNamed(state, service))) return ofRemoved(name, method);
     return findMethod(service, method) === undefined ? { where: `${name}.${method}`, isOfRemoved: false } : undefined;
   };
   const lost: LostWork[] = [];

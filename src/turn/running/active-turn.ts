@@ -50,7 +50,8 @@ import {
   shortError,
 } from "../state/payload.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
-import { nameOfService } from "../state/service-table.ts";
+import { isNamed, nameOfService } from "../state/service-table.ts";
+import type { Routes } from "./routes.ts";
 import { TurnFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
 import type { TurnClock, TurnPorts } from "./turn-ports.ts";
@@ -66,6 +67,8 @@ interface PendingSend {
   readonly reply: ReplyState;
   /** Sent with this.turn.send, which may name any method of the service itself. */
   readonly own: boolean;
+  /** Of a request that is passed on to another part, unless the node itself has sent it. */
+  readonly sender: Sender | undefined;
   readonly context: AsyncContext | undefined;
 }
 
@@ -100,6 +103,9 @@ export function activeTurn(what: string): ActiveTurn {
 export interface TurnHost {
   readonly ports: TurnPorts;
   readonly effectNames: ReadonlySet<string>;
+  /** Undefined in a node in one piece. */
+  readonly routes: Routes | undefined;
+  isKeyed(name: string): boolean;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
   isWaitedFor(call: number): boolean;
 }
@@ -182,8 +188,22 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   // ---- refs
 
+  /** The name by which programs know this node, in all of its parts. */
+  get ownNode(): string {
+    return this.ports.part?.node ?? this.ports.nodeName;
+  }
+
   addressOf(service: object): Address {
-    return `${this.ports.nodeName}/${this.serviceName(service)}`;
+    return `${this.ownNode}/${this.serviceName(service)}`;
+  }
+
+  isKeyed(service: object): boolean {
+    return !isNamed(this.state, service) && this.#host.isKeyed(this.knownName(service) ?? "");
+  }
+
+  /** Where a request for this service has to be passed on; undefined if it is for this part, or the node has no parts. */
+  onwardAddress(service: string): Address | undefined {
+    return this.#host.routes?.onwardAddress(service);
   }
 
   serviceName(service: object): string {
@@ -198,9 +218,11 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     return nameOfService(this.state, service) ?? this.constructing;
   }
 
-  send(address: Address, method: string, args: readonly unknown[]): Reply<unknown> {
+  /** `sender`: of a request that is passed on. */
+  send(address: Address, method: string, args: readonly unknown[], sender?: Sender): Reply<unknown> {
     const what = `${address}.${method}`;
-    const node = nodeOfAddress(address);
+    const hop = this.#host.routes?.hopTo(address);
+    const node = hop?.node ?? nodeOfAddress(address);
     const reply = this.#traced(new ReplyState(this.#nextCall(node), node === this.ports.nodeName ? "" : node, what));
     const start = sentArguments.length;
     writeArguments(sentArguments, args, `${what}: arguments`);
@@ -209,12 +231,13 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     if (node !== this.ports.nodeName) this.#demandRoom(node, end - start, what);
     this.#collect({
       node,
-      service: serviceOfAddress(address),
+      service: hop?.service ?? serviceOfAddress(address),
       method,
       start,
       end,
       reply,
       own: false,
+      sender,
       context: node === this.ports.nodeName ? contextToKeep() : undefined,
     });
     return reply as unknown as Reply<unknown>;
@@ -234,6 +257,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       end: sentArguments.length,
       reply,
       own: true,
+      sender: undefined,
       context: contextToKeep(),
     });
     return reply as unknown as Reply<unknown>;
@@ -534,6 +558,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
                 waits(each.reply) ? each.reply.call : 0,
                 each.start,
                 each.end,
+                each.sender,
               ),
               trace: each.reply.trace,
             };

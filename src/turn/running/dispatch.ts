@@ -29,11 +29,7 @@ const plainEntry: MessageEntry = {};
 export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, service: object | undefined): Dispatch {
   const entry = demandEntry(request, service);
   const type = classOfService(service!);
-  if (request.refused !== undefined)
-    throw new MaceKenError(
-      "MK_ARGUMENTS_INVALID",
-      `the arguments of ${request.service}.${request.method} contain ${request.refused}`,
-    );
+  demandReadable(request);
   const args = validate(entry, request);
   if (entry.guard !== undefined && !holds(heap, entry.guard, service!, request)) {
     switch (entry.otherwise ?? "reject") {
@@ -49,6 +45,12 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
     return { kind: "defer", service: service!, isLocked: true };
   const handler = methodOf(service!, request.method)!;
   return { kind: "run", service: service!, handler, args, isReadOnly: entry.readOnly === true };
+}
+
+/** Errors: MK_ARGUMENTS_INVALID. */
+export function demandReadable({ service, method, refused }: RequestMessage): void {
+  if (refused !== undefined)
+    throw new MaceKenError("MK_ARGUMENTS_INVALID", `the arguments of ${service}.${method} contain ${refused}`);
 }
 
 type Addressed = Pick<RequestMessage, "service" | "method" | "sender">;

@@ -123,7 +123,7 @@ export class TurnFacade {
   get self(): Turn<Outside>["self"] {
     const turn = this.#live;
     const service = turn.serviceName(this.#service);
-    return { node: turn.ports.nodeName, service, address: turn.addressOf(this.#service) };
+    return { node: turn.ownNode, service, address: turn.addressOf(this.#service) };
   }
 
   schedule(continuation: unknown, delay: Duration, ...given: unknown[]): Timer {
@@ -184,7 +184,7 @@ export class TurnFacade {
 
   end(): void {
     const turn = this.#live;
-    if (turn.state.keyed === undefined)
+    if (turn.state.keyed === undefined || !turn.isKeyed(this.#service))
       throw new MaceKenError("MK_SERVICE_INVALID", "this.turn.end() was called by a service that has no key", {
         remedy: "Only services of `app(…).keyed` can end. Remove others with `removed` in a new version of the app.",
       });

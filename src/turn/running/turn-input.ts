@@ -9,6 +9,7 @@ import { contextAbove } from "../../async/context-above.ts";
 import { assert } from "../../base/assert.ts";
 import { areContextsKept, type AsyncContext, contextOf } from "../../base/async-context.ts";
 import type { MaceKenError } from "../../base/error.ts";
+import { indexOfPart, type NodePart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import {
@@ -67,20 +68,26 @@ export type TurnInput =
 
 /**
  * The input that a peer's message is for the turn that consumes it. `begun`: how often the peer's channel had been
- * reset, undefined for never.
+ * reset, undefined for never. `part`: the receiver, if it is one. To a service, all parts of its node are the node itself.
  */
 export function messageInput(
   peer: string,
   payload: Payload,
   begun: number | undefined,
   trace?: string | undefined,
+  part?: NodePart | undefined,
 ): TurnInput {
   switch (payload.kind) {
     case "request": {
       const { service, method, args, call, refused } = payload;
       const origin: Origin =
         begun === undefined ? { kind: "node", node: peer, call } : { kind: "node", node: peer, call, begun };
-      const request: RequestMessage = { service, method, args, origin, sender: { kind: "node", name: peer } };
+      const isOwn = indexOfPart(part, peer) !== undefined;
+      // Other nodes can neither speak for somebody else, nor use this one to reach its peers.
+      if (!isOwn && (payload.sender !== undefined || (part !== undefined && service.includes("/"))))
+        return { kind: "unusable", what: "a message that only a part of this node may send" };
+      const sender: Sender = isOwn ? (payload.sender ?? { kind: "self" }) : { kind: "node", name: peer };
+      const request: RequestMessage = { service, method, args, origin, sender };
       return { kind: "request", request: withTrace(refused === undefined ? request : { ...request, refused }, trace) };
     }
     case "outcome":

@@ -1,4 +1,5 @@
 /** What turns need from whoever runs them: the kernel, the model checker, or the reference run of a simulation. Only types. */
+import type { NodePart } from "../../base/part.ts";
 import type { LetterLimits } from "../state/dead-letters.ts";
 import type { Outside, Turn } from "../../service/turn-context.ts";
 
@@ -45,7 +46,9 @@ export interface TurnClock {
 }
 
 export interface TurnPorts extends LetterLimits {
+  /** Of a part: its own name, such as `carts.3`. */
   readonly nodeName: string;
+  readonly part?: NodePart | undefined;
   random(): number;
   /** Returns an integer from 0 up to, but not including, `options`. Default: by `random`. */
   choose?(options: number): number;

@@ -35,6 +35,8 @@ export class NodeState {
   readonly services = new Map<string, object>();
   /** Those that it makes for keys (keyed-services.ts). Absent if the app has none. */
   declare keyed?: Map<string, object>;
+  /** Which part of the node this is. Absent in a node in one piece. */
+  declare part?: { readonly index: number; readonly count: number };
   readonly timers = new Map<number, TimerState>();
   /**
    * Calls whose outcome something waits for: a continuation, a forward or an `await`. Stored replies are found in the
@@ -268,6 +270,7 @@ export type Origin =
   | { readonly kind: "external"; readonly request: number; readonly key: string | null; readonly effects?: string };
 
 export interface RequestMessage {
+  /** In part 0 also the address of another node's service, to which it passes the request on (running/routes.ts). */
   readonly service: string;
   readonly method: string;
   readonly args: readonly unknown[];

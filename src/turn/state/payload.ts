@@ -10,9 +10,11 @@ import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
+import type { Sender } from "../../service/turn-context.ts";
 import { byteOf, outcomeByte, outcomeFrom } from "./outcome-bytes.ts";
 
-const kinds = { request: 1, outcome: 2, failure: 3 } as const;
+/** Only the parts of one node send each other `passedOn`: a request with the sender that it had at first. */
+const kinds = { request: 1, outcome: 2, failure: 3, passedOn: 4 } as const;
 
 export type Payload =
   | {
@@ -23,6 +25,7 @@ export type Payload =
       readonly args: readonly unknown[];
       /** Why the arguments were refused: the caller must learn it. */
       readonly refused?: string;
+      readonly sender?: Sender;
     }
   | { readonly kind: "outcome"; readonly call: number; readonly outcome: Outcome<unknown> }
   | { readonly kind: "failure"; readonly what: string; readonly error: unknown };
@@ -57,10 +60,12 @@ export function requestPayload(
   call: number,
   start = 0,
   end = args.length,
+  sender?: Sender,
 ): Uint8Array {
   scratch.reset();
-  scratch.u8(kinds.request);
+  scratch.u8(sender === undefined ? kinds.request : kinds.passedOn);
   scratch.uint(call);
+  if (sender !== undefined) writeMessageValue(scratch, sender, "the sender");
   scratch.string(service);
   scratch.string(method);
   scratch.part(args, start, end);
@@ -134,7 +139,8 @@ export function failurePayload(what: string, error: unknown): Uint8Array {
 /** The call whose answer a request asks for; 0 if it asks for none, and for other payloads. */
 export function callOf(bytes: Uint8Array): number {
   const reader = new Reader(bytes);
-  return reader.u8() === kinds.request ? reader.uint() : 0;
+  const kind = reader.u8();
+  return kind === kinds.request || kind === kinds.passedOn ? reader.uint() : 0;
 }
 
 /**
@@ -145,17 +151,12 @@ export function readPayload(bytes: Uint8Array): Payload {
   const reader = new Reader(bytes);
   const kind = reader.u8();
   switch (kind) {
-    case kinds.request: {
+    case kinds.request:
+      return readRequest(reader, reader.uint());
+    case kinds.passedOn: {
       const call = reader.uint();
-      const service = reader.name();
-      const method = reader.name();
-      try {
-        const args = readArguments(reader);
-        reader.expectEnd();
-        return { kind: "request", call, service, method, args };
-      } catch (error) {
-        return { kind: "request", call, service, method, args: [], refused: reasonOf(error) };
-      }
+      const sender = readMessageValue(reader) as Sender;
+      return Object.assign(readRequest(reader, call), { sender });
     }
     case kinds.outcome: {
       const call = reader.uint();
@@ -173,6 +174,18 @@ export function readPayload(bytes: Uint8Array): Payload {
       return readFailure(reader);
     default:
       return reader.fail(`unknown kind of message ${kind}`);
+  }
+}
+
+function readRequest(reader: Reader, call: number): Payload {
+  const service = reader.name();
+  const method = reader.name();
+  try {
+    const args = readArguments(reader);
+    reader.expectEnd();
+    return { kind: "request", call, service, method, args };
+  } catch (error) {
+    return { kind: "request", call, service, method, args: [], refused: reasonOf(error) };
   }
 }
 

@@ -29,6 +29,12 @@ export function nameOfService({ services, keyed }: ServiceTables, service: objec
   return name !== undefined && keyed.get(name) === service ? name : undefined;
 }
 
+/** Whether this is one of the services that the app names. */
+export function isNamed({ services }: ServiceTables, service: object): boolean {
+  for (const each of services.values()) if (each === service) return true;
+  return false;
+}
+
 /** All services. Also works for a log that is read without the app's code. */
 export function* allServices({ services, keyed }: ServiceTables): Iterable<[name: string, service: object]> {
   yield* Map.prototype.entries.call(services) as Iterable<[string, object]>;

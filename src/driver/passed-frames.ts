@@ -1,0 +1,123 @@
+/**
+ * The frames in which the parts of a node pass on requests from outside, and answer them (passed-requests.ts). Only bytes;
+ * the layout is in docs/internals/parts.md.
+ */
+import { MaceKenError } from "../base/error.ts";
+import type { Outcome } from "../base/rejection.ts";
+import { readArguments, readMessageValue } from "../codec/message-reader.ts";
+import { writeArguments, writeMessageValue } from "../codec/message-writer.ts";
+import type { Reader } from "../codec/reader.ts";
+import type { Writer } from "../codec/writer.ts";
+import type { Caller, ExternalRequest } from "../kernel/contract/kernel-input.ts";
+import { passedFrame } from "../protocol/frame.ts";
+import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
+import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
+
+export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
+
+/** Each is followed by a number: that of a request, unless it says otherwise. */
+export const passed = {
+  /** The sender takes requests. */
+  ready: 1,
+  request: 2,
+  /** An operator's command, as JSON. */
+  command: 3,
+  answer: 4,
+  /** The sender has changed since it answered a live question. */
+  changed: 5,
+  /** The sender has taken so many requests and commands on this connection, and takes no more. */
+  leaving: 6,
+  /** Each request that the sender has taken is answered, or waits in its stored state. */
+  left: 7,
+} as const;
+
+const flag = {
+  client: 1,
+  read: 2,
+  live: 4,
+  json: 8,
+  key: 16,
+  session: 32,
+  caller: 64,
+  trace: 128,
+  effects: 256,
+} as const;
+
+/** Returns where the frame begins, for `endFrame`. */
+export function beginFrame(writer: Writer, kind: number, number: number): number {
+  const at = writer.length;
+  writer.u32(0);
+  writer.u8(passedFrame);
+  writer.u8(kind);
+  writer.uint(number);
+  return at;
+}
+
+export function endFrame(writer: Writer, at: number): void {
+  writer.patchU32(at, writer.length - at - 4);
+}
+
+/** Errors: MK_VALUE_NOT_SENDABLE. */
+export function writeRequest(writer: Writer, request: OutsideRequest): void {
+  const { service, method, args, via, key, session, caller, mustRead, accepts, trace, effects } = request;
+  const kind = mustRead === "live" ? flag.live : (mustRead ? flag.read : 0) | (accepts === undefined ? 0 : flag.json);
+  writer.uint(
+    kind |
+      (via === "client" ? flag.client : 0) |
+      (key === undefined ? 0 : flag.key) |
+      (session === undefined ? 0 : flag.session) |
+      (caller === undefined ? 0 : flag.caller) |
+      (trace === undefined ? 0 : flag.trace) |
+      (effects === undefined ? 0 : flag.effects),
+  );
+  writer.string(service);
+  writer.string(method);
+  if (key !== undefined) writer.string(key);
+  if (session !== undefined) writeMessageValue(writer, session, "the session");
+  if (caller !== undefined) writeMessageValue(writer, caller, "the user");
+  if (trace !== undefined) writer.string(trace);
+  if (effects !== undefined) writer.string(effects);
+  writeArguments(writer, args, "arguments");
+}
+
+/** `acceptsJson`: for a request whose answer has to fit into JSON. Throws DecodeError. */
+export function readRequest(reader: Reader, request: number, acceptsJson: AcceptsAnswer | undefined): ExternalRequest {
+  const flags = reader.uint();
+  const service = reader.name();
+  const method = reader.name();
+  const key = flags & flag.key ? reader.string() : undefined;
+  const session = flags & flag.session ? (readMessageValue(reader) as ExternalRequest["session"]) : undefined;
+  const caller = flags & flag.caller ? (readMessageValue(reader) as Caller) : undefined;
+  const trace = flags & flag.trace ? reader.string() : undefined;
+  const effects = flags & flag.effects ? reader.string() : undefined;
+  return {
+    kind: "request",
+    request,
+    service,
+    method,
+    args: readArguments(reader),
+    via: flags & flag.client ? "client" : "http",
+    key,
+    session,
+    caller,
+    accepts: flags & flag.json ? acceptsJson : undefined,
+    mustRead: flags & flag.live ? "live" : (flags & flag.read) !== 0,
+    trace,
+    context: undefined,
+    effects,
+  };
+}
+
+/** The turn has measured the value already. A message has no room for the remedy of an error. */
+export function writeOutcome(writer: Writer, outcome: Outcome<unknown>): void {
+  writer.u8(byteOf(outcome));
+  writeMessageValue(writer, outcome.ok ? outcome.value : outcome.error, "answer", true);
+  if (outcome.error instanceof MaceKenError) writer.string(outcome.error.remedy);
+}
+
+/** Throws DecodeError. */
+export function readOutcome(reader: Reader): Outcome<unknown> {
+  const outcome = outcomeFrom(reader.u8(), readMessageValue(reader));
+  if (outcome.error instanceof MaceKenError) Object.assign(outcome.error, { remedy: reader.string() });
+  return outcome;
+}

@@ -1,0 +1,419 @@
+/**
+ * A request from outside may arrive at any part of a node. This passes it to the part that has its service, over the
+ * connection that the two have anyway, and brings the answer back. Only that part runs a turn and judges the request's key,
+ * so K10 holds as in one process, and nothing here is stored.
+ *
+ * When a connection ends, requests with a key and reads are sent again. Others must not run twice: they fail, unless the
+ * other part has stopped cleanly and has said which ones it took.
+ */
+import { MaceKenError } from "../base/error.ts";
+import { mostParts, nameOfPart, type NodePart } from "../base/part.ts";
+import type { Outcome } from "../base/rejection.ts";
+import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
+import { Writer } from "../codec/writer.ts";
+import type { ExternalRequest } from "../kernel/contract/kernel-input.ts";
+import type { Kernel } from "../kernel/kernel.ts";
+import { heldBackOutcome } from "../kernel/requests/client-requests.ts";
+import { passedFrame } from "../protocol/frame.ts";
+import { unreadable } from "../turn/state/payload.ts";
+import {
+  beginFrame,
+  endFrame,
+  type OutsideRequest,
+  passed,
+  readOutcome,
+  readRequest,
+  writeOutcome,
+  writeRequest,
+} from "./passed-frames.ts";
+import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
+
+/** Requests wait for a part that is away, until it has been away for this long. */
+const patienceMs = 10_000;
+
+/** The numbers of a part's own requests stay below this, so that its index fits beside them. */
+export const mostRequestNumber = 2 ** 53 / mostParts;
+
+export interface PassingPorts extends PartPorts {
+  readonly kernel: Kernel;
+  readonly scheduler: Scheduler;
+  write(connection: number, bytes: Uint8Array): void;
+  close(connection: number): void;
+  /** Another part has passed on a request for this one. Its number is negative, and its outcome goes to `answer`. */
+  take(request: ExternalRequest): void;
+  /** The outcome of a request that this part has passed on. */
+  answered(request: number, outcome: Outcome<unknown>): void;
+  /** `changes` has risen. */
+  changed(): void;
+  /** `flush` has something to do. */
+  wantsFlush(): void;
+}
+
+/** A string is an operator's command. */
+type Asked = OutsideRequest | string;
+
+interface Waiting {
+  readonly asked: Asked;
+  /** Its place among those on the present connection, from 1; or `unsent`, or `stored`. */
+  place: number;
+}
+
+const unsent = 0;
+/** An earlier process of the other part has taken the request, and a later one answers it. */
+const stored = -1;
+
+/** What is between this part and another one, over all their connections. */
+interface Link {
+  readonly index: number;
+  /** This part's requests, by number. */
+  readonly waiting: Map<number, Waiting>;
+  /** Answers for which there was no connection. */
+  answers: (readonly [number, Outcome<unknown>])[];
+  line: Line | undefined;
+  awaySinceMs: number;
+  patience: Scheduled | undefined;
+  /** The other part has asked a live question, which has seen this turn. */
+  shownTurn: number;
+}
+
+/** One connection. */
+interface Line {
+  readonly link: Link;
+  readonly connection: number;
+  readonly output: Writer;
+  /** Of the other part. */
+  phase: "greeting" | "ready" | "leaving" | "left";
+  sent: number;
+  taken: number;
+}
+
+export class PassedRequests {
+  /** How often other parts may have changed, as far as live questions are concerned. */
+  changes = 0;
+  readonly #part: NodePart;
+  readonly #ports: PassingPorts;
+  readonly #links: readonly Link[];
+  readonly #lines = new Map<number, Line>();
+  #waiting = 0;
+  #isLeaving = false;
+  #isWatched = false;
+
+  constructor(part: NodePart, ports: PassingPorts) {
+    this.#part = part;
+    this.#ports = ports;
+    this.#links = Array.from({ length: part.count }, (_, index) => ({
+      index,
+      waiting: new Map(),
+      answers: [],
+      line: undefined,
+      awaySinceMs: ports.scheduler.nowMs(),
+      patience: undefined,
+      shownTurn: Infinity,
+    }));
+  }
+
+  /** How many requests of this part wait for other parts. */
+  get size(): number {
+    return this.#waiting;
+  }
+
+  /** For how long the part has not taken requests; undefined if it does. */
+  awayMs(index: number): number | undefined {
+    const { line, awaySinceMs } = this.#links[index]!;
+    return line?.phase === "ready" ? undefined : this.#ports.scheduler.nowMs() - awaySinceMs;
+  }
+
+  // ---- this part asks
+
+  /** The part that has the service that a caller asks for; undefined if that is this one. */
+  otherPartOf(asked: string): number | undefined {
+    const { app } = this.#ports.kernel.options;
+    const name = app.nameOf(asked);
+    const index = name === undefined ? undefined : app.partOf(name, this.#part.count);
+    return index === this.#part.index ? undefined : index;
+  }
+
+  pass(index: number, number: number, asked: Asked): void {
+    const link = this.#links[index]!;
+    const waiting: Waiting = { asked, place: unsent };
+    link.waiting.set(number, waiting);
+    if (++this.#waiting > this.#ports.kernel.limits.maxWaitingRequests)
+      this.#refuse(link, number, asked, `${this.#waiting - 1} requests wait for other parts`);
+    else if (link.line?.phase === "ready") this.#send(link.line, number, waiting);
+    else this.#watchAbsence(link);
+  }
+
+  #send(line: Line, number: number, waiting: Waiting): void {
+    const { output } = line;
+    const { asked } = waiting;
+    const at = beginFrame(output, typeof asked === "string" ? passed.command : passed.request, number);
+    try {
+      if (typeof asked === "string") output.string(asked);
+      else writeRequest(output, asked);
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      output.truncate(at);
+      return this.#settle(line.link, number, { ok: false, error });
+    }
+    endFrame(output, at);
+    waiting.place = ++line.sent;
+    this.#ports.wantsFlush();
+  }
+
+  /** Also for a request of an earlier process of this part, whose client may still wait there. */
+  #settle(link: Link, number: number, outcome: Outcome<unknown>): void {
+    if (link.waiting.delete(number)) this.#waiting--;
+    this.#ports.answered(number, outcome);
+  }
+
+  #refuse(link: Link, number: number, asked: Asked, why: string): void {
+    this.#settle(link, number, heldBackOutcome(typeof asked === "string" ? {} : asked, why));
+  }
+
+  #nameOf({ index }: Link): string {
+    return `${nameOfPart(this.#part.node, index)} (part ${index} of ${this.#part.node})`;
+  }
+
+  #lose(link: Link, number: number): void {
+    const error = new MaceKenError("MK_CLIENT_STOPPED", `${this.#nameOf(link)} went away before it answered`, {
+      remedy: "The request may have run. Send requests with an Idempotency-Key: they survive this.",
+    });
+    this.#settle(link, number, { ok: false, error });
+  }
+
+  #watchAbsence(link: Link): void {
+    if (link.patience !== undefined || link.waiting.size + link.answers.length === 0) return;
+    const { scheduler } = this.#ports;
+    const leftMs = link.awaySinceMs + patienceMs - scheduler.nowMs();
+    const giveUp = (): void => {
+      link.patience = undefined;
+      link.answers = [];
+      this.#giveUp(link, `${this.#nameOf(link)} is away`);
+    };
+    if (leftMs > 0) link.patience = scheduler.after(leftMs, giveUp);
+    else giveUp();
+  }
+
+  #giveUp(link: Link, why: string): void {
+    for (const [number, { asked, place }] of link.waiting)
+      if (place === unsent) this.#refuse(link, number, asked, why);
+      else this.#lose(link, number);
+  }
+
+  // ---- this part is asked
+
+  /** `number`: as given to `take`. The outcome is durable, and may be shown. */
+  answer(number: number, outcome: Outcome<unknown>): void {
+    const index = -number % mostParts;
+    const link = this.#links[index];
+    // The node has been divided since it stored the request.
+    if (link === undefined || index === this.#part.index) return;
+    const own = (-number - index) / mostParts;
+    if (link.line !== undefined && link.line.phase !== "greeting") return this.#sendAnswer(link.line, own, outcome);
+    link.answers.push([own, outcome]);
+    this.#watchAbsence(link);
+  }
+
+  #sendAnswer({ output }: Line, number: number, outcome: Outcome<unknown>): void {
+    const at = beginFrame(output, passed.answer, number);
+    writeOutcome(output, outcome);
+    endFrame(output, at);
+    this.#ports.wantsFlush();
+  }
+
+  #take(line: Line, number: number, reader: Reader): void {
+    const { link } = line;
+    const { kernel, acceptsJson } = this.#ports;
+    const request = readRequest(reader, -(number * mostParts + link.index), acceptsJson);
+    // The other part runs a version of the app with other named services.
+    if (this.otherPartOf(request.service) !== undefined)
+      return this.#sendAnswer(line, number, heldBackOutcome(request, "the parts of the node are being upgraded"));
+    if (request.mustRead === "live") {
+      link.shownTurn = Math.min(link.shownTurn, kernel.executed);
+      this.#isWatched = true;
+    }
+    this.#ports.take(request);
+  }
+
+  /** Called when turns have become durable. A part hears of it once, and then asks its live questions again. */
+  becameDurable(): void {
+    if (!this.#isWatched) return;
+    this.#isWatched = false;
+    for (const link of this.#links) {
+      if (link.shownTurn < this.#ports.kernel.durable) {
+        link.shownTurn = Infinity;
+        if (link.line !== undefined) this.#say(link.line, passed.changed);
+      }
+      this.#isWatched ||= link.shownTurn !== Infinity;
+    }
+  }
+
+  // ---- connections
+
+  opened(connection: number, index: number): void {
+    const link = this.#links[index]!;
+    if (link.line !== undefined) this.closed(link.line.connection);
+    const line: Line = { link, connection, output: new Writer(4096), phase: "greeting", sent: 0, taken: 0 };
+    link.line = line;
+    this.#lines.set(connection, line);
+    if (!this.#isLeaving) this.#say(line, passed.ready);
+  }
+
+  closed(connection: number): void {
+    const line = this.#lines.get(connection);
+    if (line === undefined) return;
+    const { link, phase } = line;
+    this.#lines.delete(connection);
+    link.line = undefined;
+    if (phase === "greeting") return;
+    if (phase === "ready") link.awaySinceMs = this.#ports.scheduler.nowMs();
+    for (const [number, waiting] of link.waiting) {
+      const { asked, place } = waiting;
+      if (place === unsent) continue;
+      if (typeof asked === "string") this.#lose(link, number);
+      else if (mayRepeat(asked)) waiting.place = unsent;
+      else if (phase === "left") waiting.place = stored;
+      else this.#lose(link, number);
+    }
+    this.#watchAbsence(link);
+  }
+
+  /** Handles the frames of a connection that are meant for this, and returns the others. */
+  others(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
+    if (!this.#lines.has(connection) || !frames.some(isPassed)) return frames;
+    for (const frame of frames) if (isPassed(frame)) this.hear(connection, frame);
+    return frames.filter((frame) => !isPassed(frame));
+  }
+
+  hear(connection: number, frame: Uint8Array): void {
+    const line = this.#lines.get(connection);
+    if (line === undefined) return;
+    try {
+      const reader = new Reader(frame, 1);
+      this.#hear(line, reader.u8(), reader.uint(), reader);
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      this.#ports.close(connection);
+    }
+  }
+
+  #hear(line: Line, kind: number, number: number, reader: Reader): void {
+    const { link } = line;
+    switch (kind) {
+      case passed.ready:
+        return this.#ready(line);
+      case passed.request:
+      case passed.command:
+        if (this.#isLeaving) return;
+        line.taken++;
+        if (kind === passed.command) return this.#command(line, number, reader.string());
+        return orUnreadable(
+          () => this.#take(line, number, reader),
+          (error) => this.#sendAnswer(line, number, { ok: false, error: unreadable("the request", error) }),
+        );
+      case passed.answer:
+        return orUnreadable(
+          () => this.#settle(link, number, readOutcome(reader)),
+          (error) => this.#settle(link, number, { ok: false, error: unreadable("the answer", error) }),
+        );
+      case passed.changed:
+        return this.#changed();
+      case passed.leaving:
+        line.phase = "leaving";
+        link.awaySinceMs = this.#ports.scheduler.nowMs();
+        for (const waiting of link.waiting.values()) if (waiting.place > number) waiting.place = unsent;
+        return this.#watchAbsence(link);
+      case passed.left:
+        line.phase = "left";
+    }
+  }
+
+  #ready(line: Line): void {
+    const { link } = line;
+    line.phase = "ready";
+    this.#ports.scheduler.cancel(link.patience);
+    link.patience = undefined;
+    for (const [number, outcome] of link.answers.splice(0)) this.#sendAnswer(line, number, outcome);
+    for (const [number, waiting] of [...link.waiting]) if (waiting.place === unsent) this.#send(line, number, waiting);
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.changes++;
+    this.#ports.changed();
+  }
+
+  #command(line: Line, number: number, text: string): void {
+    const answer = (outcome: Outcome<unknown>): void => {
+      if (line.link.line === line) this.#sendAnswer(line, number, outcome);
+    };
+    if (this.#ports.command !== undefined) this.#ports.command(text, answer);
+    else answer(heldBackOutcome({}, "this part takes no commands"));
+  }
+
+  #say({ output }: Line, kind: number, number = 0): void {
+    endFrame(output, beginFrame(output, kind, number));
+    this.#ports.wantsFlush();
+  }
+
+  /** One write for each part. */
+  flush(): void {
+    for (const { connection, output } of this.#lines.values()) {
+      if (output.length === 0) continue;
+      this.#ports.write(connection, output.copy());
+      output.reset();
+    }
+  }
+
+  // ---- the end
+
+  /** From now on, other parts keep their requests for the next process of this one. */
+  leave(): void {
+    if (this.#isLeaving) return;
+    this.#isLeaving = true;
+    for (const line of this.#lines.values()) this.#say(line, passed.leaving, line.taken);
+    this.flush();
+  }
+
+  /** Call it if all requests that were taken have had their turns, and all answers have been given. */
+  left(): void {
+    if (this.#isLeaving) for (const line of this.#lines.values()) this.#say(line, passed.left);
+    this.flush();
+  }
+
+  /** This process goes on after all. Requests that it has ignored come again on new connections. */
+  stay(): void {
+    if (!this.#isLeaving) return;
+    this.#isLeaving = false;
+    for (const connection of [...this.#lines.keys()]) this.#ports.close(connection);
+  }
+
+  /** The connections are gone for good. With `isContinued`, the next process gets the answers to what was sent. */
+  stop(isContinued: boolean): void {
+    this.flush();
+    this.#lines.clear();
+    for (const link of this.#links) {
+      this.#ports.scheduler.cancel(link.patience);
+      link.line = undefined;
+      for (const [number, { asked, place }] of link.waiting)
+        if (place === unsent) this.#refuse(link, number, asked, "the node is stopping");
+        else if (!isContinued) this.#lose(link, number);
+    }
+  }
+}
+
+const isPassed = (frame: Uint8Array): boolean => frame[0] === passedFrame;
+
+function mayRepeat({ key, session, mustRead }: OutsideRequest): boolean {
+  return key !== undefined || session !== undefined || Boolean(mustRead);
+}
+
+/** A value that the program of this part cannot decode fails its request, and not the connection. */
+function orUnreadable(read: () => void, refuse: (error: ExcessError) => void): void {
+  try {
+    read();
+  } catch (error) {
+    if (!(error instanceof ExcessError)) throw error;
+    refuse(error);
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * `startNode({ parts })`: all parts of a node in this process, each started as if it were alone. Part 0 stands for the node,
+ * because any part answers any request.
+ */
+import { MaceKenError } from "../base/error.ts";
+import { demandPartCount } from "../base/part.ts";
+import type { MaceNode } from "./clients/mace-node.ts";
+import { nodeInternals, standFor } from "./node.ts";
+import type { NodeOptions } from "./running/node-options.ts";
+import type { RunningNode } from "./running/running-node.ts";
+
+type Start<S> = (options: NodeOptions<S>, earlier: readonly RunningNode[]) => Promise<MaceNode<S>>;
+
+/** `earlier`: see `start` in node.ts. Errors: see startNode. */
+export async function startAllParts<S>(
+  { parts, ...options }: NodeOptions<S>,
+  earlier: readonly RunningNode[],
+  start: Start<S>,
+): Promise<MaceNode<S>> {
+  const count = demandPartCount(parts, "`parts`");
+  if (options.part !== undefined || (count > 1 && options.takeOver === true))
+    throw new MaceKenError("MK_USAGE", `\`parts\` cannot be combined with \`${options.part ? "part" : "takeOver"}\``, {
+      remedy:
+        "`parts` runs all parts in this process. To give each its own process, use `part` or `maceken run --parts`.",
+    });
+  const first = await start({ ...options, part: `0/${count}` }, earlier);
+  const others: MaceNode<S>[] = [];
+  const stopOthers = (): Promise<unknown> => Promise.all(others.splice(0).map((each) => each.stop()));
+  // Not earlier, because requests that part 0 has passed on still get their answers.
+  nodeInternals(first).closeLast(stopOthers);
+  try {
+    for (let index = 1; index < count; index++)
+      others.push(await start({ ...options, part: `${index}/${count}`, http: undefined, admin: undefined }, []));
+  } catch (error) {
+    await first.stop();
+    throw error;
+  }
+  const whole = Object.create(first, { part: { value: undefined } }) as MaceNode<S>;
+  standFor(whole, first);
+  return whole;
+}

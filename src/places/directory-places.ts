@@ -1,0 +1,47 @@
+/**
+ * The places of parts that share a directory, and so a machine: a small file for each, `places/NAME`. A connection to a process
+ * that has ended breaks at once there, so nobody has to watch for moves.
+ */
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { MaceKenError, messageOf } from "../base/error.ts";
+import { indexOfPart, nameOfPart, type NodePart } from "../base/part.ts";
+import type { Place, Places } from "./places.ts";
+
+export class DirectoryPlaces implements Places {
+  readonly host = "127.0.0.1";
+  readonly #folder: string;
+  readonly #part: NodePart;
+
+  constructor(directory: string, part: NodePart) {
+    this.#folder = join(directory, "places");
+    this.#part = part;
+  }
+
+  of(peer: string): Place | undefined {
+    if (indexOfPart(this.#part, peer) === undefined) return undefined;
+    try {
+      const { host, port, key } = JSON.parse(readFileSync(join(this.#folder, peer), "utf8")) as Place;
+      const isPlace = typeof host === "string" && typeof key === "string" && port > 0 && port === (port & 0xffff);
+      return isPlace ? { host, port, key } : undefined;
+    } catch {
+      // The part has not started yet, or the machine has crashed since it wrote the file.
+      return undefined;
+    }
+  }
+
+  /** Errors: MK_DIRECTORY_UNUSABLE. */
+  publish({ host, port, key }: Place): void {
+    const path = join(this.#folder, nameOfPart(this.#part.node, this.#part.index));
+    const reachable = host === "0.0.0.0" ? this.host : host === "::" ? "::1" : host;
+    try {
+      mkdirSync(this.#folder, { recursive: true });
+      writeFileSync(`${path}.tmp`, `${JSON.stringify({ host: reachable, port, key })}\n`);
+      renameSync(`${path}.tmp`, path);
+    } catch (cause) {
+      throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${path} cannot be written: ${messageOf(cause)}`, { cause });
+    }
+  }
+
+  close(): void {}
+}

@@ -1,0 +1,98 @@
+/**
+ * The directory of a node in parts: the file `maceken.parts`, which says how many there are, and a data directory for each.
+ * It never changes once it is made, and several processes may make it at once.
+ */
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from "node:fs";
+import { join } from "node:path";
+import { MaceKenError, messageOf } from "../base/error.ts";
+import { demandPartCount, partsDiffer } from "../base/part.ts";
+import { partsName } from "../log/disk/data-directory.ts";
+import { manifestName } from "../log/disk/manifest.ts";
+
+export interface StoredParts {
+  /** Of the whole node. */
+  readonly name: string;
+  readonly count: number;
+}
+
+/** What may be there before the file is. `maceken key` makes the directory of part 0. */
+const beginnings = /^(?:lost\+found|part-\d+|maceken\.parts(?:\.\w+\.tmp)?)$/;
+
+export function partDirectory(directory: string, index: number): string {
+  return join(directory, `part-${index}`);
+}
+
+/** Undefined unless the directory is that of a node in parts. Errors: MK_DIRECTORY_UNUSABLE. */
+export function readParts(directory: string): StoredParts | undefined {
+  const path = join(directory, partsName);
+  if (!existsSync(path)) return undefined;
+  try {
+    const { name, parts } = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
+    if (typeof name !== "string") throw new Error("it has no name");
+    return { name, count: demandPartCount(parts, "the number of parts") };
+  } catch (cause) {
+    throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${path} cannot be read: ${messageOf(cause)}`, {
+      cause,
+      remedy: 'It holds the name of the node and the number of its folders, such as {"name":"carts","parts":8}.',
+    });
+  }
+}
+
+/** Makes the directory if there is no node in it. Errors: MK_PARTS_DIFFER, MK_DIRECTORY_OTHER_NODE, MK_DIRECTORY_FOREIGN, MK_DIRECTORY_UNUSABLE. */
+export function claimParts(directory: string, name: string, count: number): void {
+  if (existsSync(join(directory, manifestName))) throw partsDiffer(`the node in ${directory}`, 1, count);
+  const stored = readParts(directory) ?? make(directory, name, count);
+  if (stored.name !== name)
+    throw new MaceKenError("MK_DIRECTORY_OTHER_NODE", `${directory} belongs to the node ${stored.name}, not to ${name}`, {
+      remedy: `Start it with --name ${stored.name}, or give ${name} a directory of its own.`,
+    });
+  if (stored.count !== count) throw partsDiffer(`the node in ${directory}`, stored.count, count);
+}
+
+function make(directory: string, name: string, count: number): StoredParts {
+  const path = join(directory, partsName);
+  const temporary = `${path}.${Math.random().toString(36).slice(2)}.tmp`;
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    const stranger = readdirSync(directory).find((each) => !beginnings.test(each));
+    if (stranger !== undefined)
+      throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${directory} has no node, but other files, such as ${stranger}`, {
+        remedy: "Give --data a directory that is empty or does not exist.",
+      });
+    synced(temporary, "wx", (file) => writeSync(file, `${JSON.stringify({ name, parts: count })}\n`));
+    try {
+      // Unlike a rename, this leaves the file of a faster process.
+      linkSync(temporary, path);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+    } finally {
+      rmSync(temporary);
+    }
+    if (process.platform !== "win32") synced(directory, "r", () => {});
+  } catch (cause) {
+    if (cause instanceof MaceKenError) throw cause;
+    throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${directory} cannot be used: ${messageOf(cause)}`, { cause });
+  }
+  return readParts(directory)!;
+}
+
+function synced(path: string, flags: string, write: (file: number) => void): void {
+  const file = openSync(path, flags);
+  try {
+    write(file);
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
+}
