@@ -54,9 +54,13 @@ export function claimParts(directory: string, name: string, count: number): void
   if (existsSync(join(directory, manifestName))) throw partsDiffer(`the node in ${directory}`, 1, count);
   const stored = readParts(directory) ?? make(directory, name, count);
   if (stored.name !== name)
-    throw new MaceKenError("MK_DIRECTORY_OTHER_NODE", `${directory} belongs to the node ${stored.name}, not to ${name}`, {
-      remedy: `Start it with --name ${stored.name}, or give ${name} a directory of its own.`,
-    });
+    throw new MaceKenError(
+      "MK_DIRECTORY_OTHER_NODE",
+      `${directory} belongs to the node ${stored.name}, not to ${name}`,
+      {
+        remedy: `Start it with --name ${stored.name}, or give ${name} a directory of its own.`,
+      },
+    );
   if (stored.count !== count) throw partsDiffer(`the node in ${directory}`, stored.count, count);
 }
 

@@ -7,7 +7,14 @@ import { test } from "node:test";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { beginRecord, endRecord, partRecordFormat, readRecord, recordFormat, RecordNames } from "#maceken/kernel/records/record.js";
+import {
+  beginRecord,
+  endRecord,
+  partRecordFormat,
+  readRecord,
+  recordFormat,
+  RecordNames,
+} from "#maceken/kernel/records/record.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { codeOf, directory, TestNode } from "./harness.ts";
 

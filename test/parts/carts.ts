@@ -1,0 +1,79 @@
+/** A keyed app with a named service, and an ordinary node to talk with, for the tests of parts. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { app, type Deferred, type Messages, partOf, ref, Rejection, Service } from "maceken";
+
+export class Cart extends Service {
+  static readonly messages: Messages<Cart> = {
+    add: true,
+    list: { readOnly: true },
+    tell: true,
+    ask: true,
+    who: true,
+    refuse: true,
+    fail: true,
+    wait: true,
+    release: true,
+    unfit: true,
+  };
+  readonly items: unknown[] = [];
+  waiting: Deferred<string> | undefined;
+
+  add(item: unknown): number {
+    return this.items.push(item);
+  }
+  list(): unknown[] {
+    return this.items;
+  }
+  tell(address: string, items: unknown[]): void {
+    for (const item of items) ref<Cart>(address as "a/b").add(item);
+  }
+  async ask(address: string, method: string, ...args: unknown[]): Promise<unknown> {
+    return await ref<any>(address as "a/b")[method](...args);
+  }
+  who(): unknown {
+    return { sender: { ...this.turn.sender }, self: this.turn.self.address };
+  }
+  refuse(): void {
+    throw new Rejection("no", { why: "because" });
+  }
+  fail(): void {
+    throw new Error("broken");
+  }
+  wait(): Deferred<string> {
+    this.items.push("waits");
+    return (this.waiting = this.turn.deferReply());
+  }
+  release(): void {
+    this.waiting!.resolve("released");
+  }
+  unfit(): Map<number, number> {
+    this.items.push("unfit");
+    return new Map();
+  }
+}
+
+export const carts = (version = 1) =>
+  app({ version })
+    .service("list", () => new Cart())
+    .keyed(() => new Cart());
+
+export const outside = app({ version: 1 }).service("cart", () => new Cart());
+
+/** A key of this part. */
+export function keyIn(index: number, count: number, prefix = "k"): string {
+  for (let i = 0; ; i++) if (partOf(`${prefix}${i}`, count) === index) return `${prefix}${i}`;
+}
+
+/** Ends what was started, the last first, and then removes the directory. */
+export function scratch(t: TestContext): { data: string; keep<T extends { stop(): unknown }>(node: T): T } {
+  const data = mkdtempSync(join(tmpdir(), "maceken-parts-"));
+  const nodes: { stop(): unknown }[] = [];
+  t.after(async () => {
+    for (const node of nodes.reverse()) await node.stop();
+    rmSync(data, { recursive: true });
+  });
+  return { data, keep: (node) => (nodes.push(node), node) };
+}

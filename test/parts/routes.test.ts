@@ -1,0 +1,179 @@
+/**
+ * A node in parts is one node to its services, its callers and its peers. Real parts with their own directories and connections
+ * run in this process.
+ */
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { app, client, partOf, startNode } from "maceken";
+import { nodeInternals } from "#maceken/node/node.js";
+import { upTo } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
+import { Cart, carts, keyIn, outside, scratch } from "./carts.ts";
+
+const post = (port: number, path: string, args: unknown[], headers = {}) =>
+  fetch(`http://127.0.0.1:${port}/${path}`, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...headers },
+    body: JSON.stringify(args),
+  });
+
+test("the part of a key never changes, and keys spread evenly", () => {
+  assert.deepEqual(
+    ["ann", "bob", "ann@example.org", "", "ü"].map((key) => partOf(key, 64)),
+    [48, 22, 13, 48, 4],
+  );
+  const counts = Array(8).fill(0);
+  for (const i of upTo(8000)) counts[partOf(`customer-${i}`, 8)]++;
+  assert.ok(Math.min(...counts) > 900 && Math.max(...counts) < 1100, String(counts));
+  for (const i of upTo(100)) assert.equal(partOf(`k${i}`, 16) % 4, partOf(`k${i}`, 4));
+  for (const parts of [0, 3, 128, 1.5, Number.NaN]) assert.throws(() => partOf("ann", parts), { code: "MK_USAGE" });
+});
+
+test("services cannot see parts: senders, addresses and answers are as in one piece", async (t) => {
+  const { data, keep } = scratch(t);
+  const [a, b] = [keyIn(1, 4), keyIn(2, 4)];
+  const seenWith = async (parts: number): Promise<unknown[]> => {
+    const notes: unknown[] = [];
+    const onNote = (note: { level: string }) => note.level !== "info" && notes.push(note);
+    const common = { app: carts(), name: "carts", listen: "127.0.0.1:0", onNote };
+    const node = keep(await startNode({ ...common, parts, data: join(data, `carts-${parts}`), accept: "any" }));
+    const peers = { carts: `127.0.0.1:${node.address.listen!.port}#${node.key}` };
+    const other = keep(await startNode({ app: outside, name: "other", data: join(data, `other-${parts}`), peers }));
+    const cart = other.client("cart");
+    const failure = ({ name, code, message, details, certainlyDidNotRun }: any) =>
+      ({ name, code, message, details, certainlyDidNotRun }) as unknown;
+    const seen = [
+      await node.client(a, { user: "ann" }).who(),
+      await node.client(a).ask(`carts/${b}`, "who"),
+      await node.client(a).ask("carts/list", "who"),
+      await node.client("list").ask(`carts/${b}`, "who"),
+      await cart.ask(`carts/${b}`, "who"),
+      await node.client(b).ask("other/cart", "who"),
+      await cart.ask(`carts/${b}`, "refuse").catch(failure),
+      await node.client(b).ask("other/cart", "refuse").catch(failure),
+      await node.client(b).refuse().catch(failure),
+      await (node.client(b) as any).missing().catch(failure),
+      [node.name, node.part],
+    ];
+    await cart.tell(`carts/${b}`, upTo(300));
+    await node.client(a).tell("other/cart", upTo(300));
+    await until("all arrive", async () => (await cart.list()).length + (await node.client(b).list()).length === 600);
+    assert.deepEqual([await cart.list(), await node.client(b).list()], [upTo(300), upTo(300)]);
+    const peersOfOther = Array.from(nodeInternals(other).kernel.channels.all(), ({ peer }) => peer);
+    return [...seen, peersOfOther, notes.length];
+  };
+  const whole = await seenWith(1);
+  assert.deepEqual(whole.slice(0, 2), [
+    { sender: { kind: "client", user: "ann" }, self: `carts/${a}` },
+    { sender: { kind: "self" }, self: `carts/${b}` },
+  ]);
+  assert.deepEqual(await seenWith(4), whole);
+});
+
+test("any part answers any request over HTTP, and the part of the key judges its Idempotency-Key", async (t) => {
+  const { data, keep } = scratch(t);
+  const ports: number[] = [];
+  for (const part of ["0/2", "1/2"] as const) {
+    const node = keep(await startNode({ app: carts().http({}), name: "carts", part, data, http: "127.0.0.1:0" }));
+    assert.equal(node.part, part);
+    ports.push(node.address.http!.port);
+  }
+  for (const service of [keyIn(0, 2), keyIn(1, 2), keyIn(1, 2, "ä@"), "list"]) {
+    const path = encodeURIComponent(service);
+    for (const port of ports) {
+      const answer = await post(port, `${path}/add`, ["apples"], { "idempotency-key": path });
+      assert.deepEqual([answer.status, await answer.json()], [200, 1]);
+      assert.equal((await post(port, `${path}/add`, ["pears"], { "idempotency-key": path })).status, 422);
+      assert.equal((await post(port, `${path}/unfit`, [])).status, 406);
+      assert.equal((await fetch(`http://127.0.0.1:${port}/${path}/add`)).status, 405);
+      assert.deepEqual(await (await fetch(`http://127.0.0.1:${port}/${path}/list`)).json(), ["apples"]);
+    }
+    for (const port of ports) await client<Cart>(`http://127.0.0.1:${port}/${path}`).add(new Set([1n]));
+  }
+});
+
+test("a part that stops and starts again fails no request, with a key or without", async (t) => {
+  const { data, keep } = scratch(t);
+  const start = async (part: "0/2" | "1/2") =>
+    keep(await startNode({ app: carts(), name: "carts", part, data, audit: "off" }));
+  const first = await start("0/2");
+  let second = await start("1/2");
+  const [key, waiter] = [keyIn(1, 2), keyIn(1, 2, "w")];
+  const waiting = first.client(waiter).wait();
+  let sent = 0;
+  let isOver = false;
+  const senders = upTo(8).map(async () => {
+    while (!isOver) await first.client(key).add(++sent);
+  });
+  for (const _ of upTo(3)) {
+    const before = sent;
+    await until("requests are answered", () => sent > before + 50);
+    await second.stop();
+    second = await start("1/2");
+  }
+  isOver = true;
+  await Promise.all(senders);
+  assert.deepEqual(await second.client(key).list(), upTo(sent));
+  await second.client(waiter).release();
+  assert.equal(await waiting, "released");
+});
+
+test("when a connection between parts breaks, a request with a key goes on, and one without says that it may have run", async (t) => {
+  const { data, keep } = scratch(t);
+  const node = keep(await startNode({ app: carts(), name: "carts", parts: 2, data }));
+  const [a, b] = [keyIn(1, 2, "a"), keyIn(1, 2, "b")];
+  const keyed = node.client(a, { idempotencyKey: "once" }).wait();
+  const plain = assert.rejects(node.client(b).wait(), { code: "MK_CLIENT_STOPPED", certainlyDidNotRun: false });
+  assert.deepEqual(await node.client(b).list(), ["waits"]);
+  const { kernel, driver } = nodeInternals(node);
+  kernel.peers.closePeer("carts.1");
+  driver.step({ kind: "tick" });
+  await plain;
+  await node.client(a).release();
+  assert.equal(await keyed, "released");
+  assert.deepEqual([await node.client(a).list(), await node.client(b).list()], [["waits"], ["waits"]]);
+});
+
+test("messages of a newer version wait until the other part has followed", async (t) => {
+  const { data, keep } = scratch(t);
+  const notes: string[] = [];
+  const start = async (part: "0/2" | "1/2", version: number) =>
+    keep(await startNode({ app: carts(version), name: "carts", part, data, onNote: (n) => notes.push(n.message) }));
+  const [newer, older] = [await start("0/2", 2), await start("1/2", 1)];
+  const [here, there] = [keyIn(0, 2), keyIn(1, 2)];
+  await newer.client(here).tell(`carts/${there}`, ["new"]);
+  await older.client(there).tell(`carts/${here}`, ["old"]);
+  await until("the older message arrives", async () => (await newer.client(here).list()).length === 1);
+  assert.deepEqual(await newer.client(there).list(), []);
+  assert.ok(notes.includes("messages for carts.1 wait until it runs version 2 of the app"));
+  await older.stop();
+  await start("1/2", 2);
+  await until("the newer message arrives", async () => (await newer.client(there).list()).length === 1);
+});
+
+test("a start with other parts than the data have is refused, and so are options that make no sense", async (t) => {
+  const { data } = scratch(t);
+  const [divided, whole, unused] = ["divided", "whole", "unused"].map((each) => join(data, each));
+  const base = { app: carts(), name: "carts" };
+  await (await startNode({ ...base, parts: 2, data: divided })).stop();
+  await (await startNode({ ...base, part: "0/1", data: whole })).stop();
+  const cases: [object, string, RegExp][] = [
+    [{ data: divided }, "MK_PARTS_DIFFER", /is in 2 parts, not in one piece/],
+    [{ data: divided, part: "3/4" }, "MK_PARTS_DIFFER", /is in 2 parts, not in 4 parts/],
+    [{ data: join(divided!, "part-0") }, "MK_PARTS_DIFFER", /carts is in 2 parts, not in one piece/],
+    [{ data: whole, part: "1/2" }, "MK_PARTS_DIFFER", /is in one piece, not in 2 parts/],
+    [{ data: divided, parts: 2, name: "shop" }, "MK_DIRECTORY_OTHER_NODE", /belongs to the node carts/],
+    [{ data, parts: 2 }, "MK_DIRECTORY_FOREIGN", /other files/],
+    [{ data: unused, parts: 3 }, "MK_USAGE", /not 3/],
+    [{ data: unused, part: "2/2" }, "MK_USAGE", /is not a part/],
+    [{ data: unused, part: 1 }, "MK_USAGE", /is not a part/],
+    [{ data: unused, parts: 2, part: "0/2" }, "MK_USAGE", /cannot be combined/],
+    [{ data: unused, parts: 2, app: app({ version: 1 }) }, "MK_USAGE", /no keyed services/],
+    [{ data: unused, parts: 2, peers: { "carts.1": null } }, "MK_USAGE", /name of a part/],
+  ];
+  for (const [options, code, message] of cases)
+    await assert.rejects(startNode({ ...base, ...options }), { code, message }, JSON.stringify(options));
+  assert.ok(!existsSync(unused!) && !existsSync(join(whole!, "part-1")) && !existsSync(join(divided!, "part-3")));
+});
