@@ -1,0 +1,49 @@
+/**
+ * Tells whether a command's DIR, or its NAME with --log, is a node in parts, and what names each part. `DIR/part-3` and
+ * `carts.3` are ordinary nodes. Changes nothing.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { ErrorCode } from "../../base/error-codes.ts";
+import { nameOfPart } from "../../base/part.ts";
+import { partDirectory, readParts } from "../../places/parts-directory.ts";
+
+export interface NodeInParts {
+  readonly name: string;
+  /** The URL of the database with the logs; undefined if they are in directories. */
+  readonly log: string | undefined;
+  /** For each part, its data directory, or with `log` the name of its log. A part that has never started has none yet. */
+  readonly places: readonly string[];
+}
+
+/** Undefined for anything else, also for a single part. Errors: those of reading the directory or the database. */
+export async function partsAt(place: string, log: string | undefined): Promise<NodeInParts | undefined> {
+  if (log === undefined) {
+    const found = readParts(place);
+    if (found === undefined) return undefined;
+    return { name: found.name, log, places: Array.from({ length: found.count }, (_, i) => partDirectory(place, i)) };
+  }
+  const { partsInDatabase } = await import("../../places/parts-table.ts");
+  const length = await partsInDatabase(log, place);
+  if (length === undefined) return undefined;
+  return { name: place, log, places: Array.from({ length }, (_, i) => nameOfPart(place, i)) };
+}
+
+/** The same error, which also says in which part it happened. */
+export function inPart<E>(index: number, error: E): E | MaceKenError {
+  if (!(error instanceof MaceKenError)) return error;
+  const { code, message, remedy, details } = error;
+  return new MaceKenError(code as ErrorCode, `part ${index}: ${message}`, { remedy, details, cause: error.cause });
+}
+
+/** The error for an option that names a turn or a file. */
+export function onlyForOnePart({ name, log, places }: NodeInParts, option: string): MaceKenError {
+  return new MaceKenError("MK_USAGE", `${option} is for one log, and each part of ${name} has its own`, {
+    remedy: `Name one part, from ${log === undefined ? places[0] : `${name}.0`} to ${places.at(-1)}.`,
+  });
+}
+
+/** The name of the log that `name` means. On the command line `carts` is the whole node, so its first part is `carts.0`. */
+export async function nameOfLog(name: string, log: string): Promise<string> {
+  const node = name.replace(/\.0$/, "");
+  return node !== name && (await partsAt(node, log)) !== undefined ? node : name;
+}
