@@ -11,14 +11,18 @@ import {
   openSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { demandPartCount, partsDiffer } from "../base/part.ts";
-import { partsName } from "../log/disk/data-directory.ts";
+import { partsName, readManifest } from "../log/disk/data-directory.ts";
+import { lockDirectory } from "../log/disk/directory-lock-node.ts";
+import { NodeDisk } from "../log/disk/disk-node.ts";
 import { manifestName } from "../log/disk/manifest.ts";
+import { identityName } from "../transport/identity-node.ts";
 
 export interface StoredParts {
   /** Of the whole node. */
@@ -26,8 +30,8 @@ export interface StoredParts {
   readonly count: number;
 }
 
-/** What may be there before the file is. `maceken key` makes the directory of part 0. */
-const beginnings = /^(?:lost\+found|part-\d+|maceken\.parts(?:\.\w+\.tmp)?)$/;
+/** What may be there before the file is. `maceken key` makes the key. */
+const beginnings = /^(?:lost\+found|part-\d+|maceken\.identity|maceken\.parts(?:\.\w+\.tmp)?)$/;
 
 export function partDirectory(directory: string, index: number): string {
   return join(directory, `part-${index}`);
@@ -62,6 +66,39 @@ export function claimParts(directory: string, name: string, count: number): void
       },
     );
   if (stored.count !== count) throw partsDiffer(`the node in ${directory}`, stored.count, count);
+  if (existsSync(join(directory, identityName))) moveKey(directory, partDirectory(directory, 0));
+}
+
+/** Undoes `claimParts` after the first start of part 0 was refused, as far as that is certain to lose nothing. The key stays. */
+export async function unclaimParts(directory: string): Promise<void> {
+  const first = partDirectory(directory, 0);
+  try {
+    if (readParts(directory) === undefined || existsSync(partDirectory(directory, 1))) return;
+    const lock = await lockDirectory(first);
+    try {
+      if (readManifest(new NodeDisk(), first)?.born === true) return;
+      moveKey(first, directory);
+      for (const name of ["part-0", "places", partsName])
+        rmSync(join(directory, name), { recursive: true, force: true });
+    } finally {
+      await lock.release();
+    }
+  } catch {
+    // What is left is a node in parts that has not begun.
+  }
+}
+
+/** Never replaces a key. Errors: MK_DIRECTORY_UNUSABLE. */
+function moveKey(from: string, to: string): void {
+  if (existsSync(join(to, identityName))) return;
+  try {
+    mkdirSync(to, { recursive: true, mode: 0o700 });
+    renameSync(join(from, identityName), join(to, identityName));
+  } catch (cause) {
+    // There is none, or another part was faster.
+    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return;
+    throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${to} cannot be used: ${messageOf(cause)}`, { cause });
+  }
 }
 
 function make(directory: string, name: string, count: number): StoredParts {

@@ -2,8 +2,9 @@
  * `maceken run --parts`: the process that the operator starts. It runs no node, and loads the app only with --log. It has the ports
  * (shared-ports.ts), keeps a child for each part (part-processes.ts), and speaks for all of them: one ready line, one error, one exit code.
  */
+import { demandPartCount } from "../../base/part.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { HttpPort } from "../../node/server/node-http.ts";
+import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
 import { notesToStderr } from "../../observe/words/notes.ts";
 import { parseHostPort, showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -13,6 +14,7 @@ import { loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
+import type { DirectoryParent } from "./directory-parent.ts";
 import type { ChildEnd } from "./part-child.ts";
 import { errorOfRefusal, type RunOrder } from "./part-messages.ts";
 import { type HowToStart, PartChildren } from "./part-processes.ts";
@@ -46,8 +48,7 @@ function demandOptions({ values, numbers, flags }: CommandInput): void {
   const refuse = (message: string): never => {
     throw usage({ name: "run" }, message);
   };
-  const count = numbers["parts"]!;
-  if ((count & (count - 1)) !== 0) refuse(`--parts must be a power of two, not ${count}`);
+  demandPartCount(numbers["parts"] ?? 1, "--parts");
   if (flags["standby-reads"] === true)
     refuse("--standby-reads cannot be combined with --parts: a standby has only the keys of its own part");
   if (values["log"] === undefined) return;
@@ -67,6 +68,8 @@ class Parent {
   readonly #ports: SharedPorts;
   /** Ends the node with this exit code. Only the first call counts. */
   #end: (code: number) => void = () => {};
+  #isRefused = false;
+  #here: DirectoryParent | undefined;
   #placed: Promise<{ leave(): Promise<void> }> | undefined;
 
   constructor(options: ParentOptions) {
@@ -105,12 +108,18 @@ class Parent {
     }
   }
 
-  async #runHere(_directory: string): Promise<void> {
+  async #runHere(directory: string): Promise<void> {
     const children = this.#children;
-    await this.#listen();
-    for (let index = 0; index < children.count; index++)
-      children.start(index, { takeBack: this.#input.flags["take-back"] === true });
-    await children.until(() => children.runs.every((run) => run?.state === "owning"));
+    const { DirectoryParent } = await import("./directory-parent.ts");
+    this.#here = new DirectoryParent(directory, {
+      input: this.#input,
+      children,
+      ports: this.#ports,
+      onNote: this.#onNote,
+      listen: (former) => this.#listen(former),
+      end: (code) => this.#end(code),
+    });
+    await this.#here.start();
     this.#ready();
     if (this.#input.flags["drain-frames"] !== true) return;
     await children.until(() => children.runs.every((run) => run?.isDrained === true));
@@ -140,10 +149,18 @@ class Parent {
     return text === undefined ? undefined : parseHostPort(text, `--${option}`);
   }
 
-  async #listen(): Promise<void> {
+  /** `former`: where the parent listens from which this one takes over. Returns the ports that this one is going to get from it. */
+  async #listen(former: HttpAddresses = {}): Promise<HttpPort[]> {
+    const inherited: HttpPort[] = [];
     for (const port of httpPorts) {
       const at = this.#wanted(port);
-      if (at === undefined || this.#ports.addresses[port] !== undefined) continue;
+      const has = former[port];
+      if (at === undefined) continue;
+      if (has !== undefined && (at.port === 0 || at.port === has.port)) {
+        this.#ports.addresses[port] = has;
+        inherited.push(port);
+        continue;
+      }
       for (const { code, message } of await this.#ports.listen(port, at))
         this.#onNote({
           level: "warn",
@@ -151,6 +168,7 @@ class Parent {
           message: `${message}: whoever chooses this address of the name does not reach this node`,
         });
     }
+    return inherited;
   }
 
   #orderOf(index: number, { takeOver = false, takeBack = false }: HowToStart): RunOrder {
@@ -167,7 +185,9 @@ class Parent {
       values,
       flags: { ...this.#input.flags, "take-over": takeOver, "take-back": takeBack },
     };
-    return { do: "run", input, hidden: this.#options.hidden, index, count: this.#children.count, addresses };
+    const { hidden } = this.#options;
+    const order: RunOrder = { do: "run", input, hidden, index, count: this.#children.count, addresses };
+    return this.#here?.amend(order) ?? order;
   }
 
   #ready(): void {
@@ -180,7 +200,8 @@ class Parent {
         name: this.#name,
         key: first?.key ?? null,
         turn: owners.reduce((sum, run) => sum + (run?.ready?.turn ?? 0), 0),
-        address: { listen: first?.listen, http, admin },
+        // Otherwise it is only for the other parts, and changes with each start.
+        address: { listen: this.#input.values["listen"] === undefined ? undefined : first?.listen, http, admin },
         pids: owners.map((run) => run?.child.pid ?? null),
       },
       first?.isNew === true,
@@ -192,6 +213,7 @@ class Parent {
   #failed(index: number, { code, how, refusal }: ChildEnd): void {
     // The mistake of the first one is that of the whole command.
     const isFirst = this.#children.isStrict && this.#children.runs.every((run) => run === undefined);
+    this.#isRefused = refusal !== undefined;
     if (refusal !== undefined) printError(errorOfRefusal(refusal, isFirst ? undefined : index), this.#json);
     else if (!isFirst) this.#onNote({ level: "error", message: `part ${index} ${how}: the node stops` });
     this.#end(code);
@@ -203,5 +225,6 @@ class Parent {
     this.#ports.close();
     await this.#children.closeHttp();
     await this.#children.stopAll();
+    await this.#here?.close(this.#isRefused);
   }
 }

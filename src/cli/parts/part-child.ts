@@ -132,16 +132,10 @@ function endOf(child: ChildProcess): Promise<Omit<ChildEnd, "refusal">> {
   });
 }
 
-/**
- * Loads the app in a process of its own, and tries its first turn on a copy of the data in each directory. Changes nothing. Resolves with
- * the app's version. Errors: those of a start.
- */
-export async function tryApp(entry: URL, order: Omit<TrialOrder, "do">): Promise<number> {
-  let version: number | undefined;
-  const { refusal, how } = await new PartChild(entry, { do: "try", ...order }, (message) => {
-    if (message.say === "tried") version = message.version;
-  }).ended;
-  if (version !== undefined) return version;
+/** Tries the app's first turn on a copy of the data in each directory, in a process of its own. Changes nothing. Errors: those of a start. */
+export async function tryApp(entry: URL, order: Omit<TrialOrder, "do">): Promise<void> {
+  const { refusal, code, how } = await new PartChild(entry, { do: "try", ...order }, () => {}).ended;
   if (refusal !== undefined) throw errorOfRefusal(refusal);
-  throw new MaceKenError("MK_FILE_FAILED", `the process that tried ${order.input.arguments["APP"]} ${how}`);
+  if (code !== 0)
+    throw new MaceKenError("MK_UPGRADE_FAILED", `the process that tried the app on the data of all parts ${how}`);
 }

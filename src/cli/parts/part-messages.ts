@@ -17,6 +17,8 @@ export interface RunOrder {
   readonly count: number;
   /** Where the parent listens. */
   readonly addresses: HttpAddresses;
+  /** Try the app on the data of all parts first, unless it has this version. */
+  readonly trial?: { readonly directories: readonly string[]; readonly unlessVersion: number | undefined };
 }
 
 /** Load the app, and try its first turn on the data in these directories. */
@@ -50,7 +52,6 @@ export type FromChild =
   | { readonly say: "following"; readonly isClose: boolean }
   | { readonly say: "ready"; readonly part: ReadyPart }
   | { readonly say: "refused"; readonly error: Refusal }
-  | { readonly say: "tried"; readonly version: number }
   | { readonly say: "taken"; readonly id: number; readonly isTaken: boolean }
   /** With the handle of a connection on which no request is under way. */
   | { readonly say: "returned"; readonly port: HttpPort }

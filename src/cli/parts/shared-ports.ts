@@ -34,8 +34,9 @@ export class SharedPorts {
   #turn = 0;
   #timer: NodeJS.Timeout | undefined;
   #refusing: Promise<Accept> | undefined;
-  /** Set when this process does not listen any more. */
-  #elsewhere: Accept | undefined;
+  #isClosed = false;
+  /** Gets the connections when no part is here. */
+  elsewhere: Accept | undefined;
   /** While it is set, connections wait although no part is starting yet. */
   isEarly = true;
 
@@ -76,25 +77,25 @@ export class SharedPorts {
     this.#give();
   }
 
-  /** Stops listening. `elsewhere` gets the connections that no child has taken; without it, they are refused. */
-  close(elsewhere: Accept = (port, handle) => this.#refuse(port, handle)): void {
+  /** Stops listening, and gives no more connections to children. */
+  close(): void {
     for (const [, server] of this.#servers.splice(0)) server.close();
-    this.#elsewhere ??= elsewhere;
+    this.#isClosed = true;
     this.#give();
   }
 
   #give(): void {
     clearTimeout(this.#timer);
     if (this.#waiting.length === 0) return;
-    const runs = this.#children.runs;
+    const runs = this.#isClosed ? [] : this.#children.runs;
     const owners = runs.filter((run) => run?.state === "owning");
     const takers = (owners.length > 0 ? owners : runs.filter((run) => run?.forwards)).map((run) => run!.child);
-    const mayWait = takers.length > 0 || this.isEarly || this.#children.expectsOwner;
+    const mayWait = takers.length > 0 || (!this.#isClosed && (this.isEarly || this.#children.expectsOwner));
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      const child = this.#elsewhere === undefined ? this.#nextOf(takers) : undefined;
+      const child = this.#nextOf(takers);
       const leftMs = next.untilMs - performance.now();
       if (child !== undefined) this.#offer(child, next);
-      else if (this.#elsewhere !== undefined) this.#elsewhere(next.port, next.handle);
+      else if (takers.length === 0 && this.elsewhere !== undefined) this.elsewhere(next.port, next.handle);
       else if (!mayWait || leftMs <= 0) this.#refuse(next.port, next.handle);
       else return void (this.#timer = setTimeout(() => this.#give(), leftMs));
       this.#waiting.shift();
@@ -121,7 +122,7 @@ export class SharedPorts {
   #refuse(port: HttpPort, handle: SocketHandle): void {
     const isStandby = (): boolean => this.#children.runs.some((run) => run?.state === "following");
     const why = (): string => {
-      if (this.#elsewhere !== undefined) return "the node is stopping";
+      if (this.#isClosed) return "the node is stopping";
       return isStandby()
         ? `this machine is a standby: the parts of ${this.#name} run elsewhere`
         : "the node is not ready";

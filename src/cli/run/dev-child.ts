@@ -22,7 +22,7 @@ export interface DevChild {
   kill(): void;
 }
 
-/** `args`: the addresses of all nodes' dashboards as JSON, then those of `maceken run`. */
+/** `args`: what dev-node.ts needs to know, as JSON, then those of `maceken run`. */
 export function startDevChild(args: readonly string[], events: DevChildEvents): DevChild {
   const child = fork(fileURLToPath(new URL("./dev-node.js", import.meta.url)), args, {
     stdio: ["ignore", "pipe", "pipe", "ipc"],

@@ -4,7 +4,7 @@
  */
 import type { MaceNode } from "../../node/clients/mace-node.ts";
 import { exitCodeOf } from "../command/exit-codes.ts";
-import { demandFile } from "../command/load-app.ts";
+import { demandFile, loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { parseCommand } from "../command/parse.ts";
 import { describeForDev } from "./dev-description.ts";
@@ -26,15 +26,18 @@ const stopOrdered = new Promise<undefined>((resolve) => {
 });
 
 try {
-  const [dashboards, ...args] = process.argv.slice(2);
-  const input = parseCommand(command, args);
-  const file = demandFile(input.arguments["APP"]!);
+  const [how, ...args] = process.argv.slice(2);
+  const { dashboards, onlyIfKeyed } = JSON.parse(how!) as { dashboards: object; onlyIfKeyed?: boolean };
+  const given = parseCommand(command, args);
+  const file = demandFile(given.arguments["APP"]!);
+  const isWhole = onlyIfKeyed === true && (await loadApp(file)).perKey === undefined;
+  const input = isWhole ? { ...given, numbers: { ...given.numbers, parts: 1 } } : given;
+  // The parent of parts has no node, but what part 0 has said.
   const ready = (node: object): void => {
     isReady = true;
-    if (process.connected) process.send!(describeForDev(node as MaceNode<object>, file));
+    if (process.connected) process.send!("calls" in node ? node : describeForDev(node as MaceNode<object>, file));
   };
-  const dev = { dashboards: JSON.parse(dashboards!) as object };
-  process.exitCode = await runNode(input, Promise.race([stopRequested(), stopOrdered]), ready, { dev });
+  process.exitCode = await runNode(input, Promise.race([stopRequested(), stopOrdered]), ready, { dev: { dashboards } });
 } catch (error) {
   printError(error, false);
   process.exitCode = exitCodeOf(error);

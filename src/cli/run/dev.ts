@@ -6,6 +6,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { styleText } from "node:util";
+import { demandPartCount } from "../../base/part.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { devDashboardsName } from "../command/dashboards-file.ts";
 import { type PageNode, servePage } from "./dev-page.ts";
@@ -14,7 +15,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { nodeKey } from "./key.ts";
 import { namedApps } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
-import { usage } from "../command/parse.ts";
+import { usage, wholeNumber } from "../command/parse.ts";
 import { stopRequested } from "./stop-request.ts";
 
 const defaultHttpPort = 8080;
@@ -35,6 +36,12 @@ export const command: CommandSpec = {
   arguments: [{ name: "APP", help: "an app's module; NAME=APP gives the node another name", multiple: true }],
   options: {
     data: { type: "string", value: "DIR", help: "where the data directories of the nodes are; default data" },
+    parts: {
+      type: "string",
+      value: "[NAME=]N",
+      multiple: true,
+      help: "run this node in N parts, as `maceken run --parts` does; without NAME, each node that has keyed services",
+    },
     http: {
       type: "number",
       value: "PORT",
@@ -62,10 +69,12 @@ interface DevNode {
   readonly name: string;
   readonly file: string;
   readonly data: string;
+  /** For `maceken run`; `isOptional`: only if the app has keyed services. */
+  readonly parts: { readonly count: number; readonly isOptional: boolean } | undefined;
 }
 
 async function run(input: CommandInput): Promise<number> {
-  const nodes = nodesOf(input.lists["APP"]!, input.values["data"] ?? "data");
+  const nodes = nodesOf(input.lists["APP"]!, input.values["data"] ?? "data", input.lists["parts"]!);
   const first = { http: input.numbers["http"] ?? defaultHttpPort, listen: input.numbers["listen"] ?? defaultPeerPort };
   const stopping = stopRequested().then(() => "stop");
   const running = new Map<string, PageNode>();
@@ -96,8 +105,21 @@ async function startPage(
   }
 }
 
-function nodesOf(apps: readonly string[], parent: string): DevNode[] {
-  return namedApps(command, apps).map(({ name, file }) => ({ name, file, data: join(parent, name) }));
+function nodesOf(apps: readonly string[], parent: string, parts: readonly string[]): DevNode[] {
+  const named = namedApps(command, apps);
+  const counts = new Map<string | undefined, number>();
+  for (const text of parts) {
+    const [, node, count] = /^(?:(.*)=)?(.*)$/s.exec(text)!;
+    if (node !== undefined && !named.some(({ name }) => name === node))
+      throw usage(command, `--parts ${text}: there is no node ${node}`);
+    if (counts.has(node)) throw usage(command, `--parts was given twice for ${node ?? "all nodes"}`);
+    counts.set(node, demandPartCount(wholeNumber(command, "--parts", count!), "--parts"));
+  }
+  return named.map(({ name, file }) => {
+    const count = counts.get(name) ?? counts.get(undefined) ?? 1;
+    const isOptional = !counts.has(name);
+    return { name, file, data: join(parent, name), parts: count === 1 ? undefined : { count, isOptional } };
+  });
 }
 
 /**
@@ -124,7 +146,7 @@ async function startAll(
   const shownCalls = new Set<string>();
   /** Then the addresses of the other nodes are soon wrong, too. */
   let isPortTaken = false;
-  const processes: DevProcess[] = nodes.map(({ name, file, data }, i) => {
+  const processes: DevProcess[] = nodes.map(({ name, file, data, parts }, i) => {
     const peers = nodes.flatMap((peer, j) =>
       j === i ? [] : ["--peer", `${peer.name}=127.0.0.1:${listen[j]}#${keys[j]!.key}`],
     );
@@ -141,8 +163,10 @@ async function startAll(
       ...peers,
     ];
     if (nodes.length > 1) args.push("--listen", `127.0.0.1:${listen[i]}`);
+    if (parts !== undefined) args.push("--parts", String(parts.count));
+    const how = JSON.stringify({ dashboards, onlyIfKeyed: parts?.isOptional });
     const mark = coloured(`${name.padEnd(width)} | `, i);
-    return new DevProcess(file, [JSON.stringify(dashboards), ...args], {
+    return new DevProcess(file, [how, ...args], {
       line: (text) => void print(`${mark}${text}\n`),
       settled(lastCode) {
         if (lastCode !== undefined && dataDoNotFit.has(lastCode)) void print(startAfresh(nodes));
@@ -172,6 +196,7 @@ const dataDoNotFit: ReadonlySet<string> = new Set([
   "MK_CLASS_MISSING",
   "MK_FRAMES_OUTDATED",
   "MK_METHOD_MISSING",
+  "MK_PARTS_DIFFER",
   "MK_SERVICE_REMOVED",
   "MK_UPGRADE_FAILED",
   "MK_VERSION_LOWER",

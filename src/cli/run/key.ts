@@ -8,6 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory, readManifest, refuseStrangers } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { claimParts, partDirectory, readParts } from "../../places/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -21,7 +22,7 @@ export const command: CommandSpec = {
   description: [
     "Prints what other nodes need to recognise this one: --peer NAME#KEY, or --peer NAME=HOST:PORT#KEY.",
     "If DIR does not exist or is empty, the key is made there, and the first start of the node uses it. An existing key is never",
-    "replaced.",
+    "replaced. The key of a node in parts is that of part 0, the only one that other nodes meet.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { log: logOption, json: { type: "boolean", help: "print JSON" } },
@@ -64,7 +65,11 @@ async function keyInLog({ values: { log }, arguments: { DIR: node } }: CommandIn
  * MK_DIRECTORY_FOREIGN, MK_DIRECTORY_LOCKED, MK_DIRECTORY_UNUSABLE, MK_IDENTITY_MISSING.
  */
 export async function nodeKey(path: string): Promise<{ readonly key: string; readonly isNew: boolean }> {
-  const directory = resolve(path);
+  const given = resolve(path);
+  const parts = readParts(given);
+  // A key that was made before the first start moves to part 0 then.
+  if (parts !== undefined) claimParts(given, parts.name, parts.count);
+  const directory = parts === undefined ? given : partDirectory(given, 0);
   const disk = new NodeDisk();
   ensureDirectory(disk, directory);
   const known = keyInManifest(disk, directory);

@@ -2,10 +2,14 @@
  * A child of `maceken run --parts` (../parts/parent.ts): runs one part with the connections that the parent gives it, or tries an app. It
  * stops when the parent says so or has ended.
  */
+import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
+import { readManifest } from "../../log/disk/data-directory.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
 import { nodeInternals } from "../../node/node.ts";
+import { loadRetired } from "../../node/running/retired-modules.ts";
 import type { NodeHttp } from "../../node/server/node-http.ts";
 import { useParentPorts } from "../../node/server/parent-ports.ts";
 import type { SocketHandle } from "../../node/server/paused-connections.ts";
@@ -13,6 +17,7 @@ import { notesToStderr } from "../../observe/words/notes.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { demandFile, loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
+import { tryApp } from "../parts/part-child.ts";
 import {
   errorOfRefusal,
   type FromChild,
@@ -55,7 +60,7 @@ class ChildPart {
   }
 
   async run(): Promise<number> {
-    const { input, hidden, index, count, addresses } = this.#order;
+    const { input, hidden, index, count, addresses, trial } = this.#order;
     const describe = "dev" in hidden && index === 0 ? (await import("./dev-description.ts")).describeForDev : undefined;
     useParentPorts({
       addresses,
@@ -90,6 +95,10 @@ class ChildPart {
       { ...hidden, onStandby, ...(count > 1 && { part: `${index}/${count}` }) },
       {
         onNote: notesToStderr(input.flags["json"] === true, count > 1 ? index : undefined),
+        async loaded({ version }) {
+          if (trial === undefined || trial.unlessVersion === version) return;
+          await tryApp(new URL(import.meta.url), { input, directories: trial.directories });
+        },
         drained: () => void tell({ say: "drained" }),
         takenOver: () => void tell({ say: "moved", forwards: false }),
       },
@@ -150,33 +159,30 @@ function whenOrphaned(action: () => void): void {
   else action();
 }
 
-async function trial({ input, directories }: TrialOrder): Promise<number> {
+async function tryAll({ input, directories }: TrialOrder): Promise<number> {
   whenOrphaned(() => process.exit());
   // The parent gets the signal too, and ends this process.
   void stopRequested();
+  const [{ tryUpgrade }, { whileRunning }] = await Promise.all([
+    import("../data/try-upgrade.ts"),
+    import("../../observe/log/read-directory.ts"),
+  ]);
   const app = await loadApp(input.arguments["APP"]!);
-  if (directories.length > 0) {
-    const [{ tryUpgrade }, { whileRunning }, { loadRetired }] = await Promise.all([
-      import("../data/try-upgrade.ts"),
-      import("../../observe/log/read-directory.ts"),
-      import("../../node/running/retired-modules.ts"),
-    ]);
-    await loadRetired(app);
-    for (const [index, directory] of directories.entries()) {
-      const { error } = await whileRunning(directory, () =>
-        tryUpgrade(directory, app, input.flags["take-back"] === true),
-      );
-      if (error !== null) throw errorOfRefusal(refusalOfError(error), index === 0 ? undefined : index);
-    }
+  await loadRetired(app);
+  for (const [index, directory] of directories.entries()) {
+    if (!existsSync(directory) || readManifest(new NodeDisk(), directory)?.born !== true) continue;
+    const { error } = await whileRunning(directory, () =>
+      tryUpgrade(directory, app, input.flags["take-back"] === true),
+    );
+    if (error !== null) throw errorOfRefusal(refusalOfError(error), index === 0 ? undefined : index);
   }
-  await tell({ say: "tried", version: app.version });
   return exitCode.ok;
 }
 
 const order = JSON.parse(process.env[orderVariable]!) as RunOrder | TrialOrder;
 delete process.env[orderVariable];
 try {
-  process.exitCode = await (order.do === "run" ? new ChildPart(order).run() : trial(order));
+  process.exitCode = await (order.do === "run" ? new ChildPart(order).run() : tryAll(order));
 } catch (error) {
   if (error instanceof MaceKenError) await tell({ say: "refused", error: refusalOfError(error) });
   else printError(error, order.input.flags["json"] === true);

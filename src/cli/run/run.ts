@@ -180,6 +180,8 @@ function run(input: CommandInput): Promise<number> {
 /** For a node whose parent process speaks for it: it prints no line when it is ready or drained. */
 export interface ChildNode {
   onNote(note: Note): void;
+  /** The start waits for it. */
+  loaded(app: { readonly version: number }): Promise<void>;
   /** The node goes on until it is stopped. */
   drained(): void;
   takenOver(): void;
@@ -230,6 +232,7 @@ export async function runNode(
   const { nodeInternals } = await import("../../node/node.ts");
   (await import("../../node/watching/watchdog.ts")).ownProcess(json);
   const app = await loadApp(file);
+  await child?.loaded(app);
   const onNote = child?.onNote ?? notesToStderr(json);
   let fatal: ((code: number) => void) | undefined;
   const failed = new Promise<number>((resolve) => (fatal = resolve));
@@ -270,7 +273,7 @@ export async function runNode(
     takeBack: input.flags["take-back"] === true,
     standbyReads: input.flags["standby-reads"] === true,
     onTakenOver() {
-      onNote({ level: "info", message: "another process has taken over the node" });
+      if (child === undefined) onNote({ level: "info", message: "another process has taken over the node" });
       child?.takenOver();
       fatal!(exitCode.ok);
     },

@@ -1,0 +1,170 @@
+/**
+ * `--take-over` with `--data`: what the old parent and the new one say to each other. The parts are handed over one after another, each
+ * as any node is. Between the parents only the ports change hands: both accept connections until the last part has moved. If the new
+ * one ends before that, the old one starts the parts that it lacks.
+ */
+import type { Socket } from "node:net";
+import { MaceKenError } from "../../base/error.ts";
+import { connectWithHandles, HandleChannel } from "../../node/moving/handle-channel.ts";
+import {
+  controlLine,
+  controlPaths,
+  type ControlSocket,
+  Conversation,
+  errorOfNode,
+  type SentError,
+  startControlSocket,
+  untilReached,
+} from "../../node/operators/control-socket.ts";
+import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
+import type { SocketHandle } from "../../node/server/paused-connections.ts";
+import type { PartChildren } from "./part-processes.ts";
+import type { SharedPorts } from "./shared-ports.ts";
+
+const command = "take over parts";
+/** The old parent has nothing else to do, unless it is suspended. */
+const answerMs = 10_000;
+
+type FromOldParent =
+  /** With their handles. */
+  | { readonly say: "listener" | "connection"; readonly port: HttpPort }
+  | { readonly say: "ports"; readonly addresses: HttpAddresses }
+  /** From the control socket. */
+  | { readonly say?: undefined; readonly error?: SentError };
+
+type FromNewParent = { readonly say: "take"; readonly index: number } | { readonly say: "received" | "done" };
+
+export interface OldParent {
+  readonly children: PartChildren;
+  readonly ports: SharedPorts;
+  /** The new parent has all parts. `given`: resolves when it has all connections too. */
+  takenOver(given: () => Promise<void>): void;
+  /** The new parent has ended before that. */
+  leftAlone(): void;
+}
+
+/** Only for the process that has the lock of the directory. Errors: MK_LISTEN_FAILED. */
+export function awaitNewParent(directory: string, old: OldParent): Promise<ControlSocket> {
+  let isBusy = false;
+  return startControlSocket(directory, async (request) => {
+    if ((request as { command?: unknown } | null)?.command !== command)
+      throw new MaceKenError("MK_USAGE", `the node in ${directory} is in parts, and this command does not know that`, {
+        remedy: "Use the version of maceken that runs the node.",
+      });
+    if (isBusy) throw failed("another process is taking it over");
+    isBusy = true;
+    return new Conversation((socket) => void handOver(socket, old).then(() => (isBusy = false)));
+  });
+}
+
+/** Resolves when the new parent has ended, or has everything. */
+async function handOver(socket: Socket, old: OldParent): Promise<void> {
+  const { children, ports } = old;
+  let isDone = false;
+  let isReceived = false;
+  let sent = Promise.resolve();
+  const send = (port: HttpPort, handle: SocketHandle): void => {
+    sent = sent.then(async () => {
+      isReceived = false;
+      await channel.sendHandle({ say: "connection", port }, handle);
+      while (!isReceived && channel.isOpen) await channel.news();
+      handle.close();
+    });
+  };
+  const channel = new HandleChannel<FromOldParent, FromNewParent>(socket, (message) => {
+    if (message.say === "received") isReceived = true;
+    else if (message.say === "take") {
+      children.release(message.index);
+      if (children.stateOf(message.index) === "starting") void children.stop(message.index);
+    } else {
+      isDone = true;
+      ports.close();
+      old.takenOver(() => sent);
+    }
+  });
+  for (const [port, listener] of ports.listeners) await channel.sendHandle({ say: "listener", port }, listener);
+  channel.send({ say: "ports", addresses: ports.addresses });
+  ports.elsewhere = send;
+  await new Promise<void>((resolve) => channel.onClose(resolve));
+  ports.elsewhere = undefined;
+  if (!isDone) old.leftAlone();
+}
+
+/** The old parent, as the new one sees it. */
+export class FormerParent {
+  readonly #channel: HandleChannel<FromNewParent, FromOldParent>;
+  readonly #listeners: (readonly [HttpPort, SocketHandle])[] = [];
+  #addresses: HttpAddresses | undefined;
+  #refusal: SentError | undefined;
+
+  /** Undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_USAGE. */
+  static async reach(directory: string, ports: SharedPorts): Promise<FormerParent | undefined> {
+    if (process.platform === "win32")
+      throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
+        remedy: "Start with `--wait`, and then stop the old process.",
+      });
+    const attempt = async (): Promise<FormerParent | undefined> => {
+      for (const path of controlPaths(directory)) {
+        const socket = await connectWithHandles(path);
+        if (socket === undefined) continue;
+        socket.write(controlLine(directory, { command }));
+        return new FormerParent(socket, ports).#greeted();
+      }
+      return undefined;
+    };
+    return (await untilReached(directory, attempt)).answer;
+  }
+
+  private constructor(socket: Socket, ports: SharedPorts) {
+    this.#channel = new HandleChannel(socket, (message, handle) => {
+      if (message.say === undefined) {
+        // Its answer may also be that it runs another directory, of which this one is a copy.
+        this.#refusal = message.error;
+        if ("elsewhere" in message) this.#channel.close();
+      } else if (message.say === "ports") this.#addresses = message.addresses;
+      else if (message.say === "listener") this.#listeners.push([message.port, handle!]);
+      else {
+        this.#channel.send({ say: "received" });
+        if (ports.addresses[message.port] === undefined) handle!.close();
+        else ports.accept(message.port, handle!);
+      }
+    });
+  }
+
+  async #greeted(): Promise<FormerParent | undefined> {
+    const untilMs = performance.now() + answerMs;
+    while (this.#addresses === undefined) {
+      if (this.#refusal !== undefined) throw errorOfNode(this.#refusal, "MK_TAKE_OVER_FAILED");
+      if (!this.#channel.isOpen) return undefined;
+      if (performance.now() > untilMs) throw failed("the process that runs it does not answer");
+      await this.#channel.news(answerMs);
+    }
+    return this;
+  }
+
+  /** Where it listens. */
+  get addresses(): HttpAddresses {
+    return this.#addresses!;
+  }
+
+  /** Starts to accept connections at these of its ports. */
+  async listen(ports: SharedPorts, inherited: readonly HttpPort[]): Promise<void> {
+    for (const [port, listener] of this.#listeners.splice(0))
+      if (inherited.includes(port)) await ports.listenWith(port, listener);
+      else listener.close();
+  }
+
+  /** It is not to start this part again. */
+  take(index: number): void {
+    this.#channel.send({ say: "take", index });
+  }
+
+  /** It releases the directory, and ends when its children have. */
+  done(): void {
+    this.#channel.send({ say: "done" });
+  }
+}
+
+function failed(why: string): MaceKenError {
+  return new MaceKenError("MK_TAKE_OVER_FAILED", `the node could not be taken over: ${why}`);
+}
