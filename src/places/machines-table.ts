@@ -3,10 +3,12 @@
  * so a host may have several. The rows are only hints for placement: who owns a part is decided by the epoch of its log (K1).
  */
 import { randomBytes } from "node:crypto";
+import { nameOfPart } from "../base/part.ts";
 import { hostName, processOf, withSession } from "../database/claim.ts";
-import { errorStateOf, isOutage, unavailable } from "../database/failures.ts";
+import { errorStateOf, unavailable } from "../database/failures.ts";
 import { type LogUrl, parseLogUrl } from "../database/log-url.ts";
 import { DatabaseSession, type Row } from "../database/session.ts";
+import { hintTableError, rowsIfThere } from "./hint-tables.ts";
 
 /** What a machine says about itself. The lists have indexes of parts. */
 export interface MachineState {
@@ -70,6 +72,8 @@ const read = `SELECT machine, state::text, ${silence} AS silent_ms, NULL AS part
 const beat = `INSERT INTO maceken_machines (node, machine, beat, state) VALUES ($1, $2, clock_timestamp(), $3)
   ON CONFLICT (node, machine) DO UPDATE SET beat = excluded.beat, state = excluded.state`;
 
+const signs = `SELECT node, concat_ws(' ', epoch, seq, beat) AS sign FROM maceken_nodes WHERE node = ANY($2::text[]) AND starts_with(node, $1)`;
+
 const noteVersion = `INSERT INTO maceken_versions AS old (node, part, version) SELECT $1, unnest($2::int[]), $3
   ON CONFLICT (node, part) DO UPDATE SET version = excluded.version WHERE old.version < excluded.version OR $4`;
 
@@ -79,10 +83,7 @@ const noteVersion = `INSERT INTO maceken_versions AS old (node, part, version) S
  */
 export async function machinesOf(url: string, node: string): Promise<readonly Machine[]> {
   return withSession(parseLogUrl(url), 0, async (session) => {
-    const { rows } = await session.query(read, [node], answerMs).catch((error: unknown) => {
-      if (errorStateOf(error) === "42P01") return { rows: [] };
-      throw error;
-    });
+    const rows = await rowsIfThere(session, read, [node]);
     return publishedIn(rows).machines.filter(({ silentMs }) => silentMs <= forgottenMs);
   });
 }
@@ -102,20 +103,21 @@ function publishedIn(rows: readonly Row[]): Published {
 }
 
 /**
- * One machine's connection to the tables. Call one method at a time. Each throws what `isOutage` accepts while the database is away,
- * and the next call connects again. Other errors: MK_DATABASE_UNAVAILABLE.
+ * One machine's connection to the tables. Call one method at a time. After an error the next call connects again.
+ * Errors: MK_DATABASE_UNAVAILABLE and MK_DATABASE_TABLE, with the database's error as `cause`.
  */
 export class MachinesTable {
   /** Of this machine. */
   readonly id = `${process.pid}@${hostName} ${randomBytes(6).toString("hex")}`;
-  readonly url: LogUrl;
+  readonly #url: LogUrl;
   readonly #node: string;
   #session: DatabaseSession | undefined;
+  #hasLogs = false;
   #isClosed = false;
 
   /** Errors: MK_USAGE. */
   constructor(url: string, node: string) {
-    this.url = parseLogUrl(url);
+    this.#url = parseLogUrl(url);
     this.#node = node;
   }
 
@@ -130,6 +132,16 @@ export class MachinesTable {
   /** Without `mayLower` a version only rises, because a machine may not know yet that it has lost a part. */
   async noteVersion(parts: readonly number[], version: number, mayLower: boolean): Promise<void> {
     await this.#ask(noteVersion, parts, version, mayLower);
+  }
+
+  /** For each of these parts that has a log, a text that changes as long as a process owns it. */
+  async signsOf(parts: readonly number[]): Promise<Map<number, string>> {
+    if (parts.length === 0) return new Map();
+    const names = parts.map((index) => nameOfPart(this.#node, index));
+    // The first process of a part makes this table.
+    this.#hasLogs ||= (await this.#ask("SELECT $1::text WHERE to_regclass('maceken_nodes') IS NOT NULL")).length > 0;
+    const rows = this.#hasLogs ? await this.#ask(signs, names) : [];
+    return new Map(rows.map(({ node, sign }) => [parts[names.indexOf(node as string)]!, sign as string]));
   }
 
   /** A machine that still lives comes back with its next beat. */
@@ -150,7 +162,7 @@ export class MachinesTable {
 
   async #ask(text: string, ...values: unknown[]): Promise<readonly Row[]> {
     try {
-      const session = (this.#session ??= await DatabaseSession.open(this.url, "maceken machine"));
+      const session = (this.#session ??= await DatabaseSession.open(this.#url, "maceken machine"));
       if (this.#isClosed) throw new Error("the connection is closed");
       const ask = async (): Promise<readonly Row[]> =>
         (await session.query(text, [this.#node, ...values], answerMs)).rows;
@@ -167,7 +179,7 @@ export class MachinesTable {
     } catch (error) {
       this.#session?.close();
       this.#session = undefined;
-      throw isOutage(error) ? error : unavailable(error, this.url);
+      throw unavailable(hintTableError(error, this.#url, "maceken_machines or maceken_versions"), this.#url);
     }
   }
 }

@@ -1,16 +1,203 @@
-/** Decides which parts of a node with its log in a database this machine runs or follows: all of them. */
-import type { PartProcesses } from "./part-processes.ts";
+/**
+ * Makes this `maceken run --parts` one of the machines of a node whose log is in a database: publishes what it has, reads what the others
+ * have, and starts and stops processes as machines-steps.ts says. While the database is away it does nothing.
+ * Failures do not wait for it: a standby takes over by itself.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
+import { hostName } from "../../database/claim.ts";
+import { isOutage } from "../../database/failures.ts";
+import { type Machine, MachinesTable, type MachineState, type Published } from "../../places/machines-table.ts";
+import { admit, type Deployment } from "./deployment.ts";
+import { MachineNotes } from "./machines-notes.ts";
+import { Stepper, type Steps } from "./machines-steps.ts";
+import type { PartProcesses, PartState } from "./part-processes.ts";
 
-export interface PlacementOptions {
-  readonly url: string;
-  readonly name: string;
-  readonly app: object;
-  readonly takeBack: boolean;
-  onNote(note: never): void;
+const beatMs = 500;
+/** While parts are on their way. */
+const busyBeatMs = 150;
+/** How long a machine that leaves waits for others to load its parts. Supervisors kill after 30 s, and its processes still have to stop. */
+const handOverMs = 20_000;
+/** If its row stays, the others take the machine for lost. */
+const lastWordMs = 2_000;
+
+export interface PlacingOptions extends Deployment {
   readonly processes: PartProcesses;
 }
 
-export async function placeParts({ processes }: PlacementOptions): Promise<{ leave(): Promise<void> }> {
-  for (let index = 0; index < processes.count; index++) processes.start(index);
-  return { async leave() {} };
+export interface Placing {
+  /** Hands this machine's parts over if there is another one, and resolves when all its processes have ended. */
+  leave(): Promise<void>;
+}
+
+/** Resolves when this machine has joined. Errors: those of `admit`, MK_DATABASE_UNAVAILABLE; then it has started nothing. */
+export async function placeParts(options: PlacingOptions): Promise<Placing> {
+  const table = new MachinesTable(options.url, options.name);
+  try {
+    for (const machine of (await table.read()).machines) if (hasEndedHere(machine)) await table.remove(machine.id);
+    const machine = new OwnMachine(options, table, await admit(options, options.processes.count, table));
+    // A machine that is told to stop must not begin a deployment.
+    if (!options.signal.aborted) await machine.join();
+    return machine;
+  } catch (error) {
+    table.close();
+    throw error;
+  }
+}
+
+/** So that a machine that was restarted need not wait until its former row counts as lost. In a container it has the same pid again. */
+function hasEndedHere({ host, pid }: Machine): boolean {
+  if (host !== hostName) return false;
+  try {
+    process.kill(pid, 0);
+    return pid === process.pid;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ESRCH";
+  }
+}
+
+class OwnMachine implements Placing {
+  readonly #options: PlacingOptions;
+  readonly #table: MachinesTable;
+  readonly #stepper: Stepper;
+  readonly #notes: MachineNotes;
+  readonly #indexes: readonly number[];
+  #takesBack: boolean;
+  #isLeaving = false;
+  #isOver = false;
+  #isAlone = true;
+  #isBusy = false;
+  #hasChanged = false;
+  #trouble = "";
+  #running = Promise.resolve();
+  #left: Promise<void> | undefined;
+  #wake: () => void = () => {};
+
+  constructor(options: PlacingOptions, table: MachinesTable, takesBack: boolean) {
+    this.#options = options;
+    this.#table = table;
+    this.#takesBack = takesBack;
+    this.#stepper = new Stepper(options.processes.count);
+    this.#notes = new MachineNotes(options.name, options.onNote);
+    this.#indexes = Array.from({ length: options.processes.count }, (_, index) => index);
+  }
+
+  async join(): Promise<void> {
+    this.#options.processes.onChange(() => this.#changed());
+    await this.#round();
+    this.#running = this.#run();
+  }
+
+  leave(): Promise<void> {
+    return (this.#left ??= this.#leave());
+  }
+
+  async #leave(): Promise<void> {
+    const { name, processes, onNote } = this.#options;
+    this.#isLeaving = true;
+    this.#changed();
+    const untilMs = performance.now() + handOverMs;
+    const owned = (): number[] => this.#having("owning");
+    while (!this.#isAlone && owned().length > 0 && performance.now() < untilMs) await delay(busyBeatMs);
+    if (!this.#isAlone && owned().length > 0)
+      onNote({
+        level: "warn",
+        message: `no other machine is ready after ${handOverMs / 1000} s, so these parts of ${name} stop without a successor: ${owned().join(", ")}`,
+      });
+    await Promise.all(this.#indexes.map((index) => processes.stop(index)));
+    this.#isOver = true;
+    this.#changed();
+    const removed = this.#running.then(() => this.#table.remove(this.#table.id)).catch(() => {});
+    await Promise.race([removed, delay(lastWordMs, undefined, { ref: false })]);
+    this.#table.close();
+  }
+
+  #changed(): void {
+    this.#hasChanged = true;
+    this.#wake();
+  }
+
+  async #run(): Promise<void> {
+    do {
+      if (!this.#hasChanged)
+        await new Promise<void>((resolve) => {
+          const timer = setTimeout(resolve, this.#isBusy ? busyBeatMs : beatMs);
+          this.#wake = () => {
+            clearTimeout(timer);
+            resolve();
+          };
+        });
+      // Also after the end, so that the versions of its parts are noted.
+      await this.#round().catch((error: unknown) => this.#failed(error));
+    } while (!this.#isOver);
+  }
+
+  /** The parts report an outage themselves. */
+  #failed(error: unknown): void {
+    this.#isBusy = false;
+    if (!(error instanceof MaceKenError)) throw error;
+    if (isOutage(error.cause ?? error) || error.message === this.#trouble) return;
+    this.#trouble = error.message;
+    const { code, message, remedy } = error;
+    this.#options.onNote({ level: "warn", code, message: `no parts can move: ${message}`, fields: { remedy } });
+  }
+
+  async #round(): Promise<void> {
+    const table = this.#table;
+    this.#hasChanged = false;
+    await table.beat(this.#state());
+    const askedMs = performance.now();
+    const published = await table.read();
+    await this.#noteVersions(published);
+    const isOwned = (index: number): boolean =>
+      published.machines.some(({ owns, isLost }) => !isLost && owns.includes(index));
+    const signs = await table.signsOf(this.#indexes.filter((index) => !isOwned(index)));
+    this.#trouble = "";
+    const nowMs = performance.now();
+    // The answer may have been on its way for long.
+    const machines = published.machines.map((each) => ({ ...each, silentMs: each.silentMs + nowMs - askedMs }));
+    const view = { ...published, machines, signs, own: this.#state(), stopping: this.#having("stopping") };
+    const steps = this.#stepper.next(view, nowMs);
+    if (steps === undefined) return;
+    this.#notes.note(view, steps);
+    this.#take(steps);
+    if (this.#stepper.isSteady(nowMs)) await table.forget(published);
+  }
+
+  async #noteVersions({ machines, versions }: Published): Promise<void> {
+    const { version } = this.#options;
+    // --take-back counts once: it must not undo a later deployment.
+    this.#takesBack &&=
+      [...versions.values()].some((each) => each > version) &&
+      !machines.some((each) => each.version > version && !each.isLost);
+    const differs = (noted = -Infinity): boolean => (this.#takesBack ? noted !== version : noted < version);
+    const parts = this.#having("owning").filter((index) => differs(versions.get(index)));
+    if (parts.length > 0) await this.#table.noteVersion(parts, version, this.#takesBack);
+  }
+
+  #take({ parts, machines, start, stop, give, force }: Steps): void {
+    const { processes } = this.#options;
+    this.#isAlone = machines.every(({ id, isLeaving }) => isLeaving || id === this.#table.id);
+    this.#isBusy = parts.some(({ owner, target }) => owner !== target);
+    for (const index of [...stop, ...give.map((part) => part.index)]) void processes.stop(index);
+    for (const index of start) processes.start(index, { takeBack: this.#takesBack });
+    for (const index of force)
+      void processes.stop(index).then(() => this.#isLeaving || processes.start(index, { takeOver: true }));
+  }
+
+  #state(): MachineState {
+    return {
+      id: this.#table.id,
+      version: this.#options.version,
+      owns: this.#having("owning"),
+      follows: this.#having("following"),
+      starts: this.#having("starting"),
+      isLeaving: this.#isLeaving,
+      takesBack: this.#takesBack,
+    };
+  }
+
+  #having(state: PartState): number[] {
+    return this.#indexes.filter((index) => this.#options.processes.stateOf(index) === state);
+  }
 }

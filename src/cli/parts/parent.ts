@@ -10,12 +10,11 @@ import { parseHostPort, showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CommandInput } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
 import type { DirectoryParent } from "./directory-parent.ts";
-import type { ChildEnd } from "./part-child.ts";
+import { type ChildEnd, tryApp } from "./part-child.ts";
 import { errorOfRefusal, type RunOrder } from "./part-messages.ts";
 import { type HowToStart, PartChildren } from "./part-processes.ts";
 import { SharedPorts } from "./shared-ports.ts";
@@ -129,11 +128,22 @@ class Parent {
 
   async #runAmongMachines(url: string): Promise<void> {
     const children = this.#children;
-    const app = await loadApp(this.#input.arguments["APP"]!);
-    const takeBack = this.#input.flags["take-back"] === true;
+    const { entry, input, stopping } = this.#options;
+    const ending = new AbortController();
+    void stopping.then(() => ending.abort());
+    const { version } = await tryApp(entry, { input, directories: [] });
     await this.#listen();
     const { placeParts } = await import("./machines.ts");
-    this.#placed = placeParts({ url, name: this.#name, app, takeBack, onNote: this.#onNote, processes: children });
+    this.#placed = placeParts({
+      url,
+      name: this.#name,
+      version,
+      takeBack: input.flags["take-back"] === true,
+      signal: ending.signal,
+      tryOn: async (directory) => (await tryApp(entry, { input, directories: [directory] })).fromVersions[0],
+      onNote: this.#onNote,
+      processes: children,
+    });
     await this.#placed;
     this.#ports.isEarly = false;
     const has = (state: string): boolean => children.runs.some((_, index) => children.stateOf(index) === state);

@@ -12,6 +12,7 @@ import {
   type RunOrder,
   type ToChild,
   type TrialOrder,
+  type TriedApp,
 } from "./part-messages.ts";
 
 /** A process that needs longer is killed, which loses nothing. */
@@ -132,10 +133,16 @@ function endOf(child: ChildProcess): Promise<Omit<ChildEnd, "refusal">> {
   });
 }
 
-/** Tries the app's first turn on a copy of the data in each directory, in a process of its own. Changes nothing. Errors: those of a start. */
-export async function tryApp(entry: URL, order: Omit<TrialOrder, "do">): Promise<void> {
-  const { refusal, code, how } = await new PartChild(entry, { do: "try", ...order }, () => {}).ended;
+/**
+ * Loads the app in a process of its own, and tries its first turn on a copy of the data in each directory. Changes nothing.
+ * Errors: those of a start.
+ */
+export async function tryApp(entry: URL, order: Omit<TrialOrder, "do">): Promise<TriedApp> {
+  let tried: TriedApp | undefined;
+  const { refusal, how } = await new PartChild(entry, { do: "try", ...order }, (message) => {
+    if (message.say === "tried") tried = message;
+  }).ended;
+  if (tried !== undefined) return tried;
   if (refusal !== undefined) throw errorOfRefusal(refusal);
-  if (code !== 0)
-    throw new MaceKenError("MK_UPGRADE_FAILED", `the process that tried the app on the data of all parts ${how}`);
+  throw new MaceKenError("MK_UPGRADE_FAILED", `the process that tried ${order.input.arguments["APP"]} ${how}`);
 }

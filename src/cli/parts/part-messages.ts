@@ -28,6 +28,12 @@ export interface TrialOrder {
   readonly directories: readonly string[];
 }
 
+export interface TriedApp {
+  readonly version: number;
+  /** Of the data in each directory that has some. */
+  readonly fromVersions: readonly number[];
+}
+
 export interface ReadyPart {
   readonly key: string;
   readonly turn: number;
@@ -52,6 +58,7 @@ export type FromChild =
   | { readonly say: "following"; readonly isClose: boolean }
   | { readonly say: "ready"; readonly part: ReadyPart }
   | { readonly say: "refused"; readonly error: Refusal }
+  | ({ readonly say: "tried" } & TriedApp)
   | { readonly say: "taken"; readonly id: number; readonly isTaken: boolean }
   /** With the handle of a connection on which no request is under way. */
   | { readonly say: "returned"; readonly port: HttpPort }

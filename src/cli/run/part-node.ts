@@ -169,13 +169,16 @@ async function tryAll({ input, directories }: TrialOrder): Promise<number> {
   ]);
   const app = await loadApp(input.arguments["APP"]!);
   await loadRetired(app);
+  const fromVersions: number[] = [];
   for (const [index, directory] of directories.entries()) {
     if (!existsSync(directory) || readManifest(new NodeDisk(), directory)?.born !== true) continue;
-    const { error } = await whileRunning(directory, () =>
+    const { error, fromVersion } = await whileRunning(directory, () =>
       tryUpgrade(directory, app, input.flags["take-back"] === true),
     );
     if (error !== null) throw errorOfRefusal(refusalOfError(error), index === 0 ? undefined : index);
+    fromVersions.push(fromVersion);
   }
+  await tell({ say: "tried", version: app.version, fromVersions });
   return exitCode.ok;
 }
 

@@ -1,0 +1,88 @@
+/**
+ * Whether a machine may join a node with its version of the app. Parts of a new version keep their messages for older ones back, so
+ * an upgrade must not fail halfway: it is tried on a copy of each part first. A refusal changes nothing.
+ */
+import type { ErrorCode } from "../../base/error-codes.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { nameOfPart } from "../../base/part.ts";
+import { delay } from "../../base/timers-node.ts";
+import { nameOfProcess } from "../../database/claim.ts";
+import { readCopy } from "../../database/read-copy.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { lostMs, type Machine, type MachinesTable } from "../../places/machines-table.ts";
+
+export interface Deployment {
+  readonly url: string;
+  readonly name: string;
+  /** Of the app. */
+  readonly version: number;
+  readonly takeBack: boolean;
+  /** Aborted when this machine is told to stop. */
+  readonly signal: { readonly aborted: boolean };
+  /** Tries the app's first turn on a copy of this data directory, and returns the version of the data, if it has any. Errors: those of a start. */
+  tryOn(directory: string): Promise<number | undefined>;
+  onNote(note: Note): void;
+}
+
+const lookMs = 200;
+
+/** Returns whether this machine has parts to take back. Errors: those of a start with the data of any part. */
+export async function admit(deployment: Deployment, count: number, table: MachinesTable): Promise<boolean> {
+  const { name, version: own, takeBack, signal, onNote } = deployment;
+  await demandNoNewer(deployment, table);
+  const { machines, versions } = await table.read();
+  // The machine that begins a node may not have noted its version yet.
+  const usual = machines.some(({ version, isLost }) => version === own && !isLost) ? own : undefined;
+  const doubtful = Array.from({ length: count }, (_, index) => index).filter(
+    (index) => takeBack || (versions.get(index) ?? usual) !== own,
+  );
+  if (doubtful.some((index) => (versions.get(index) ?? own) !== own))
+    onNote({ level: "info", message: `version ${own} of the app is tried on a copy of each part of ${name}` });
+  const found = new Map<number, number>();
+  for (const index of doubtful) {
+    if (signal.aborted) return false;
+    const version = await rehearse(deployment, index);
+    if (version !== undefined) found.set(index, version);
+  }
+  // After a restore the table may be wrong.
+  for (const [index, version] of found)
+    if (version !== versions.get(index)) await table.noteVersion([index], version, true);
+  return [...found.values()].some((version) => version > own);
+}
+
+/** A machine that was killed looks alive for some seconds. */
+async function demandNoNewer({ name, version: own, takeBack }: Deployment, table: MachinesTable): Promise<void> {
+  const isNewer = ({ version, owns, isLost }: Machine): boolean =>
+    version > own && !isLost && (takeBack || owns.length > 0);
+  for (let waitedMs = 0; ; waitedMs += lookMs) {
+    const newer = (await table.read()).machines.find(isNewer);
+    if (newer === undefined) return;
+    if (!takeBack || waitedMs > lostMs)
+      throw new MaceKenError(
+        "MK_VERSION_LOWER",
+        `${name} runs with version ${newer.version} of the app in ${nameOfProcess(newer.id)}, but this is version ${own}`,
+        {
+          remedy: `Start version ${newer.version} here. To go back, stop all machines that have it, and then start this one with --take-back.`,
+        },
+      );
+    await delay(lookMs);
+  }
+}
+
+/** Returns the version of the part's data; undefined if it has none yet. */
+async function rehearse({ url, name, tryOn }: Deployment, index: number): Promise<number | undefined> {
+  const copy = await readCopy(url, nameOfPart(name, index)).catch((error: unknown) => {
+    if (!(error instanceof MaceKenError) || error.code !== "MK_FILE_NOT_FOUND") throw error;
+  });
+  if (copy === undefined) return undefined;
+  try {
+    return await tryOn(copy.directory);
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    const { code, message, remedy, details, cause } = error;
+    const text = `part ${index} of ${name} would not start, so no part was changed: ${message}`;
+    throw new MaceKenError(code as ErrorCode, text, { remedy, details, cause });
+  } finally {
+    copy.remove();
+  }
+}

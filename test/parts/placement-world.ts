@@ -1,0 +1,171 @@
+/**
+ * Machines that place the parts of a node, in virtual time. Each runs the real `Stepper` on rows that are late by a random time. Processes
+ * load for a random time, and take a part over by the rules of a standby.
+ */
+import assert from "node:assert/strict";
+import { Stepper } from "#maceken/cli/parts/machines-steps.js";
+import { lostMs, type MachineState } from "#maceken/places/machines-table.js";
+
+const tickMs = 50;
+const leaseMs = 1_000;
+
+interface Process {
+  state: "starting" | "following" | "owning" | "stopping";
+  /** When it has loaded, or ended. */
+  dueMs: number;
+  hasSeenOwner: boolean;
+  readonly takesOver: boolean;
+}
+
+export interface Parent {
+  readonly id: string;
+  readonly version: number;
+  readonly stepper: Stepper;
+  readonly processes: Map<number, Process>;
+  takesBack: boolean;
+  isLeaving: boolean;
+  nextMs: number;
+  /** What it has read, and not acted on yet. */
+  read?: Map<string, Row> | undefined;
+}
+
+interface Row {
+  readonly state: MachineState;
+  readonly beatMs: number;
+}
+
+interface Log {
+  owner: Process | undefined;
+  freeMs: number;
+  wasStopped: boolean;
+  version: number | undefined;
+  beats: number;
+}
+
+export class PlacementWorld {
+  readonly parents = new Set<Parent>();
+  readonly logs: Log[];
+  /** Since `reset`. */
+  counts = { moves: 0, starts: 0, stops: 0, longestGapMs: 0, mostGaps: 0 };
+  isDatabaseAway = false;
+  readonly #rows = new Map<string, Row>();
+  readonly versions = new Map<number, number>();
+  readonly #random: () => number;
+  #nowMs = 0;
+  #born = 0;
+
+  constructor(count: number, random: () => number) {
+    this.#random = random;
+    const log = { owner: undefined, freeMs: 0, wasStopped: true, version: undefined, beats: 0 };
+    this.logs = Array.from({ length: count }, () => ({ ...log }));
+  }
+
+  join(version = 1, takesBack = false): Parent {
+    const id = `${++this.#born}@host ${this.#between(0, 2 ** 30)}`;
+    const stepper = new Stepper(this.logs.length);
+    const parent: Parent = { id, version, stepper, takesBack, isLeaving: false, nextMs: 0, processes: new Map() };
+    this.parents.add(parent);
+    return parent;
+  }
+
+  kill(parent: Parent): void {
+    this.parents.delete(parent);
+    for (const [index, process] of parent.processes) this.#release(this.logs[index]!, process, false);
+  }
+
+  reset(): void {
+    this.counts = { moves: 0, starts: 0, stops: 0, longestGapMs: 0, mostGaps: 0 };
+  }
+
+  run(seconds: number): void {
+    for (const endMs = this.#nowMs + seconds * 1000; this.#nowMs < endMs; this.#nowMs += tickMs) {
+      if (this.isDatabaseAway) continue;
+      for (const parent of [...this.parents].sort(() => this.#random() - 0.5)) {
+        for (const [index, process] of parent.processes) this.#advance(parent, index, process);
+        if (this.#nowMs >= parent.nextMs) this.#round(parent);
+      }
+      const gaps = this.logs.filter(({ owner, version }) => owner === undefined && version !== undefined);
+      this.counts.mostGaps = Math.max(this.counts.mostGaps, gaps.length);
+      for (const log of this.logs) if (log.owner !== undefined) log.beats++;
+    }
+  }
+
+  stateOf({ id, version, isLeaving, takesBack, processes }: Parent): MachineState {
+    const [owns, follows, starts] = ["owning", "following", "starting"].map((state) => having(processes, state));
+    return { id, version, isLeaving, takesBack, owns: owns!, follows: follows!, starts: starts! };
+  }
+
+  #between(least: number, most: number): number {
+    return Math.floor(least + this.#random() * (most - least));
+  }
+
+  #release(log: Log, process: Process, wasStopped: boolean): void {
+    if (log.owner === process) Object.assign(log, { owner: undefined, freeMs: this.#nowMs, wasStopped });
+  }
+
+  #advance(parent: Parent, index: number, process: Process): void {
+    const log = this.logs[index]!;
+    process.hasSeenOwner ||= log.owner !== undefined;
+    if (this.#nowMs < process.dueMs || process.state === "owning") return;
+    const { version = parent.version } = log;
+    if (process.state === "stopping" || (version > parent.version && !parent.takesBack)) {
+      parent.processes.delete(index);
+      return this.#release(log, process, true);
+    }
+    process.state = "following";
+    const mayTake = !process.hasSeenOwner || version === parent.version || process.takesOver;
+    if (log.owner !== undefined || !(log.wasStopped || (mayTake && this.#nowMs - log.freeMs > leaseMs))) return;
+    if (log.version !== undefined) {
+      this.counts.moves++;
+      this.counts.longestGapMs = Math.max(this.counts.longestGapMs, this.#nowMs - log.freeMs);
+    }
+    Object.assign(log, { owner: process, version: parent.version });
+    process.state = "owning";
+  }
+
+  /** Publishes and reads in one round, and acts in the next. */
+  #round(parent: Parent): void {
+    const { processes, read, version } = parent;
+    const own = this.stateOf(parent);
+    parent.nextMs = this.#nowMs + this.#between(0, 500);
+    if (read === undefined) {
+      this.#rows.set(own.id, { state: own, beatMs: this.#nowMs });
+      parent.read = new Map(this.#rows);
+      for (const index of own.owns)
+        this.versions.set(index, parent.takesBack ? version : Math.max(version, this.versions.get(index) ?? 0));
+      parent.takesBack &&= [...this.versions.values()].some((each) => each > version);
+      return;
+    }
+    parent.read = undefined;
+    const machines = [...read.values()].map(({ state, beatMs }) => {
+      const silentMs = this.#nowMs - beatMs;
+      return { ...state, host: "host", pid: 0, silentMs, isLost: silentMs > lostMs };
+    });
+    const signs = new Map(this.logs.map(({ beats }, index) => [index, String(beats)]));
+    const view = { machines, versions: this.versions, signs, own, stopping: having(processes, "stopping") };
+    const steps = parent.stepper.next(view, this.#nowMs);
+    if (steps === undefined) return;
+    const start = (index: number, takesOver: boolean): void => {
+      const dueMs = this.#nowMs + this.#between(300, 2_500);
+      processes.set(index, { state: "starting", dueMs, hasSeenOwner: false, takesOver });
+      this.counts.starts++;
+    };
+    for (const index of steps.start) {
+      assert.ok(!processes.has(index));
+      start(index, false);
+    }
+    for (const index of steps.force) start(index, true);
+    for (const index of [...steps.stop, ...steps.give.map((part) => part.index)]) {
+      Object.assign(processes.get(index)!, { state: "stopping", dueMs: this.#nowMs + this.#between(0, 300) });
+      this.counts.stops++;
+    }
+    if (parent.isLeaving && processes.size === 0) {
+      this.parents.delete(parent);
+      this.#rows.delete(parent.id);
+    }
+  }
+}
+
+function having(processes: ReadonlyMap<number, Process>, state: string): number[] {
+  return [...processes].filter(([, each]) => each.state === state).map(([index]) => index);
+}
