@@ -33,6 +33,8 @@ export function listeningOf(requests: Requests): PageListening {
   let stop: AbortController | undefined;
   /** The latest turn that the page has heard of. A standby that is behind it waits. */
   let latest = 0;
+  /** A node in parts has no turns to compare. The page makes up a number, which the next request gets back. */
+  let madeUp = 1;
   /** The present request has brought an answer to each question. */
   let isComplete = false;
   let pollsUntilMs = 0;
@@ -194,7 +196,7 @@ export function listeningOf(requests: Requests): PageListening {
           resolve();
         };
         const timer = setTimeout(done, 5_000);
-        waiting.set(done, turn);
+        waiting.set(done, turn < 0 ? (madeUp = Math.max(madeUp, latest) + 1) : turn);
         if (isComplete) release(latest);
         else requests.wake();
         hurry();

@@ -117,6 +117,7 @@ export class Driver {
       scheduler,
       acceptsJson: parts?.acceptsJson,
       command: parts?.command,
+      ticketSecret: parts?.ticketSecret,
       write: (connection, bytes) => void transport.write(connection, bytes),
       close: (connection) => {
         transport.close(connection);

@@ -17,7 +17,7 @@ export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
 
 /** Each is followed by a number: that of a request, unless it says otherwise. */
 export const passed = {
-  /** The sender takes requests. */
+  /** The sender takes requests. Its secret for tickets follows. */
   ready: 1,
   request: 2,
   /** An operator's command, as JSON. */

@@ -74,6 +74,8 @@ interface Link {
   patience: Scheduled | undefined;
   /** The other part has asked a live question, which has seen this turn. */
   shownTurn: number;
+  /** Empty until the part has been met. */
+  ticketSecret: string;
 }
 
 /** One connection. */
@@ -109,6 +111,7 @@ export class PassedRequests {
       awaySinceMs: ports.scheduler.nowMs(),
       patience: undefined,
       shownTurn: Infinity,
+      ticketSecret: "",
     }));
   }
 
@@ -121,6 +124,11 @@ export class PassedRequests {
   awayMs(index: number): number | undefined {
     const { line, awaySinceMs } = this.#links[index]!;
     return line?.phase === "ready" ? undefined : this.#ports.scheduler.nowMs() - awaySinceMs;
+  }
+
+  /** Empty if it is not known. */
+  ticketSecretOf(index: number): string {
+    return this.#links[index]?.ticketSecret ?? "";
   }
 
   // ---- this part asks
@@ -256,7 +264,11 @@ export class PassedRequests {
     const line: Line = { link, connection, output: new Writer(4096), phase: "greeting", sent: 0, taken: 0 };
     link.line = line;
     this.#lines.set(connection, line);
-    if (!this.#isLeaving) this.#say(line, passed.ready);
+    if (this.#isLeaving) return;
+    const at = beginFrame(line.output, passed.ready, 0);
+    line.output.string(this.#ports.ticketSecret?.() ?? "");
+    endFrame(line.output, at);
+    this.#ports.wantsFlush();
   }
 
   closed(connection: number): void {
@@ -301,6 +313,7 @@ export class PassedRequests {
     const { link } = line;
     switch (kind) {
       case passed.ready:
+        link.ticketSecret = reader.string();
         return this.#ready(line);
       case passed.request:
       case passed.command:

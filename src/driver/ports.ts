@@ -62,6 +62,8 @@ export interface Ownership {
 export interface PartPorts {
   /** Judges the answer to a request that came as JSON. Default: any answer will do. */
   readonly acceptsJson?: AcceptsAnswer | undefined;
+  /** With which this part signs the tickets of live questions. The other parts are told, so that they accept them. */
+  readonly ticketSecret?: (() => string) | undefined;
   /** Runs an operator's command. Default: it is refused. */
   readonly command?: ((text: string, answer: (outcome: Outcome<unknown>) => void) => void) | undefined;
 }

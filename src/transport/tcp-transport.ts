@@ -52,7 +52,8 @@ export class TcpTransport implements Transport {
     server.maxConnections = connectionBounds().peers;
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject);
-      server.listen(port, host, resolve);
+      // Workers of node:cluster would otherwise share the port, also a free one.
+      server.listen({ port, host, exclusive: true }, resolve);
     });
     // From now on, a failed accept (no file descriptors left) loses only that connection and does not end the node.
     server.on("error", () => {});

@@ -229,11 +229,53 @@ test("guards can wait for what a later message does", () => {
   assert.deepEqual(node.answerOf(again), { ok: true, value: "apples,pears" });
 });
 
-test("an app has keyed services or named ones, and its data go on with the same kind", () => {
-  const remedy = { code: "MK_SERVICE_INVALID" };
+const mixed = (version: number, name = "all", removed: string[] = []) =>
+  app({ version, removed })
+    .keyed((key) => new Cart(key))
+    .service(name as "all", () => new Cart("named"));
+
+test("named services beside keyed ones have their hooks and aspects once, and cannot end", () => {
+  const node = new TestWorld().node("carts", mixed(1));
+  const inner = (name: string) => (node.kernel.state.services.get(name) ?? node.kernel.state.keyed!.get(name)) as Cart;
+  for (const _ of [1, 2]) for (const name of ["all", "ann"]) node.call(`${name}.add`, ["apples"]);
+  node.restart();
+  for (const name of ["all", "ann", "all"]) node.call(`${name}.add`, ["pears"]);
+  assert.deepEqual([inner("all").key, inner("all").restarts, inner("all").lengths], ["named", 1, [0, 1, 2, 3]]);
+  assert.deepEqual([inner("ann").key, inner("ann").restarts, inner("ann").lengths], ["ann", 1, [0, 1, 2]]);
+  assert.equal(codeOf(node.call("all.finish")), "MK_SERVICE_INVALID");
+  assert.deepEqual([...node.kernel.state.keyed!.keys()], ["ann"]);
+});
+
+test("an upgrade adds named services to keyed ones, but not with the name of a stored key, and removes them", () => {
+  const { node } = start();
+  node.call("ann.add", ["apples"]);
+  assert.throws(() => node.restart({ app: mixed(2, "ann") }), {
+    code: "MK_APP_INVALID",
+    message: /names of stored keys: ann/,
+    remedy: /another name/,
+  });
+  node.restart({ app: mixed(2) });
+  node.call("all.add", ["pears"]);
+  assert.deepEqual([node.value("all.list"), node.value("ann.list")], [["pears"], ["apples", "since 1"]]);
+  assert.throws(() => node.restart({ app: mixed(3, "other") }), { code: "MK_SERVICE_REMOVED" });
+  node.restart({ app: mixed(3, "other", ["all"]) });
+  assert.deepEqual(node.value("all.list"), []);
+});
+
+test("an upgrade adds `keyed` to named services, and stored keys are never dropped", () => {
+  const named = (version: number) => app({ version }).service("all", () => new Cart("named"));
+  const node = new TestWorld().node("carts", named(1));
+  node.call("all.add", ["pears"]);
+  node.restart({ app: mixed(2) });
+  node.call("ann.add", ["apples"]);
+  node.restart();
+  assert.deepEqual(node.value("ann.list"), ["apples"]);
+  assert.throws(() => node.restart({ app: named(3) }), { code: "MK_APP_INVALID", remedy: /Keep `keyed`/ });
+});
+
+test("an app has one `keyed`, and its data go on with the same kind of services", () => {
   const named = app({ version: 1 }).service("shop", () => new Shop());
-  assert.throws(() => named.keyed((key) => new Cart(key)), remedy);
-  assert.throws(() => (carts as never as typeof named).service("x" as never, () => new Shop()), remedy);
+  assert.throws(() => carts.keyed((key) => new Cart(key)), { code: "MK_SERVICE_INVALID" });
   const { world, node } = start();
   const shop = world.node("shop", named);
   world.pass(50);

@@ -3,8 +3,11 @@
  * run in this process.
  */
 import assert from "node:assert/strict";
+import { fork } from "node:child_process";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { app, client, partOf, startNode } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
@@ -176,4 +179,19 @@ test("a start with other parts than the data have is refused, and so are options
   for (const [options, code, message] of cases)
     await assert.rejects(startNode({ ...base, ...options }), { code, message }, JSON.stringify(options));
   assert.ok(!existsSync(unused!) && !existsSync(join(whole!, "part-1")) && !existsSync(join(divided!, "part-3")));
+});
+
+test("parts in the workers of node:cluster share one port", async (t) => {
+  const { data, keep } = scratch(t);
+  const program = fork(new URL("./cluster.ts", import.meta.url), [data], {
+    stdio: ["ignore", "pipe", "inherit", "ipc"],
+  });
+  keep({ stop: () => (program.kill(), once(program, "close")) });
+  const ports: number[] = [];
+  createInterface(program.stdout!).on("line", (line) => ports.push(Number(line)));
+  await until("both are ready", () => ports.length === 2);
+  assert.equal(ports[0], ports[1]);
+  for (const count of upTo(4))
+    for (const key of [keyIn(0, 2), keyIn(1, 2)])
+      assert.equal(await (await post(ports[0]!, `${key}/add`, [1], { connection: "close" })).json(), count);
 });

@@ -538,3 +538,33 @@ export class Described extends Service {
     return 1;
   }
 }
+
+// ---------------------------------------------------------------------------------------- named services beside keyed ones
+
+export async function namedBesideKeyed(): Promise<void> {
+  const first = app({ version: 1 })
+    .service("described", () => new Described())
+    .keyed(() => new Seller());
+  const last = app({ version: 1 })
+    .keyed(() => new Seller())
+    .service("described", () => new Described())
+    .service("other", ({ described }) => (described.count(), new Described()));
+  // @ts-expect-error the name is taken
+  last.service("described", () => new Described());
+  // @ts-expect-error keyed services do not exist when a named one is made
+  last.service("third", ({ ann }) => ann);
+  for (const node of [
+    await startNode({ app: first, name: "a", part: "3/8", data: "d" }),
+    await startNode({ app: last, name: "a", parts: 8, data: "d" }),
+  ]) {
+    const count: number = await node.client("described").count();
+    const text: string = await node.client(`ann ${count}`).answer("text");
+    // @ts-expect-error a named service has none of the keyed messages
+    await node.client("described").answer(text);
+  }
+  const { described, ann } = peer<typeof first>("a");
+  void described.count();
+  void ann!.answer("text");
+  // @ts-expect-error a part is written as "3/8"
+  await startNode({ app: first, name: "a", part: 3, data: "d" });
+}

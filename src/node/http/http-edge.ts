@@ -441,7 +441,8 @@ function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {
 
 function withTurn(answer: HttpAnswer, node: LiveNode | undefined): HttpAnswer {
   if (node === undefined) return answer;
-  return { status: answer.status, headers: [...answer.headers, turnHeader, String(node.turn())], body: answer.body };
+  const turn = node.parts === undefined ? String(node.turn()) : "-1";
+  return { status: answer.status, headers: [...answer.headers, turnHeader, turn], body: answer.body };
 }
 
 /** The answer to a GET. Caches may otherwise keep it for as long as they like. */

@@ -67,6 +67,18 @@ export interface LiveNode {
   watch(changed: (() => void) | undefined): void;
   /** The file with the node's private key, which all its processes have. */
   readonly keyFile?: string;
+  readonly parts?: LiveParts | undefined;
+}
+
+/** In one part of a node. Each part counts its own turns, so a client cannot compare them: it asks again after a write. */
+export interface LiveParts {
+  readonly index: number;
+  /** Rises whenever another part may have a new answer. */
+  changes(): number;
+  /** Why there are no answers from this service now. */
+  lackOf(service: string): string | undefined;
+  /** Of any part; empty if it is not known. */
+  ticketSecretOf(index: number): string;
 }
 
 /** Authenticates a GET for this message, with this query and the headers of the page's request. */

@@ -25,6 +25,8 @@ export interface ListenRequest {
   readonly questions: readonly { readonly asking: Asking | LiveAnswer; readonly version: string | undefined }[];
   /** Answers from before this turn are not sent. */
   readonly turn: number;
+  /** In a part of a node: the turn that events name, since all answers are newer than the request. */
+  readonly shownTurn?: number | undefined;
 }
 
 export interface ListenerPorts {
@@ -53,6 +55,7 @@ export class LiveListener implements QuestionListener {
   readonly #lastRun: number;
   readonly #sinceMs = performance.now();
   readonly #untilMs: number;
+  readonly #shownTurn: number | undefined;
   #leastTurn: number;
   #untold: number;
   #sentMs = this.#sinceMs;
@@ -60,11 +63,12 @@ export class LiveListener implements QuestionListener {
   #waitsForMemory = false;
   #isOver = false;
 
-  constructor(exchange: HttpExchange, { kind, questions, turn }: ListenRequest, ports: ListenerPorts) {
+  constructor(exchange: HttpExchange, { kind, questions, turn, shownTurn }: ListenRequest, ports: ListenerPorts) {
     this.#ports = ports;
     this.#kind = kind;
     this.#exchange = exchange;
     this.#lastRun = ports.questions.runs;
+    this.#shownTurn = shownTurn;
     this.#leastTurn = turn;
     this.#untilMs = this.#sinceMs + (kind === "poll" ? pollMs : lifeMs());
     this.#untold = questions.length;
@@ -78,6 +82,10 @@ export class LiveListener implements QuestionListener {
     if (kind === "poll") return;
     this.#stream = exchange.stream(eventHeaders, { drained: () => this.#drained(), closed: () => this.end() });
     this.#write(kind === "single" ? `${retryField}\n` : ":\n\n");
+  }
+
+  get services(): string[] {
+    return this.#asked.map(({ question }) => question.asking.service);
   }
 
   heard(_: UserQuestion, isChanged: boolean): void {
@@ -127,7 +135,7 @@ export class LiveListener implements QuestionListener {
   #pageEvent(news: readonly Place[]): string {
     let turn = Number.MAX_SAFE_INTEGER;
     for (const place of this.#places) turn = Math.min(turn, this.#isCurrent(place) ? place.asked.turn : 0);
-    let event = `data: [${this.#asked.length === 0 ? 0 : turn}`;
+    let event = `data: [${this.#asked.length === 0 || turn === 0 ? 0 : (this.#shownTurn ?? turn)}`;
     for (const place of news) {
       const { version, status, text } = place.asked.answer!;
       event += `,[${this.#places.indexOf(place)}${version === place.version ? "" : `,"${version}",${status},${text}`}]`;

@@ -80,12 +80,27 @@ export class Listeners {
       );
       return exchange.answer({ ...answer, headers: [...headers, "connection", "close"] });
     }
-    this.#demandRoom(listening.questions.flatMap(({ asking }) => ("text" in asking ? [] : [asking])));
+    const askings = listening.questions.flatMap(({ asking }) => ("text" in asking ? [] : [asking]));
+    const lack = this.#lackOf(askings.map(({ service }) => service));
+    if (lack !== undefined) throw new MaceKenError("MK_HELD_BACK", lack);
+    this.#demandRoom(askings);
     // What begins here serves all listeners, and must not keep the context of the first.
     enterEmptyContext(() => {
       if (this.#open.size === 0) this.#wake();
       this.#open.add(new LiveListener(exchange, listening, this.#ports));
     });
+  }
+
+  /** Why one of these services gives no answers, although this process does: its part is away. */
+  #lackOf(services: readonly string[]): string | undefined {
+    const { parts } = this.#edge.node;
+    return services.map((service) => parts?.lackOf(service)).find((lack) => lack !== undefined);
+  }
+
+  /** Rises whenever an answer may have changed. */
+  #version(): number {
+    const { node } = this.#edge;
+    return node.turn() + (node.parts?.changes() ?? 0);
   }
 
   #demandRoom(askings: readonly Asking[]): void {
@@ -109,7 +124,7 @@ export class Listeners {
   #wake(): void {
     const { node } = this.#edge;
     this.#answeredMs = performance.now();
-    this.#round = { turn: node.turn(), atMs: 0 };
+    this.#round = { turn: this.#version(), atMs: 0 };
     this.#checked = { turn: node.turn(), atMs: this.#answeredMs };
     this.#timer = setInterval(() => this.#tick(), tickMs).unref();
     node.watch(() => this.#isLookDue || this.#look());
@@ -127,7 +142,7 @@ export class Listeners {
 
   /** Asks all questions again if the node has changed, after the work that waits. */
   #look(): void {
-    const turn = this.#edge.node.turn();
+    const turn = this.#version();
     if (turn === this.#round.turn) return;
     const nowMs = performance.now();
     if (nowMs - this.#round.atMs >= betweenRoundsMs) {
@@ -157,6 +172,9 @@ export class Listeners {
     this.#checked = { turn, atMs: nowMs };
     const isShort = this.#isShort;
     this.#isShort = false;
-    for (const listener of this.#open) listener.check(nowMs, isShort);
+    const hasParts = this.#edge.node.parts !== undefined;
+    for (const listener of this.#open)
+      if (hasParts && this.#lackOf(listener.services) !== undefined) listener.end();
+      else listener.check(nowMs, isShort);
   }
 }

@@ -37,7 +37,7 @@ export class LiveRequests implements LiveHandler {
   constructor(edge: LiveEdge) {
     this.#edge = edge;
     this.#listeners = new Listeners(edge);
-    this.#tickets = new Tickets(edge.node.keyFile);
+    this.#tickets = new Tickets(edge.node);
   }
 
   get figures(): LiveFigures {
@@ -122,7 +122,10 @@ export class LiveRequests implements LiveHandler {
     questions: ListenRequest["questions"],
     turn: number,
   ): void {
-    this.#listeners.add(exchange, { kind, questions, turn: this.#edge.isStandby() && turn > 0 ? turn : 0 });
+    const known = Number.isSafeInteger(turn) && turn > 0 ? turn : 0;
+    if (this.#edge.node.parts !== undefined)
+      this.#listeners.add(exchange, { kind, questions, turn: 0, shownTurn: known || 1 });
+    else this.#listeners.add(exchange, { kind, questions, turn: this.#edge.isStandby() ? known : 0 });
   }
 }
 

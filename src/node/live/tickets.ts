@@ -6,6 +6,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { wallMs } from "../../base/timers-node.ts";
+import type { LiveNode } from "../http/http-live.ts";
 import type { Asking } from "./live-questions.ts";
 
 const validSeconds = 60;
@@ -13,37 +14,41 @@ const validSeconds = 60;
 type Question = Omit<Asking, "caller">;
 
 export class Tickets {
-  readonly #keyFile: string | undefined;
-  #secret: Buffer | undefined;
+  readonly #node: Pick<LiveNode, "keyFile" | "parts">;
+  #secret: string | undefined;
 
-  constructor(keyFile: string | undefined) {
-    this.#keyFile = keyFile;
+  constructor(node: Pick<LiveNode, "keyFile" | "parts">) {
+    this.#node = node;
   }
 
-  for({ service, method, args }: Question, second = nowSeconds()): string {
-    this.#secret ??= secretOf(this.#keyFile);
-    const signed = createHmac("sha256", this.#secret).update(JSON.stringify([second, service, method, args]));
-    return `${second}.${signed.digest("base64url").slice(0, 22)}`;
+  /** In a node in parts, a ticket ends with the part that has signed it. Empty if that part is not known. */
+  for({ service, method, args }: Question, second = nowSeconds(), part = this.#node.parts?.index): string {
+    const { keyFile, parts } = this.#node;
+    const secret = parts?.ticketSecretOf(part!) ?? (this.#secret ??= ticketSecret(keyFile));
+    if (secret === "") return "";
+    const signed = createHmac("sha256", secret).update(JSON.stringify([second, service, method, args]));
+    return `${second}.${signed.digest("base64url").slice(0, 22)}${parts === undefined ? "" : `.${part}`}`;
   }
 
   /** The ticket may be from another machine, whose clock is ahead. */
   isFor(question: Question, ticket: string): boolean {
     const second = Number.parseInt(ticket, 10);
     if (!(Math.abs(nowSeconds() - second) <= validSeconds)) return false;
-    const [given, right] = [Buffer.from(ticket), Buffer.from(this.for(question, second))];
+    const part = Number(ticket.split(".")[2]);
+    const [given, right] = [Buffer.from(ticket), Buffer.from(this.for(question, second, part))];
     return given.length === right.length && timingSafeEqual(given, right);
   }
 }
 
 /** Made of the node's key, so that a load balancer may send the two requests to different processes. Without it, only this one knows the tickets. */
-function secretOf(keyFile: string | undefined): Buffer {
+export function ticketSecret(keyFile: string | undefined): string {
   try {
     if (keyFile !== undefined)
-      return createHmac("sha256", "tickets of live questions").update(readFileSync(keyFile)).digest();
+      return createHmac("sha256", "tickets of live questions").update(readFileSync(keyFile)).digest("base64");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
   }
-  return randomBytes(32);
+  return randomBytes(32).toString("base64");
 }
 
 function nowSeconds(): number {

@@ -53,7 +53,9 @@ export async function listenDirectly(
     () => {},
   );
   server.maxConnections = mostConnections;
-  await new Promise<void>((resolve, reject) => server.once("error", reject).listen(0, resolve));
+  await new Promise<void>((resolve, reject) =>
+    server.once("error", reject).listen({ port: 0, exclusive: true }, resolve),
+  );
   server.on("error", () => {}).unref();
   const { port } = server.address() as { readonly port: number };
   return { at: { port, hosts: ownAddresses(knownAddress) }, close: () => server.close() };

@@ -344,7 +344,7 @@ function listen(path: string, connected: (socket: Socket) => void): Promise<Serv
     const server = createServer(connected);
     server.maxConnections = maxConnections;
     server.on("error", reject);
-    server.listen(path, () => {
+    server.listen({ path, exclusive: true }, () => {
       server.unref();
       try {
         if (process.platform !== "win32") chmodSync(path, 0o600);

@@ -82,7 +82,7 @@ export class RunningNode {
     this.http = this.#makeHttp(parts);
   }
 
-  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer }: NodeParts): LazyHttp {
+  #makeHttp({ options, storage, kernel, driver, effects, watch, tracer, parts }: NodeParts): LazyHttp {
     const { old } = storage;
     return new LazyHttp({
       app: kernel.options.app,
@@ -94,6 +94,7 @@ export class RunningNode {
         executed: () => kernel.executed,
         watch: (changed) => void (driver.onDurable = changed),
         keyFile: join(storage.directory, identityName),
+        parts,
       },
       traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"])),
       activeRoute: tracer && (() => tracer.activeRoute()),

@@ -38,14 +38,16 @@ const makeRoomEveryMs = 50;
 
 /**
  * Port 0 takes a free one. `onRefused` is called for each address of the host that another process uses, if another
- * address could be bound. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
+ * address could be bound. `isShared`: workers of node:cluster share the port. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
  */
 export async function startHttpServer(
   handler: HttpHandler,
-  options: HttpServerOptions & HostPort & { onRefused?(error: MaceKenError): void },
+  options: HttpServerOptions & HostPort & { onRefused?(error: MaceKenError): void; readonly isShared?: boolean },
 ): Promise<HttpServer> {
   const server = new HttpServer(handler, options);
-  const { refused } = await listenAtAll(options, (at) => server.listen({ ...at, exclusive: true }));
+  const { refused } = await listenAtAll(options, (at) =>
+    server.listen({ ...at, exclusive: options.isShared !== true }),
+  );
   for (const error of refused) options.onRefused?.(error);
   return server;
 }

@@ -46,10 +46,10 @@ export class NodeHttp {
   /** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
   async listen(at: HostPort, to: HttpPort): Promise<HostPort> {
     const { limits, memory } = this.#edge;
-    const { onRefused } = this.#options;
+    const { onRefused, live } = this.#options;
     const parent = parentAt(at, to);
     const server = await (parent === undefined
-      ? startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused })
+      ? startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused, isShared: live?.parts !== undefined })
       : this.#listenThrough(parent, to));
     this.#servers.set(to, server);
     return server.address;
