@@ -76,6 +76,13 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.name }} has fewer processes than in most of the last week: start its standby" }
+      - alert: MaceKenPartStandbyMissing
+        expr: >-
+          quantile_over_time(0.5, max by (job, name, part) (maceken_part_standbys)[1w:10m]) > 0
+          and max by (job, name, part) (maceken_part_standbys) == 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "Part {{ $labels.part }} of {{ $labels.name }} has no standby: `maceken status NAME --log URL` shows the machines" }
       - alert: MaceKenArchiveBehind
         expr: maceken_archive_behind_seconds > 300
         for: 5m

@@ -5,6 +5,7 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
 import { metricsText } from "#maceken/observe/state/metrics.js";
+import { partsMetricsText } from "#maceken/observe/state/part-metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
 /** One that has not begun. */
@@ -37,6 +38,11 @@ export function metricsPage(): string {
     effectTries: new Map([["sendMail", { ok: 0, retried: 0, failed: 0 }]]),
     effectTimes: { ok: times, failed: times },
   });
+}
+
+/** What a node with parts adds. */
+export function partsPage(): string {
+  return partsMetricsText("carts", [{ part: 3, isUp: true, text: "", standbys: 1 }]);
 }
 
 /** What a node shows while it is a standby. */

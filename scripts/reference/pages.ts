@@ -10,7 +10,7 @@ import { exitCode, exitCodeOf } from "#maceken/cli/command/exit-codes.js";
 import { optionHelp, optionUsage, usageOf } from "#maceken/cli/command/help.js";
 import { withLogOption } from "#maceken/cli/command/log-option.js";
 import { statusOf } from "#maceken/node/http/http-errors.js";
-import { metricsPage, standbyPage } from "./metrics-page.ts";
+import { metricsPage, partsPage, standbyPage } from "./metrics-page.ts";
 import { publicEntries, type Entry, type PublicName } from "./public-names.ts";
 
 /** Texts by the names of their files. */
@@ -20,7 +20,7 @@ export async function referencePages(): Promise<Map<string, string>> {
     ["api.md", apiPage(publicEntries())],
     ["commands.md", commandsPage(specs)],
     ["errors.md", errorsPage()],
-    ["metrics.md", metricsReference(`${metricsPage()}${standbyPage()}`)],
+    ["metrics.md", metricsReference(`${metricsPage()}${standbyPage()}${partsPage()}`)],
   ]);
 }
 
@@ -136,7 +136,7 @@ function metricsReference(text: string): string {
   return page(
     "Metrics",
     "A node shows these figures at `/metrics`, in Prometheus' text format. [Monitor](../guide/monitoring.md) has alerts and a dashboard to copy, and says how an app adds figures of its own.",
-    "A counter counts from the start of the process. A histogram has three series: `_bucket`, `_sum` and `_count`, in seconds.",
+    "A counter counts from the start of the process. A histogram has three series: `_bucket`, `_sum` and `_count`, in seconds. In a node with parts, each series has the label `part`.",
     table(["for example", "type", ""], [...new Map(rows.map((row) => [row[0], row])).values()]),
     "The ninth longest of ten turns, by handler:\n\n```\nhistogram_quantile(0.9, sum by (le, handler) (rate(maceken_turn_seconds_bucket[5m])))\n```",
   );

@@ -53,13 +53,21 @@ export function rememberToken(token: string): void {
   sessionStorage.setItem(tokenKey, token);
 }
 
+/** In a node with parts: the one that the view on the screen is about. All questions go there. */
+export const viewed: { part: number | undefined } = { part: undefined };
+
+export function linkToView(view: string, query: Readonly<Record<string, string>> = {}, part = viewed.part): string {
+  const text = String(new URLSearchParams({ ...query, ...(part === undefined ? {} : { part: String(part) }) }));
+  return text === "" ? `#${view}` : `#${view}?${text}`;
+}
+
 /** Errors: AnsweredError, or TypeError if the node cannot be reached. */
 export async function askNode<T>(question: Question): Promise<T> {
   const token = sessionStorage.getItem(tokenKey);
   const response = await fetch(`${address}/ask`, {
     method: "POST",
     headers: { "content-type": "application/json", ...(token === null ? {} : { authorization: `Bearer ${token}` }) },
-    body: JSON.stringify(question),
+    body: JSON.stringify({ ...question, part: viewed.part }),
   });
   const answer = (await response.json().catch(() => undefined)) as unknown;
   if (response.ok && answer !== undefined) return answer as T;

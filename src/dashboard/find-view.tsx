@@ -9,6 +9,7 @@ import {
   dashboardAddress,
   defaultFindMs,
   findAt,
+  hitTitle,
   hitTitles,
   isToken,
   NotSearched,
@@ -18,7 +19,7 @@ import {
 } from "../node/operators/find-client.ts";
 import type { Hit, HitKind } from "../observe/state/hits.ts";
 import { announce } from "./announce.ts";
-import { ownDashboard } from "./ask.ts";
+import { linkToView, ownDashboard } from "./ask.ts";
 import { Button } from "./parts.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
@@ -134,13 +135,13 @@ function summaryOf(results: readonly (NodeResult | undefined)[]): string {
 
 /** The views that show more, and have the buttons. */
 const views: Readonly<Partial<Record<HitKind, string>>> = {
-  call: "#calls",
-  deferred: "#calls",
-  timer: "#timers",
-  effect: "#effects",
-  message: "#peers",
-  dead: "#dead",
-  turn: "#turns",
+  call: "calls",
+  deferred: "calls",
+  timer: "timers",
+  effect: "effects",
+  message: "peers",
+  dead: "dead",
+  turn: "turns",
 };
 
 function Result({ result, isOwn, again }: { readonly result: NodeResult; readonly isOwn: boolean; again(): void }) {
@@ -154,9 +155,11 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         {isOwn ? <Button onClick={again}>Ask again</Button> : <Access node={node} address={address} again={again} />}
       </>
     );
-  const linkOf = ({ kind, what }: Hit): string =>
+  const linkOf = ({ kind, what, part }: Hit): string =>
     (isOwn ? "" : `${address}/`) +
-    (kind === "state" ? linkTo({ path: what, turn: undefined }) : (views[kind] ?? "#overview"));
+    (kind === "state"
+      ? linkTo({ path: what, turn: undefined }, part)
+      : linkToView(views[kind] ?? "overview", {}, part));
   return (
     <>
       {hits.length === 0 ? (
@@ -165,9 +168,7 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
         <ul class="hits">
           {hits.map((hit, i) => (
             <li key={i}>
-              <a href={linkOf(hit)}>
-                {hitTitles[hit.kind]} {hit.id}
-              </a>
+              <a href={linkOf(hit)}>{hitTitle(hit)}</a>
               <div>
                 <code>{shown(hit.what)}</code>
                 {hit.about.map((line, j) => (

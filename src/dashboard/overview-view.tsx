@@ -1,5 +1,7 @@
 /** The first page: what needs somebody, how much the node does now, and which handlers take its time. */
 import type { Attention, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
+import { linkToView } from "./ask.ts";
+import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { Plot } from "./plot.tsx";
@@ -11,7 +13,7 @@ const mostHandlers = 20;
 /** `isOld`: the node does not answer, so nobody knows that nothing is wrong. */
 export function OverviewView({ samples, isOld }: { readonly samples: readonly Overview[]; readonly isOld: boolean }) {
   const last = samples.at(-1)!;
-  const { attention, atMs } = last;
+  const { attention, atMs, parts, machines, keys } = last;
   return (
     <>
       <section aria-labelledby="needs">
@@ -29,15 +31,18 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
         )}
       </section>
       <Plots samples={samples} />
+      {parts !== undefined && <PartList parts={parts} />}
+      {machines !== undefined && <MachineList machines={machines} />}
       <Handlers samples={samples} />
       <dl class="facts">
         <dt>App</dt>
         <dd>
-          version {last.version}: {last.services.map(shown).join(", ")}
+          version {last.version}:{" "}
+          {[...last.services.map(shown), ...(keys === undefined ? [] : [counted(keys, "key")])].join(", ")}
         </dd>
         <dt>Runs for</dt>
         <dd>{spanText(last.uptimeMs)}</dd>
-        <dt>Last turn</dt>
+        <dt>{parts === undefined ? "Last turn" : "Turns of all parts"}</dt>
         <dd>
           {last.executed.toLocaleString("en")}
           {last.durable < last.executed && `, on disk up to ${last.durable.toLocaleString("en")}`}
@@ -61,7 +66,7 @@ const places: Readonly<Record<NonNullable<Attention["see"]>, string>> = {
 };
 
 function Notice({
-  notice: { level, what, why, remedy, sinceMs, see, next },
+  notice: { level, what, why, remedy, sinceMs, see, next, parts },
   nowMs,
 }: {
   readonly notice: Attention;
@@ -73,13 +78,14 @@ function Notice({
         <span class="unseen">{levels[level]}: </span>
         {shown(what)}
       </h3>
+      {parts !== undefined && ` in ${parts.length === 1 ? "part" : "each of the parts"} ${parts.join(", ")}`}
       {sinceMs !== undefined && ` for ${spanText(nowMs - sinceMs)}`}
       <p>
         {shown(why)}
         {see !== undefined && (
           <>
             {" "}
-            <a href={`#${see}`}>{places[see]}</a>
+            <a href={linkToView(see, {}, parts?.[0])}>{places[see]}</a>
           </>
         )}
       </p>

@@ -2,12 +2,13 @@
  * The dashboard's page: looks at the node every two seconds while it is visible, and shows the view that the address names.
  * Runs in a browser (tsconfig.page.json). The build bundles it, with Preact and uPlot, into one file that loads nothing else.
  */
-import { render, type ComponentChildren } from "preact";
+import { Fragment, render, type ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
-import { AnsweredError, rememberToken } from "./ask.ts";
+import { AnsweredError, linkToView, rememberToken, viewed } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
 import { FindView } from "./find-view.tsx";
+import { type CountOf, PartChoice, partForView } from "./node-parts.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
 import { Button, Trouble } from "./parts.tsx";
 import { PeersView } from "./peers-view.tsx";
@@ -16,7 +17,7 @@ import { StateView } from "./state-view.tsx";
 import { TurnsView } from "./turns-view.tsx";
 import { updates, useAnswer, type Asked } from "./use-answer.ts";
 import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx";
-import { shown, spanText } from "./words.ts";
+import { counted, shown, spanText } from "./words.ts";
 
 const everyMs = 2_000;
 /** A node that takes longer is busy with a turn. */
@@ -32,7 +33,7 @@ function addressNow(): Address {
   return { view: view === "" ? "overview" : view, query: new URLSearchParams(query) };
 }
 
-const titles: readonly (readonly [view: string, title: string, count?: (overview: Overview) => number])[] = [
+const titles: readonly (readonly [view: string, title: string, count?: CountOf])[] = [
   ["overview", "Overview"],
   ["find", "Find"],
   ["turns", "Turns"],
@@ -43,6 +44,9 @@ const titles: readonly (readonly [view: string, title: string, count?: (overview
   ["dead", "Dead letters", ({ waiting }) => waiting.dead],
   ["timers", "Timers", ({ waiting }) => waiting.timers],
 ];
+
+/** The other views show one part at a time. */
+const ofWholeNode = ["overview", "find"];
 
 function Page() {
   const [{ view, query }, setAddress] = useState(addressNow);
@@ -81,6 +85,23 @@ function Page() {
   if (answer === undefined)
     return <main>{error === undefined ? <p class="soft">Asking the node …</p> : <Trouble error={error} />}</main>;
   const turn = query.get("turn");
+  const { parts } = answer;
+  const isOfPart = parts !== undefined && title !== undefined && !ofWholeNode.includes(view);
+  const chosen = parts?.[Number(query.get("part"))]?.part ?? 0;
+  viewed.part = isOfPart ? chosen : undefined;
+  const linkOf = (name: string, countOf: CountOf | undefined): string =>
+    parts === undefined || ofWholeNode.includes(name)
+      ? `#${name}`
+      : linkToView(name, {}, name === "peers" ? 0 : partForView(parts, chosen, countOf));
+  const away = parts?.filter(({ runs }) => runs === undefined).length ?? 0;
+  const trouble =
+    silence !== undefined
+      ? "silent"
+      : away > 0
+        ? `${counted(away, "part")} away`
+        : answer.refuses === null
+          ? undefined
+          : "refuses requests";
   const views: Readonly<Record<string, () => ComponentChildren>> = {
     overview: () => <OverviewView samples={samples.current} isOld={silence !== undefined} />,
     find: () => <FindView word={query.get("word") ?? ""} overview={answer} />,
@@ -96,9 +117,7 @@ function Page() {
     <>
       <header>
         <h1>{shown(answer.name)}</h1>
-        <p class={silence !== undefined || answer.refuses !== null ? "pill bad" : "pill"}>
-          {silence !== undefined ? "silent" : answer.refuses === null ? "ready" : "refuses requests"}
-        </p>
+        <p class={trouble === undefined ? "pill" : "pill bad"}>{trouble ?? "ready"}</p>
         <Button about={arePaused ? "Go on with updates" : "Pause updates"} onClick={() => setPaused(!arePaused)}>
           {arePaused ? "Go on" : "Pause"}
         </Button>
@@ -108,7 +127,7 @@ function Page() {
             return (
               <a
                 key={name}
-                href={`#${name}`}
+                href={linkOf(name, countOf)}
                 aria-current={view === name ? "page" : undefined}
                 aria-label={count === "0" ? undefined : `${text}, ${count}`}
               >
@@ -121,7 +140,11 @@ function Page() {
       </header>
       <main>
         {silence !== undefined && <p class="trouble">{silence}</p>}
-        {(views[view] ?? views["overview"])!()}
+        {isOfPart && (
+          <PartChoice parts={parts} chosen={chosen} view={view} countOf={titles.find(([name]) => name === view)![2]} />
+        )}
+        {/* IDs and pages of one part mean nothing in another. */}
+        <Fragment key={viewed.part}>{(views[view] ?? views["overview"])!()}</Fragment>
       </main>
     </>
   );

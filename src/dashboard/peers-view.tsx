@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { PeersFound } from "../node/operators/dashboard-data.ts";
 import type { PeerReport } from "../observe/state/peers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
+import { viewed } from "./ask.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
 import { useAnswer } from "./use-answer.ts";
@@ -18,6 +19,10 @@ export function PeersView() {
   const [skip, setSkip] = useState(0);
   const { answer, error, again } = useAnswer<PeersFound>({ command: "peers find", text, skip }, 3_000);
   const rates = useRates(answer);
+  const none =
+    (viewed.part ?? 0) > 0
+      ? "This part reaches all other parts. Other nodes are peers of part 0."
+      : "This node has no peers.";
   useKeptFocus();
   useEffect(() => {
     if (text !== "" && answer !== undefined) announce(counted(answer.count, "peer"));
@@ -37,7 +42,7 @@ export function PeersView() {
         />
       </label>
       <Trouble error={error} />
-      {answer?.count === 0 && <p>{text === "" ? "This node has no peers." : "No peer has this in its name."}</p>}
+      {answer?.count === 0 && <p>{text === "" ? none : "No peer has this in its name."}</p>}
       {answer !== undefined && answer.count > 0 && (
         <>
           <Table name="Peers" heads={["Peer", "State", " Sent per second", " Received per second", " Wait for it", ""]}>
@@ -61,17 +66,19 @@ export function PeersView() {
                   {peer.outboxMessages > 0 && <div class="soft">{bytesText(peer.outboxBytes)}</div>}
                 </td>
                 <td class="actions">
-                  <PeerDashboard peer={peer.name} />
-                  <ActionButton
-                    done={again}
-                    action={{
-                      label: "Forget",
-                      about: peer.name,
-                      command: { command: "peers forget", peer: peer.name },
-                      result: `${peer.name} is forgotten`,
-                      warning: `Only if it never comes back, or comes back with older data. Calls that wait for it fail, and ${counted(peer.outboxMessages, "message")} that may not have reached it become dead letters.`,
-                    }}
-                  />
+                  {!answer.ownParts.includes(peer.name) && <PeerDashboard peer={peer.name} />}
+                  {(!answer.ownParts.includes(peer.name) || peer.state === "refused") && (
+                    <ActionButton
+                      done={again}
+                      action={{
+                        label: "Forget",
+                        about: peer.name,
+                        command: { command: "peers forget", peer: peer.name },
+                        result: `${peer.name} is forgotten`,
+                        warning: `Only if it never comes back, or comes back with older data. Calls that wait for it fail, and ${counted(peer.outboxMessages, "message")} that may not have reached it become dead letters.`,
+                      }}
+                    />
+                  )}
                 </td>
               </tr>
             ))}

@@ -6,11 +6,15 @@ const mostSamples = 300;
 /** Live figures are of this time. */
 const lateMs = 10_000;
 
-/** `samples` with one more. They begin anew when the process did. */
+/** `samples` with one more. They begin anew when the process did, or other processes answer for the parts. */
 export function withSample(samples: readonly Overview[], next: Overview): readonly Overview[] {
   const last = samples.at(-1);
-  if (last === undefined || next.uptimeMs < last.uptimeMs) return [next];
+  if (last === undefined || next.uptimeMs < last.uptimeMs || processesOf(next) !== processesOf(last)) return [next];
   return next.atMs === last.atMs ? samples : [...samples, next].slice(-mostSamples);
+}
+
+function processesOf({ parts = [] }: Overview): string {
+  return parts.map(({ runs }) => runs?.pid).join();
 }
 
 /** The sample from which live figures are counted. */

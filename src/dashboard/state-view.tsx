@@ -1,29 +1,26 @@
 /** The state as a tree that is read as far as it is opened: as it is now, or as it was after an earlier turn. With a search. */
 import { useEffect, useState } from "preact/hooks";
-import { askNode } from "./ask.ts";
+import { askNode, linkToView } from "./ask.ts";
 import type { Inspection } from "../observe/state/inspect.ts";
 import type { FoundPlace } from "../observe/state/search-state.ts";
 import type { ContainerView, Sized } from "../observe/words/view.ts";
 import { announce } from "./announce.ts";
 import { Button, Trouble } from "./parts.tsx";
-import { isContainer, kindText, partsIn, previewText, Value, type Part } from "./value.tsx";
+import { isContainer, kindText, partsIn, previewText, Value, type ValuePart } from "./value.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown } from "./words.ts";
 
 const atOnce = 100;
 
-export interface Place {
+export interface StatePlace {
   readonly path: string;
   /** Undefined for now. */
   readonly turn: number | undefined;
 }
 
-export function linkTo({ path, turn }: Place): string {
-  const query = new URLSearchParams({
-    ...(path === "" ? {} : { path }),
-    ...(turn === undefined ? {} : { turn: String(turn) }),
-  });
-  return `#state?${query}`;
+export function linkTo({ path, turn }: StatePlace, part?: number): string {
+  const query = { ...(path === "" ? {} : { path }), ...(turn === undefined ? {} : { turn: String(turn) }) };
+  return linkToView("state", query, part);
 }
 
 interface Found {
@@ -36,7 +33,7 @@ function foundText({ found: { length }, more, turn }: Found): string {
   return `${more ? `The first ${length} places` : counted(length, "place")} after turn ${turn.toLocaleString("en")}`;
 }
 
-export function StateView({ path, turn }: Place) {
+export function StateView({ path, turn }: StatePlace) {
   const [found, setFound] = useState<Found>();
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
@@ -95,7 +92,7 @@ export function StateView({ path, turn }: Place) {
   );
 }
 
-function questionFor({ path, turn }: Place, skip: number) {
+function questionFor({ path, turn }: StatePlace, skip: number) {
   return {
     command: "inspect",
     path,
@@ -108,7 +105,7 @@ function questionFor({ path, turn }: Place, skip: number) {
 }
 
 /** The place that the address names. It is read again now and then, and what is open below it stays. */
-function Top(place: Place) {
+function Top(place: StatePlace) {
   const { answer, error } = useAnswer<Inspection>(questionFor(place, 0), place.turn === undefined ? 5_000 : 0);
   if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <Trouble error={error} />;
   return (
@@ -128,7 +125,7 @@ function Parts({
   first,
   isMeasured,
 }: {
-  readonly place: Place;
+  readonly place: StatePlace;
   readonly first: ContainerView;
   readonly isMeasured: boolean;
 }) {
@@ -171,8 +168,8 @@ function Node({
   place,
   isMeasured,
 }: {
-  readonly part: Part;
-  readonly place: Place;
+  readonly part: ValuePart;
+  readonly place: StatePlace;
   readonly isMeasured: boolean;
 }) {
   const [isOpen, setOpen] = useState(false);
@@ -195,7 +192,7 @@ function Node({
   );
 }
 
-function Opened(place: Place) {
+function Opened(place: StatePlace) {
   const [answer, setAnswer] = useState<Inspection>();
   const [error, setError] = useState<Error>();
   useEffect(() => {

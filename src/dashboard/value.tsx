@@ -13,7 +13,7 @@ export function kindText(view: ContainerView): string {
   return view.$ === "object" || view.$ === "error" ? name : `${name}(${view.size.toLocaleString("en")})`;
 }
 
-export interface Part {
+export interface ValuePart {
   /** How to write it in front of the value. */
   readonly name: string;
   /** What to add to the path of the container; undefined if no path leads there. */
@@ -22,7 +22,7 @@ export interface Part {
 }
 
 /** `skip`: so many were left out before the first. */
-export function partsIn({ items = [], entries = [], fields = [] }: ContainerView, skip = 0): Part[] {
+export function partsIn({ items = [], entries = [], fields = [] }: ContainerView, skip = 0): ValuePart[] {
   return [
     ...items.map((view, i) => ({ name: String(skip + i), step: `[${skip + i}]`, view })),
     ...entries.map(([key, view]) => ({ name: simpleText(key), step: stepOf(key), view })),

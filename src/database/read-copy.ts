@@ -50,6 +50,32 @@ export async function readCopy(text: string, node: string, orStandby = false): P
   });
 }
 
+/** The process that had a log last. It may have been killed since. */
+export interface LogOwner {
+  readonly pid: number;
+  readonly host: string;
+  readonly hasStopped: boolean;
+  /** Changes several times in a lease while the process lives. */
+  readonly sign: string;
+  /** Its working directory, if it runs on this machine. */
+  readonly directory: string | undefined;
+}
+
+/** By the names of those of the nodes that have a log. Copies nothing. Errors: those of a start. */
+export async function ownersOfLogs(text: string, nodes: readonly string[]): Promise<Map<string, LogOwner>> {
+  const query = "SELECT node, id, owner, beat, epoch, seq FROM maceken_nodes WHERE node = ANY($1)";
+  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], answerMs));
+  const owners = new Map<string, LogOwner>();
+  for (const { node, id, owner, beat, epoch, seq } of rows)
+    owners.set(node as string, {
+      ...processOf(owner as string),
+      hasStopped: String(beat) === "-1",
+      sign: [epoch, seq, beat].join(" "),
+      directory: await directoryInUse(id as string, owner as string, false),
+    });
+  return owners;
+}
+
 /** The directory in which a process on this machine works that has the node. */
 async function directoryInUse(id: string, owner: string, orStandby: boolean): Promise<string | undefined> {
   const { pid, host } = processOf(owner);

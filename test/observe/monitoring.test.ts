@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { metricsPage, standbyPage } from "../../scripts/reference/metrics-page.ts";
+import { metricsPage, partsPage, standbyPage } from "../../scripts/reference/metrics-page.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
 import { promtool, skip } from "./promtool.ts";
 
@@ -29,7 +29,7 @@ test("what they ask for exists, and is asked correctly", { skip }, () => {
   const queries = [...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr)), ...examples];
   assert.ok(queries.length >= 15);
   const asked = new Set(`${alerts}${queries.join("\n")}`.match(/\bmaceken_\w+/g));
-  const known = new Set(`${metrics}${standbyPage()}`.match(/^maceken_\w+/gm));
+  const known = new Set(`${metrics}${standbyPage()}${partsPage()}`.match(/^maceken_\w+/gm));
   assert.deepEqual(
     [...asked].filter((name) => !known.has(name)),
     [],
@@ -51,6 +51,7 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_turn_executed{instance="a"}', "5000x60", "MaceKenSlowDisk"],
     // One of its two processes is gone.
     ['maceken_info{instance="a",name="n"}', "1x30 _x30", "MaceKenStandbyMissing"],
+    ['maceken_part_standbys{instance="a",name="p",part="3"}', "1x30 0x30", "MaceKenPartStandbyMissing"],
     ['maceken_archive_behind_seconds{instance="a"}', "0+60x60", "MaceKenArchiveBehind"],
     ['maceken_archive_failing{instance="a"}', "1x60", "MaceKenArchiveFails"],
     ['maceken_archive_uncleaned{instance="a"}', "1x240", "MaceKenArchiveGrows"],
@@ -97,6 +98,11 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_standby_age_seconds{instance="b"}', "0.2x20"],
     ['maceken_standby_age_seconds{instance="c"}', "_x26 0.2x34"],
     ['maceken_archive_behind_seconds{instance="a"}', "10x60"],
+    // A part that moves to another machine.
+    ['maceken_info{instance="a",name="p.3",part="3"}', "1x20"],
+    ['maceken_info{instance="b",name="p.3",part="3"}', "_x21 1x40"],
+    ['maceken_part_standbys{instance="a",name="p",part="3"}', "1x20"],
+    ['maceken_part_standbys{instance="b",name="p",part="3"}', "_x21 0 1x40"],
     // A failover of the database, which is over after a minute.
     ['maceken_http_answers_total{instance="a",outcome="ok"}', "0+100x60"],
     ['maceken_http_answers_total{instance="a",outcome="unavailable"}', "0x20 100x40"],

@@ -15,7 +15,7 @@ import { foreignOwner } from "../../node/operators/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
 
-interface Asked<T> {
+export interface NodeAnswer<T> {
   readonly answer: T;
   /** False when the answer was read from the directory. */
   readonly running: boolean;
@@ -25,7 +25,7 @@ interface Asked<T> {
 }
 
 /** If the directory has to be read, `app` is loaded first, so that its classes are known. */
-export async function ask<T>(path: string, request: ControlRequest, app?: string): Promise<Asked<T>> {
+export async function ask<T>(path: string, request: ControlRequest, app?: string): Promise<NodeAnswer<T>> {
   const { directory } = demandDirectory(new NodeDisk(), path);
   const { answer, holder } = await reach(directory, request).catch(async (error: unknown) => {
     if (!hasEnded(error)) throw error;
@@ -50,7 +50,7 @@ export async function ask<T>(path: string, request: ControlRequest, app?: string
 /** Sends one command. Errors: all errors that the node returns, MK_NODE_SILENT. */
 export type Order = <T>(request: ControlRequest) => Promise<T>;
 
-interface Done<T> {
+export interface Done<T> {
   readonly result: T;
   /** False when everything was done in the directory: what it makes ready runs when the node starts. */
   readonly running: boolean;
@@ -152,7 +152,7 @@ function hasEnded(error: unknown): boolean {
 }
 
 /** Adds to the error that the request was already sent, so that the node may have carried it out. */
-function asUnknown(error: unknown, { command }: ControlRequest): unknown {
+export function asUnknown(error: unknown, { command }: ControlRequest): unknown {
   if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT") return error;
   const look = `\`maceken ${command.split(" ")[0]!} ls DIR\``;
   const remedy = hasEnded(error)

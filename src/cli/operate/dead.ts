@@ -11,11 +11,12 @@ import type {
 } from "../../node/operators/dead-letters.ts";
 import { letterText } from "../../observe/words/phrase.ts";
 import { printView } from "../../observe/words/print-view.ts";
-import { ask, operate, type Order, whether } from "./ask.ts";
+import { merged } from "../../observe/state/merged.ts";
+import { type Order, whether } from "./ask.ts";
+import { type AskedNode, type ChosenIds, idText, type InPart, type Numbered, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson, table } from "../command/output.ts";
-import { usage, wholeNumber } from "../command/parse.ts";
+import { usage } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "dead",
@@ -32,7 +33,12 @@ export const command: CommandSpec = {
   arguments: [
     { name: "ACTION", choices: ["ls", "retry", "drop"], help: "ls, retry or drop" },
     { name: "DIR", help: "the data directory" },
-    { name: "ID", optional: true, multiple: true, help: "numbers of letters, as shown by ls" },
+    {
+      name: "ID",
+      optional: true,
+      multiple: true,
+      help: "numbers of letters, as shown by ls; in a node with parts, such as 3/17",
+    },
   ],
   options: {
     peer: {
@@ -44,38 +50,40 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken dead retry ./bank-data 17",
-  run,
+  ...onNode(run),
 };
 
 /** The size of a request to a node is limited, and a command line may contain more IDs than fit. */
 const idsAtOnce = 1_000;
 
-async function run(input: CommandInput): Promise<number> {
-  const directory = input.arguments["DIR"]!;
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const action = input.arguments["ACTION"] as "ls" | "retry" | "drop";
-  const ids = input.lists["ID"]!.map((text) => wholeNumber(command, "ID", text, { least: 0 }));
+  const ids = node.ids(command, input.lists["ID"]!, 0);
   const peer = input.values["peer"];
   const isAll = input.flags["all"] === true;
-  const said = [ids.length > 0, peer !== undefined, isAll].filter(Boolean).length;
+  const said = [ids.all.length > 0, peer !== undefined, isAll].filter(Boolean).length;
   if (said > 1) throw usage(command, "IDs, --peer and --all exclude each other");
   if (said === 0 && action !== "ls")
     throw usage(command, `dead ${action} needs the ID of a letter, --peer NAME or --all`);
-  if (action === "ls") await list(directory, ids, peer, input.flags["json"] === true);
+  if (action === "ls") await list(node, ids, peer, input.flags["json"] === true);
   else {
     const request = {
       command: `dead ${action}`,
       ...(peer === undefined ? {} : { peer }),
       ...(isAll ? { all: true } : {}),
     } as const;
-    const {
-      result: { done, told, cannotRun },
-      running,
-    } = await operate(directory, (order) => operateOn(order, request, ids));
+    if (ids.all.length > 0 && ids.parts.length > 1) {
+      const letters = await lettersOf(node, ids, undefined);
+      const fit = letters.filter(({ canRetry }) => action === "drop" || canRetry !== false);
+      node.demandListed(ids, fit, action === "drop" ? "dead letter" : "dead letter that can run again with the ID");
+    }
+    const { result, running } = await node.operate((order, part) => operateOn(order, request, ids.of(part)), ids.parts);
+    const { done, told, cannotRun } = merged(result);
     if (input.flags["json"] === true)
       await printJson({ action, done, ...(action === "retry" ? { told } : {}), cannotRun, ...whether(running) });
     else {
       const remain = `${count(cannotRun)} cannot run again and remain: \`dead drop\` deletes them`;
-      const parts = [doneText(action, done, ids, peer), ...(cannotRun === 0 ? [] : [remain])];
+      const parts = [doneText(action, done, node.inAnswered(ids.all), peer), ...(cannotRun === 0 ? [] : [remain])];
       if (!running && done > 0) parts[0] += action === "retry" ? atStart : `; callers that wait get an error${atStart}`;
       await print(`${parts.join("; ")}\n`);
       if (action === "retry" && told > 0) await print(warning(told, done));
@@ -83,23 +91,25 @@ async function run(input: CommandInput): Promise<number> {
         await print("whatever fails again is a new dead letter after a few seconds\n");
     }
   }
-  return exitCode.ok;
 }
 
-async function list(directory: string, ids: readonly number[], peer: string | undefined, json: boolean): Promise<void> {
-  const letters: DeadLetterReport[] = [];
-  for (let more = true, after = 0; more; after = letters.at(-1)?.id ?? 0) {
-    const { answer } = await ask<DeadLetterReports>(directory, {
+function lettersOf(node: AskedNode, ids: ChosenIds, peer: string | undefined): Promise<InPart<DeadLetterReport>[]> {
+  return node.list(async (part, after) => {
+    const { answer } = await part.ask<DeadLetterReports>({
       command: "dead ls",
       after,
-      ...(ids.length === 0 ? {} : { ids, whole: true }),
+      ...(ids.all.length === 0 ? {} : { ids: ids.of(part), whole: true }),
       ...(peer === undefined ? {} : { peer }),
     });
-    letters.push(...answer.letters);
-    more = answer.more;
-  }
+    return [answer.letters, answer.more];
+  }, ids.parts);
+}
+
+async function list(node: AskedNode, ids: ChosenIds, peer: string | undefined, json: boolean): Promise<void> {
+  const letters = await lettersOf(node, ids, peer);
+  if (node.whole !== undefined) letters.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   if (json) await printJson(letters);
-  else if (ids.length > 0) await print(letters.map(whole).join("\n"));
+  else if (ids.all.length > 0) await print(letters.map(whole).join("\n"));
   else if (letters.length === 0) await print(`no dead letters${peer === undefined ? "" : ` of ${peer}`}\n`);
   else await print(listText(letters, process.stdout.columns));
   const final = letters.filter(({ canRetry }) => canRetry === false).length;
@@ -113,13 +123,13 @@ async function list(directory: string, ids: readonly number[], peer: string | un
 const otherColumns = 80;
 
 /** `columns`: the width of the terminal; undefined if the list goes elsewhere, for instance to `grep`. */
-export function listText(letters: readonly DeadLetterReport[], columns = 200): string {
+export function listText(letters: readonly InPart<DeadLetterReport>[], columns = 200): string {
   const width = Math.max(40, columns - otherColumns);
   return table(
     ["ID", "AT", "WHAT", "TRIES", "CALLER", "ERROR"],
     letters.map((letter) => {
-      const { id, at, attempts, caller = "-", error } = letter;
-      return [id, at, letterText(letter, width), attempts, caller, visibleLine(error)];
+      const { at, attempts, caller = "-", error } = letter;
+      return [idText(letter), at, letterText(letter, width), attempts, caller, visibleLine(error)];
     }),
   );
 }
@@ -150,10 +160,10 @@ function warning(told: number, done: number): string {
   return `warning: ${whose} got an error already, may have asked again, and will not learn of this\n`;
 }
 
-function doneText(action: "retry" | "drop", done: number, ids: readonly number[], peer: string | undefined): string {
+function doneText(action: "retry" | "drop", done: number, ids: readonly Numbered[], peer: string | undefined): string {
   const verb =
     action === "retry" ? (done === 1 ? "runs again" : "run again") : done === 1 ? "is dropped" : "are dropped";
-  if (ids.length > 0) return `dead ${ids.length === 1 ? "letter" : "letters"} ${ids.join(", ")} ${verb}`;
+  if (ids.length > 0) return `dead ${ids.length === 1 ? "letter" : "letters"} ${ids.map(idText).join(", ")} ${verb}`;
   const whose = peer === undefined ? "" : ` of ${peer}`;
   return done === 0
     ? `no dead letter${whose} ${action === "retry" ? "runs again" : "is dropped"}`
@@ -166,7 +176,8 @@ function count(letters: number): string {
   return `${letters} dead ${letters === 1 ? "letter" : "letters"}`;
 }
 
-function whole({ id, at, what, attempts, caller, error, stack = [], input }: DeadLetterReport): string {
+function whole(letter: InPart<DeadLetterReport>): string {
+  const { at, what, attempts, caller, error, stack = [], input } = letter;
   const thrown = [error, ...stack].join("\n         ");
-  return `id     ${id}\nat     ${at}\nwhat   ${visibleLine(what)}\ntries  ${attempts}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
+  return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(what)}\ntries  ${attempts}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
 }

@@ -2,11 +2,12 @@
 import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-commands.ts";
 import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
-import { ask, operate, whether } from "./ask.ts";
+import { merged } from "../../observe/state/merged.ts";
+import { whether } from "./ask.ts";
+import { allPages, type AskedNode, idText, type InPart, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson, table } from "../command/output.ts";
-import { usage, wholeNumber } from "../command/parse.ts";
+import { usage } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "effects",
@@ -26,7 +27,7 @@ export const command: CommandSpec = {
       name: "ID",
       optional: true,
       multiple: true,
-      help: "numbers of effects, as shown by ls; with pause and resume, names",
+      help: "numbers of effects, as shown by ls, in a node with parts such as 3/17; with pause and resume, names",
     },
   ],
   options: {
@@ -38,68 +39,84 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken effects retry ./shop-data --effect sendMail",
-  run,
+  ...onNode(run),
 };
 
 /** The size of a request to a node is limited. */
 const idsAtOnce = 1_000;
 
-async function run(input: CommandInput): Promise<number> {
-  const directory = input.arguments["DIR"]!;
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const action = input.arguments["ACTION"] as "ls" | "retry" | "drop" | "pause" | "resume";
-  if (action === "pause" || action === "resume") return await pause(directory, action, input);
-  const ids = input.lists["ID"]!.map((text) => wholeNumber(command, "ID", text, { least: 0 }));
+  if (action === "pause" || action === "resume") return await pause(node, action, input);
+  const ids = node.ids(command, input.lists["ID"]!, 0);
+  const hasIds = ids.all.length > 0;
   const name = input.values["effect"];
-  const said = [ids.length > 0, name !== undefined, input.flags["all"] === true].filter(Boolean).length;
+  const said = [hasIds, name !== undefined, input.flags["all"] === true].filter(Boolean).length;
   if (said > 1) throw usage(command, "IDs, --effect and --all exclude each other");
   if (said === 0 && action !== "ls")
     throw usage(command, `effects ${action} needs the ID of an effect, --effect NAME or --all`);
   const isJson = input.flags["json"] === true;
+  const isNamed = (effect: string): boolean => name === undefined || effect === name;
+  /** By name: the parts in which it is paused. */
+  const paused = new Map<string, Set<number | undefined>>();
+  const list = async (): Promise<InPart<EffectReport>[]> => {
+    const all = await node.list(async (part, after) => {
+      const { answer } = await part.ask<EffectReports>({ command: "effects ls", after });
+      for (const each of answer.paused ?? []) paused.set(each, (paused.get(each) ?? new Set<never>()).add(part.index));
+      return [answer.effects, answer.more];
+    }, ids.parts);
+    return all.filter((each) => isNamed(each.effect) && ids.has(each));
+  };
   if (action === "ls") {
-    let paused: readonly string[] = [];
-    const listed = await list(async (request) => {
-      const { answer } = await ask<EffectReports>(directory, request);
-      paused = answer.paused ?? [];
-      return answer;
-    }, name);
-    const shown = listed.filter(({ id }) => ids.length === 0 || ids.includes(id));
-    if (isJson) await printJson(shown);
-    else {
-      const calls = ids.length === 0 ? "" : callsText(shown);
-      const named = paused.filter((each) => name === undefined || each === name);
-      const note = named.length === 0 ? "" : `paused until \`effects resume\`: ${named.map(visibleLine).join(", ")}\n`;
-      await print(`${shown.length === 0 ? "no effects\n" : listText(shown)}${calls}${note}`);
-    }
-    return exitCode.ok;
+    const shown = await list();
+    if (isJson) return printJson(shown);
+    const named = [...paused]
+      .filter(([each]) => isNamed(each))
+      .map(([each, parts]) => visibleLine(each) + onlyIn([...parts], ids.parts.length - node.failures.size));
+    const note = named.length === 0 ? "" : `paused until \`effects resume\`: ${named.join(", ")}\n`;
+    return print(`${shown.length === 0 ? "no effects\n" : listText(shown)}${hasIds ? callsText(shown) : ""}${note}`);
   }
-  const sum = { done: 0, underWay: 0, cannotRun: 0 };
-  const { running } = await operate(directory, async (order) => {
-    const chosen = ids.length > 0 ? ids : (await list(order, name)).filter(isMeant(action)).map(({ id }) => id);
+  if (hasIds && ids.parts.length > 1) node.demandListed(ids, await list(), "effect");
+  const { result, running } = await node.operate(async (order, part) => {
+    const listed = hasIds
+      ? []
+      : await allPages(async (after) => {
+          const { effects, more } = await order<EffectReports>({ command: "effects ls", after });
+          return [effects, more];
+        });
+    const meant = listed.filter(({ effect }) => isNamed(effect)).filter(isMeant(action));
+    const chosen = hasIds ? ids.of(part) : meant.map(({ id }) => id);
+    const answers: EffectAnswer[] = [];
     for (let i = 0; i < chosen.length; i += idsAtOnce) {
       const some = { command: `effects ${action}`, ids: chosen.slice(i, i + idsAtOnce) } as const;
-      const answer = await order<EffectAnswer>(ids.length > 0 ? some : { ...some, all: true });
-      for (const key of ["done", "underWay", "cannotRun"] as const) sum[key] += answer[key];
+      answers.push(await order<EffectAnswer>(hasIds ? some : { ...some, all: true }));
     }
-  });
+    return answers;
+  }, ids.parts);
+  const sum = merged([{ done: 0, underWay: 0, cannotRun: 0 }, ...result.flat()]);
   if (isJson) await printJson({ action, ...sum, ...whether(running) });
   else await print(doneText(action, sum, running));
-  return exitCode.ok;
 }
 
-async function pause(directory: string, action: "pause" | "resume", input: CommandInput): Promise<number> {
+/** Empty if these are all parts that have answered. */
+function onlyIn(parts: readonly (number | undefined)[], answered: number): string {
+  if (parts.length === answered) return "";
+  return ` (only in ${parts.length === 1 ? "part" : "parts"} ${parts.toSorted((a, b) => a! - b!).join(", ")})`;
+}
+
+async function pause(node: AskedNode, action: "pause" | "resume", input: CommandInput): Promise<void> {
   const given = input.lists["ID"]!;
   const option = input.values["effect"];
   const isAll = input.flags["all"] === true;
   if ([given.length > 0, option !== undefined, isAll].filter(Boolean).length !== 1 || (isAll && action === "pause"))
     throw usage(command, `effects ${action} needs the name of an effect${action === "resume" ? ", or --all" : ""}`);
   const names = option === undefined ? given : [option];
-  const { result, running } = await operate(directory, (order) =>
+  const { result, running } = await node.operate((order) =>
     order<PauseAnswer>({ command: `effects ${action}`, names }),
   );
-  const { changed } = result;
+  const { changed } = merged(result);
   if (input.flags["json"] === true) await printJson({ action, changed, ...whether(running) });
   else await print(pauseText(action, names, changed));
-  return exitCode.ok;
 }
 
 function pauseText(action: "pause" | "resume", names: readonly string[], changed: readonly string[]): string {
@@ -115,24 +132,11 @@ function isMeant(action: "retry" | "drop"): (effect: EffectReport) => boolean {
     action === "drop" || state === "failed" || nextTry !== undefined || tries === null;
 }
 
-async function list(
-  ask: (request: { readonly command: "effects ls"; readonly after: number }) => Promise<EffectReports>,
-  name: string | undefined,
-): Promise<EffectReport[]> {
-  const effects: EffectReport[] = [];
-  for (let more = true, after = 0; more; after = effects.at(-1)?.id ?? 0) {
-    const answer = await ask({ command: "effects ls", after });
-    effects.push(...answer.effects);
-    more = answer.more;
-  }
-  return name === undefined ? effects : effects.filter(({ effect }) => effect === name);
-}
-
-function listText(effects: readonly EffectReport[]): string {
+function listText(effects: readonly InPart<EffectReport>[]): string {
   return table(
     ["ID", "EFFECT", "SERVICE", "STATE", "SINCE", "TRIES", "NEXT TRY", "KEY", "ERROR"],
-    effects.map(({ id, what, service, state, paused, since, tries, nextTry, key, error }) => [
-      id,
+    effects.map(({ what, service, state, paused, since, tries, nextTry, key, error, ...numbered }) => [
+      idText(numbered),
       what,
       service ?? "-",
       paused === true && state === "waits" ? "paused" : state,
@@ -146,11 +150,12 @@ function listText(effects: readonly EffectReport[]): string {
 }
 
 /** Where the effects have failed. The list has no room for it. */
-function callsText(effects: readonly EffectReport[]): string {
+function callsText(effects: readonly InPart<EffectReport>[]): string {
   return effects
     .filter(({ stack }) => stack !== undefined)
     .map(
-      ({ id, error = "", stack }) => `\n${id}  ${[visibleLine(error), ...stack!.map(visibleLine)].join("\n      ")}\n`,
+      ({ error = "", stack, ...numbered }) =>
+        `\n${idText(numbered)}  ${[visibleLine(error), ...stack!.map(visibleLine)].join("\n      ")}\n`,
     )
     .join("");
 }

@@ -5,6 +5,7 @@ import {
   DashboardLine,
   defaultFindMs,
   findAt,
+  hitTitle,
   hitTitles,
   NotSearched,
   notSearched,
@@ -81,7 +82,7 @@ function together(results: readonly NodeResult[]): NodeResult[] {
 function linesOf({ node, address, problem, remedy, hits, more, gaps }: NodeResult): string[] {
   if (problem !== undefined)
     return [`${node}: not searched${address === null ? "" : ` at ${address}`}: ${problem}`, `  remedy: ${remedy}`];
-  const titles = hits.map(({ kind, id }) => (id === undefined ? hitTitles[kind] : `${hitTitles[kind]} ${id}`));
+  const titles = hits.map(hitTitle);
   const width = Math.max(0, ...titles.map(({ length }) => length));
   return [
     hits.length === 0 ? `${node}: nothing found` : node,

@@ -6,11 +6,11 @@ import {
   type SuspendedCallReport,
   type SuspendedCallReports,
 } from "../../observe/state/suspended.ts";
-import { ask, operate, whether } from "./ask.ts";
+import { whether } from "./ask.ts";
+import { type AskedNode, type ChosenIds, idText, type InPart, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
-import { usage, wholeNumber } from "../command/parse.ts";
+import { usage } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "frames",
@@ -23,7 +23,12 @@ export const command: CommandSpec = {
   arguments: [
     { name: "ACTION", choices: ["ls", "cancel"], help: "ls or cancel" },
     { name: "DIR", help: "the data directory" },
-    { name: "ID", optional: true, multiple: true, help: "numbers of calls, as shown by ls" },
+    {
+      name: "ID",
+      optional: true,
+      multiple: true,
+      help: "numbers of calls, as shown by ls; in a node with parts, such as 3/17",
+    },
   ],
   options: {
     app: { type: "string", value: "FILE", help: "the app's module; only needed when the node is not running" },
@@ -31,55 +36,60 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken frames cancel ./bank-data 17",
-  run,
+  ...onNode(run),
 };
 
-async function run(input: CommandInput): Promise<number> {
-  const directory = input.arguments["DIR"]!;
-  const ids = input.lists["ID"]!.map((text) => wholeNumber(command, "ID", text, { least: 1 }));
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
+  const ids = node.ids(command, input.lists["ID"]!, 1);
   const isJson = input.flags["json"] === true;
   if (input.arguments["ACTION"] === "cancel") {
     if (input.flags["deferred"] === true)
       throw usage(command, "a deferred call has not begun, and cannot be cancelled");
-    if (ids.length === 0) throw usage(command, "frames cancel needs the ID of a call");
-    const { running } = await operate(directory, async (order) => {
-      for (const id of ids) await order({ command: "frames cancel", id });
-    });
-    if (isJson) await printJson({ cancelled: ids, ...whether(running) });
-    else await print(`cancelled ${ids.join(", ")}${running ? "" : "; they end when the node starts"}\n`);
-    return exitCode.ok;
+    if (ids.all.length === 0) throw usage(command, "frames cancel needs the ID of a call");
+    if (ids.parts.length > 1) node.demandListed(ids, await suspendedCalls(node, ids, undefined), "suspended call");
+    const { running } = await node.operate(async (order, part) => {
+      for (const id of ids.of(part)) await order({ command: "frames cancel", id });
+    }, ids.parts);
+    const done = node.inAnswered(ids.all);
+    const parts = node.whole === undefined ? {} : { parts: done.map(({ part }) => part) };
+    if (isJson) await printJson({ cancelled: done.map(({ id }) => id), ...parts, ...whether(running) });
+    else await print(`cancelled ${done.map(idText).join(", ")}${running ? "" : "; they end when the node starts"}\n`);
+    return;
   }
   const { app } = input.values;
   if (input.flags["deferred"] === true) {
-    const deferred = await deferredCalls(directory, app);
+    const deferred = await deferredCalls(node, app);
     if (isJson) await printJson(deferred);
     else await print(deferred.map(deferredText).join("") || "no deferred calls\n");
-    return exitCode.ok;
+    return;
   }
-  const calls: SuspendedCallReport[] = [];
-  for (let more = true, after = 0; more; after = calls.at(-1)?.id ?? 0) {
-    const { answer } = await ask<SuspendedCallReports>(directory, { command: "frames ls", after }, app);
-    calls.push(...answer.calls);
-    more = answer.more;
-  }
-  const shown = ids.length === 0 ? calls : calls.filter(({ id }) => ids.includes(id));
+  const shown = await suspendedCalls(node, ids, app);
   // Scripts pass the IDs in this list to `cancel`, so it has only suspended calls.
   if (isJson) await printJson(shown);
   else {
-    const deferred = ids.length > 0 ? [] : await deferredCalls(directory, app).catch(noneIfUnknown);
-    await print([...shown.map(suspendedCallText), ...deferred.map(deferredText)].join("") || "no suspended calls\n");
+    const deferred = ids.all.length > 0 ? [] : await deferredCalls(node, app).catch(noneIfUnknown);
+    const texts = shown.map((call) => `${call.part === undefined ? "" : `${call.part}/`}${suspendedCallText(call)}`);
+    await print([...texts, ...deferred.map(deferredText)].join("") || "no suspended calls\n");
   }
-  return exitCode.ok;
 }
 
-async function deferredCalls(directory: string, app: string | undefined): Promise<DeferredReport[]> {
-  const calls: DeferredReport[] = [];
-  for (let more = true, after = 0; more; after = calls.at(-1)?.id ?? 0) {
-    const { answer } = await ask<DeferredReports>(directory, { command: "deferred ls", after }, app);
-    calls.push(...answer.deferred);
-    more = answer.more;
-  }
-  return calls;
+async function suspendedCalls(
+  node: AskedNode,
+  ids: ChosenIds,
+  app: string | undefined,
+): Promise<InPart<SuspendedCallReport>[]> {
+  const calls = await node.list(async (part, after) => {
+    const { answer } = await part.ask<SuspendedCallReports>({ command: "frames ls", after }, app);
+    return [answer.calls, answer.more];
+  }, ids.parts);
+  return calls.filter(ids.has);
+}
+
+function deferredCalls(node: AskedNode, app: string | undefined): Promise<DeferredReport[]> {
+  return node.list(async (part, after) => {
+    const { answer } = await part.ask<DeferredReports>({ command: "deferred ls", after }, app);
+    return [answer.deferred, answer.more];
+  });
 }
 
 /** A node of an earlier version does not know the command. */

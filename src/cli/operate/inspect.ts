@@ -3,9 +3,9 @@ import type { Inspection } from "../../observe/state/inspect.ts";
 import { printPending } from "../../observe/state/pending.ts";
 import { printService, printView } from "../../observe/words/print-view.ts";
 import { deepest } from "../../observe/words/view.ts";
-import { ask } from "./ask.ts";
+import type { NodeAnswer } from "./ask.ts";
+import { type AskedNode, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 
 export const command: CommandSpec = {
@@ -35,20 +35,21 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: 'print JSON: plain values as they are, everything else as {"$": kind, …}' },
   },
   example: "maceken inspect ./bank-data 'bank.accounts[\"a\"]'",
-  run,
+  ...onNode(run),
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const path = input.arguments["PATH"] ?? "";
   const { depth, limit: items } = input.numbers;
-  const { answer, running, unknownClasses } = await ask<Inspection>(
-    input.arguments["DIR"]!,
-    { command: "inspect", path, ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }) },
-    input.values["app"],
-  );
+  const bounds = { ...(depth === undefined ? {} : { depth }), ...(items === undefined ? {} : { items }) };
+  const request = { command: "inspect", path, ...bounds } as const;
+  const { app } = input.values;
+  const { answer, running, unknownClasses }: NodeAnswer<Inspection> =
+    node.whole === undefined
+      ? await node.parts[0]!.ask(request, app)
+      : await (await import("./inspect-parts.ts")).inspectParts(node, request, app);
   if (input.flags["json"] === true) await printJson({ ...answer, running, unknownClasses });
   else await print(textOf(answer));
-  return exitCode.ok;
 }
 
 function textOf({ path, view, measured, pending }: Inspection): string {

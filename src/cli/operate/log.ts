@@ -3,6 +3,7 @@
  * nothing.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { partOfName } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.ts";
 import type { Change } from "../../observe/state/patch-words.ts";
@@ -10,6 +11,8 @@ import { Phrase } from "../../observe/words/phrase.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { inPart, type NodeInParts, onlyForOnePart } from "../command/each-part.ts";
+import { withDirectory } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
@@ -25,6 +28,7 @@ export const command: CommandSpec = {
     "Some turns are the node's own: `meet auction`, `pin the key of auction`, `start`, `stopped cleanly`,",
     "and `attempt of bank.add`: after a process has died, the next one notes what it is about to run, in case it dies of that.",
     "--groups shows the records on disk instead, including replaced groups, copies and torn writes.",
+    "The turns of a node with parts are shown in the order of their times; 3/17 is turn 17 of part 3.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: {
@@ -41,36 +45,81 @@ export const command: CommandSpec = {
   },
   example: "maceken log ./bank-data --service bank --last 20",
   run,
+  runParts,
 };
 
 /** A log may be long, so lines are printed while it is read, this many at a time. */
 const linesAtOnce = 500;
 
 async function run(input: CommandInput): Promise<number> {
-  const disk = new NodeDisk();
-  const { directory, manifest } = demandDirectory(disk, input.arguments["DIR"]!);
+  const { directory, manifest } = demandDirectory(new NodeDisk(), input.arguments["DIR"]!);
   const json = input.flags["json"] === true;
-  const { from, last } = input.numbers;
   if (input.flags["groups"] === true) {
-    await printAll(groupLines(groupsOf(disk, directory, manifest.salt), json));
+    await printAll(groupLines(groupsOf(new NodeDisk(), directory, manifest.salt), json));
     return exitCode.ok;
   }
   if (input.values["app"] !== undefined) await loadApp(input.values["app"]);
-  const { turnsInWords } = await import("../../observe/log/read-turns.ts");
-  const { changeLine } = await import("../../observe/state/patch-words.ts");
-  const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
-  if (problem !== null) throw problem;
-  const first = last === undefined ? (from ?? 1) : Math.max(from ?? 1, lastTurn - last + 1);
-  const read = turnsInWords(disk, directory, manifest, first);
+  const { read, first, lastTurn } = await openLog(directory, input);
   const service = input.values["service"];
-  const shown = { turns: 0 };
-  await printAll(turnLines(read, { first, json, service, shown, changeLine }));
-  if (shown.turns === 0) {
+  if (!json && read.snapshotTurn >= Math.max(1, first)) await print(replacedText(read));
+  if (!(await printTurns(turnsAbout(read, service), manifest.name, json))) {
     if (service !== undefined && !read.services().includes(service))
       throw noSuchService(manifest.name, service, read.services());
     if (!json) await print(`${nothingText(Math.max(first, read.snapshotTurn + 1), lastTurn, service)}\n`);
   }
   return exitCode.ok;
+}
+
+async function runParts(input: CommandInput, node: NodeInParts): Promise<number> {
+  if (input.flags["groups"] === true) throw onlyForOnePart(node, "--groups");
+  if (input.numbers["from"] !== undefined) throw onlyForOnePart(node, "--from");
+  if (input.values["app"] !== undefined) await loadApp(input.values["app"]);
+  const { name, log, places } = node;
+  const json = input.flags["json"] === true;
+  const { service } = input.values;
+  const { last } = input.numbers;
+  // Only the app knows whether the name is that of a key.
+  const parts = service === undefined ? [...places.keys()] : [...new Set([0, partOfName(service, places.length)])];
+  const reads: TurnsRead[] = [];
+  /** The copies of all logs have to exist at once. */
+  const openNext = (): Promise<void> => {
+    const part = parts[reads.length];
+    if (part === undefined) return printMerged();
+    return withDirectory(places[part]!, log, async (directory) => {
+      const { read, first } = await openLog(directory, input).catch((error) => Promise.reject(inPart(part, error)));
+      if (!json && read.snapshotTurn >= Math.max(1, first)) await print(`part ${part}: ${replacedText(read)}`);
+      reads.push(read);
+      return openNext();
+    });
+  };
+  const printMerged = async (): Promise<void> => {
+    const turns = byTime(reads.map((read, i) => turnsAbout(read, service, parts[i])));
+    if (await printTurns(last === undefined ? turns : [...turns].slice(-last), name, json)) return;
+    if (service !== undefined && !reads.some((read) => read.services().includes(service)))
+      throw new MaceKenError("MK_SERVICE_UNKNOWN", `${name} has no service ${JSON.stringify(service)}`, {
+        remedy: "`maceken inspect DIR` lists its services.",
+      });
+    if (!json) await print(`no such turns${service === undefined ? "" : ` concern ${service}`}\n`);
+  };
+  await openNext();
+  return exitCode.ok;
+}
+
+async function openLog(
+  path: string,
+  { numbers: { from = 1, last } }: CommandInput,
+): Promise<{ readonly read: TurnsRead; readonly first: number; readonly lastTurn: number }> {
+  const disk = new NodeDisk();
+  const { directory, manifest } = demandDirectory(disk, path);
+  const { turnsInWords } = await import("../../observe/log/read-turns.ts");
+  const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
+  if (problem !== null) throw problem;
+  const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
+  return { read: turnsInWords(disk, directory, manifest, first), first, lastTurn };
+}
+
+function replacedText({ snapshotTurn }: TurnsRead): string {
+  return `turns up to ${snapshotTurn} were replaced by a snapshot\n`;
 }
 
 async function printAll(lines: Iterable<string>): Promise<void> {
@@ -99,38 +148,48 @@ function nothingText(first: number, last: number, service: string | undefined): 
     : `nothing in turns ${first} to ${last} concerns ${service}`;
 }
 
-interface LineOptions {
-  readonly first: number;
-  readonly json: boolean;
-  readonly service: string | undefined;
-  readonly changeLine: (change: Change, width: number) => string;
-  /** `turnLines` counts the turns here that it has printed. */
-  readonly shown: { turns: number };
-}
+type ShownTurn = TurnInWords & { readonly part?: number };
+type ChangeLine = (change: Change, width: number) => string;
 
-function* turnLines({ kernel, snapshotTurn, turns }: TurnsRead, options: LineOptions): Iterable<string> {
-  if (!options.json && snapshotTurn >= Math.max(1, options.first))
-    yield `turns up to ${snapshotTurn} were replaced by a snapshot`;
+function* turnsAbout({ turns }: TurnsRead, service: string | undefined, part?: number): Generator<ShownTurn> {
   for (const whole of turns) {
-    const turn = options.service === undefined ? whole : partFor(whole, options.service);
-    if (turn === undefined) continue;
-    options.shown.turns++;
-    if (options.json)
-      yield JSON.stringify({
-        node: kernel.options.name,
-        ...turn,
-        at: new Date(turn.atMs).toISOString(),
-        changes: turn.changes,
-      });
-    else yield* turnText(turn, options.changeLine);
+    const turn = service === undefined ? whole : partFor(whole, service);
+    if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
   }
 }
 
+/** Each log keeps its own order. */
+function* byTime(logs: readonly Generator<ShownTurn>[]): Iterable<ShownTurn> {
+  const next = logs.map((log) => log.next().value as ShownTurn | undefined);
+  for (;;) {
+    const times = next.map((turn) => turn?.atMs ?? Infinity);
+    const i = times.indexOf(Math.min(...times));
+    if (next[i] === undefined) return;
+    yield next[i];
+    next[i] = logs[i]!.next().value as ShownTurn | undefined;
+  }
+}
+
+/** Returns whether there were any. */
+async function printTurns(turns: Iterable<ShownTurn>, node: string, json: boolean): Promise<boolean> {
+  const { changeLine } = await import("../../observe/state/patch-words.ts");
+  let isAny = false;
+  function* lines(): Iterable<string> {
+    for (const turn of turns) {
+      isAny = true;
+      if (json) yield JSON.stringify({ node, ...turn, at: new Date(turn.atMs).toISOString(), changes: turn.changes });
+      else yield* turnText(turn, changeLine);
+    }
+  }
+  await printAll(lines());
+  return isAny;
+}
+
 function* turnText(
-  { turn, atMs, input, changes, kept, sent, patchBytes }: TurnInWords,
-  changeLine: LineOptions["changeLine"],
+  { part, turn, atMs, input, changes, kept, sent, patchBytes }: ShownTurn,
+  changeLine: ChangeLine,
 ): Iterable<string> {
-  const head = `${turn}  ${new Date(atMs).toISOString().replace("T", " ")}  ${input}`;
+  const head = `${part === undefined ? "" : `${part}/`}${turn}  ${new Date(atMs).toISOString().replace("T", " ")}  ${input}`;
   yield `${head}${" ".repeat(Math.max(2, 78 - head.length))}${readableBytes(patchBytes)}`;
   for (const change of changes) yield `    ${changeLine(change, textWidth)}`;
   for (const { text } of kept) yield `    ${new Phrase([text]).within(textWidth)}`;

@@ -1,8 +1,12 @@
 /** `maceken peers`: lists the peers with which a node has channels, or forgets one for good. */
+import { MaceKenError } from "../../base/error.ts";
+import { indexOfPart } from "../../base/part.ts";
+import { merged } from "../../observe/state/merged.ts";
+import { isInTrouble } from "../../observe/state/own-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
-import { ask, operate, whether } from "./ask.ts";
+import { whether } from "./ask.ts";
+import { type AskedNode, type AskedPart, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 
@@ -14,6 +18,7 @@ export const command: CommandSpec = {
     "unreachable, or refused with an error code. It also works when the node is not running.",
     "`forget` is for peers that will never come back: calls to them fail with MK_PEER_LOST, queued messages become dead",
     "letters, and late answers are dropped. If the node is not running, the calls fail when it starts.",
+    "The parts of a node are only listed while other parts cannot reach them, and only forgotten by those that refuse them.",
   ].join("\n"),
   arguments: [
     { name: "ACTION", choices: ["ls", "forget"], help: "ls or forget" },
@@ -22,16 +27,15 @@ export const command: CommandSpec = {
   ],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken peers forget ./bank-data shipper",
-  run,
+  ...onNode(run),
 };
 
-async function run(input: CommandInput): Promise<number> {
-  const directory = input.arguments["DIR"]!;
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const json = input.flags["json"] === true;
   const name = input.arguments["NAME"];
   if (input.arguments["ACTION"] === "ls") {
     if (name !== undefined) throw usage(command, `unexpected argument ${JSON.stringify(name)}`);
-    const { answer } = await ask<PeerReport[]>(directory, { command: "peers ls" });
+    const answer = await peersOf(node);
     if (json) await printJson(answer);
     else if (answer.length === 0) await print("no peers\n");
     else
@@ -41,13 +45,48 @@ async function run(input: CommandInput): Promise<number> {
           answer.map(row),
         ),
       );
-    return exitCode.ok;
+    return;
   }
   if (name === undefined) throw usage(command, "peers forget needs the name of a peer");
-  const { running } = await operate(directory, (order) => order({ command: "peers forget", peer: name }));
+  const parts = isPart(node, name) ? await partsThatRefuse(node, name) : node.parts.slice(0, 1);
+  const { running } = await node.operate((order) => order({ command: "peers forget", peer: name }), parts);
   if (json) await printJson({ name, done: "forget", ...whether(running) });
   else await print(`${name} is forgotten${running ? "" : "; calls that wait for it fail when the node starts"}\n`);
-  return exitCode.ok;
+}
+
+/** `parts`: of a row for one of the node's own parts, those that have this trouble with it. */
+type PeerRow = PeerReport & { readonly parts?: readonly number[] };
+
+function isPart({ whole }: AskedNode, peer: string): boolean {
+  return (
+    whole !== undefined && indexOfPart({ node: whole.name, index: 0, count: whole.places.length }, peer) !== undefined
+  );
+}
+
+async function peersOf(node: AskedNode): Promise<PeerRow[]> {
+  const others: PeerRow[] = [];
+  const own = new Map<string, PeerRow[]>();
+  const all = await node.each(async ({ ask, index }) => ({
+    index,
+    ...(await ask<PeerReport[]>({ command: "peers ls" })),
+  }));
+  for (const { index, answer } of all)
+    for (const peer of answer) {
+      const key = `${peer.name} ${peer.state}`;
+      if (!isPart(node, peer.name)) others.push(peer);
+      else if (isInTrouble(peer.state)) own.set(key, [...(own.get(key) ?? []), { ...peer, parts: [index!] }]);
+    }
+  return [...others, ...Array.from(own.values(), (rows) => merged(rows))];
+}
+
+/** A part has keys that no other has, so it is only forgotten if it has come back with other data. */
+async function partsThatRefuse(node: AskedNode, name: string): Promise<AskedPart[]> {
+  const refused = (await peersOf(node)).find((peer) => peer.name === name && peer.state === "refused");
+  if (refused !== undefined) return refused.parts!.map((index) => node.parts[index]!);
+  throw new MaceKenError("MK_USAGE", `${name} is a part of this node, and no running part refuses it`, {
+    remedy:
+      "Start the part if it does not run: its messages are kept until then. If its data are lost, restore the whole node.",
+  });
 }
 
 /** `unreachable since 10:03:12Z: ECONNREFUSED`. */
@@ -56,9 +95,9 @@ function stateOf({ state, since, reason }: PeerReport): string {
   return `${state}${since === undefined ? "" : ` since ${since.slice(0, 19)}Z`}${reason === undefined ? "" : `: ${reason}`}`;
 }
 
-function row(peer: PeerReport): (string | number)[] {
+function row(peer: PeerRow): (string | number)[] {
   return [
-    peer.name,
+    peer.parts === undefined ? peer.name : `${peer.name} (own part, seen from ${peer.parts.join(", ")})`,
     stateOf(peer),
     peer.sent,
     peer.acknowledged,

@@ -9,7 +9,8 @@ import { fieldsOf } from "../../observe/words/view.ts";
 /** Errors: MK_QUERY_FAILED. */
 export function evaluate(expression: string, services: ReadonlyMap<string, object>): unknown {
   supplyIteratorMethods();
-  const names = [...services.keys()].filter(canBeVariable);
+  const words = new Set(expression.match(/[\p{ID_Start}$_][\p{ID_Continue}$]*/gu));
+  const names = [...words].filter((word) => services.has(word) && canBeVariable(word));
   try {
     const { code } = stripTypes(`const $result = (${withPrivates(expression)}\n);`, "query.ts", "commonjs");
     const run = new Function("services", ...names, `${code}\nreturn $result;`);
@@ -20,9 +21,8 @@ export function evaluate(expression: string, services: ReadonlyMap<string, objec
   }
 }
 
-/** Keyed services would be too many variables; they are in `services`. */
 function canBeVariable(name: string): boolean {
-  if (name === "services" || !/^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(name)) return false;
+  if (name === "services") return false;
   try {
     new Function(name, '"use strict"');
     return true;

@@ -10,6 +10,8 @@ import { csvLine, itemsOf, plainOf, rowsOf } from "./query-rows.ts";
 import { viewOf } from "../../observe/words/view.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { inPart, type NodeInParts, onlyForOnePart } from "../command/each-part.ts";
+import { withDirectory } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -24,6 +26,7 @@ export const command: CommandSpec = {
     "EXPRESSION is TypeScript. Each service is a variable, and `services` is a Map of all, keyed ones too. A list, Map or iterator is",
     "printed as a table with a column for each field. Reads the last durable state from disk; changes are not kept.",
     "Private fields can be read. The command needs as much memory as the node, and delays none of its turns.",
+    "Of a node with parts it reads all, one after the other, and evaluates the expression once.",
   ].join("\n"),
   arguments: [
     { name: "DIR", help: "the data directory, or a backup" },
@@ -42,7 +45,8 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON: dates, bigints and refs as texts" },
   },
   example: "maceken query ./bank-data 'bank.accounts.values().filter(({ balance }) => balance < 0)'",
-  run,
+  run: (input) => run(input, () => servicesIn(input.arguments["DIR"]!, input.numbers["at"])),
+  runParts: (input, node) => run(input, () => servicesOfParts(node, input.numbers["at"])),
 };
 
 const tableRows = 100;
@@ -50,14 +54,35 @@ const cellWidth = 60;
 /** So that the text of a million items is never in memory as a whole. */
 const printedAtOnce = 1_000;
 
-async function run({ arguments: given, values, numbers, flags }: CommandInput): Promise<number> {
+type Services = Map<string, object>;
+
+async function servicesIn(directory: string, turn: number | undefined): Promise<Services> {
+  const { kernel } = await whileRunning(directory, () => readDirectory(directory, turn));
+  return new Map(allServices(kernel.state));
+}
+
+/** Fails if a part cannot be read, because a count or a sum would be wrong without it. */
+async function servicesOfParts(node: NodeInParts, turn: number | undefined): Promise<Services> {
+  if (turn !== undefined) throw onlyForOnePart(node, "--at");
+  const all: Services = new Map();
+  for (const [index, place] of node.places.entries()) {
+    const services = await withDirectory(place, node.log, (directory) => servicesIn(directory, undefined)).catch(
+      (error: unknown) => Promise.reject(inPart(index, error)),
+    );
+    for (const [name, service] of services) all.set(name, service);
+  }
+  return all;
+}
+
+async function run(
+  { arguments: given, values, numbers, flags }: CommandInput,
+  read: () => Promise<Services>,
+): Promise<number> {
   if (flags["csv"] === true && flags["json"] === true) throw usage(command, "use either --csv or --json");
   if (values["app"] !== undefined) await loadApp(values["app"]);
   installRuntime();
   stopTracking();
-  const directory = given["DIR"]!;
-  const { kernel } = await whileRunning(directory, () => readDirectory(directory, numbers["at"]));
-  const result = evaluate(given["EXPRESSION"]!, new Map(allServices(kernel.state)));
+  const result = evaluate(given["EXPRESSION"]!, await read());
   const found = itemsOf(result);
   if (found === undefined) {
     if (flags["csv"] === true) await print(csvLine([result]));

@@ -2,48 +2,52 @@
 import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
-import { ask } from "./ask.ts";
+import { type AskedNode, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 
 export const command: CommandSpec = {
   name: "status",
   summary: "show a node's turns, peers, queues and counters",
-  description: "Asks the node if it is running; otherwise reads the directory from disk.",
+  description: [
+    "Asks the node if it is running; otherwise reads the directory from disk.",
+    "Of a node with parts it shows the totals, a line for each part and, with --log, a line for each machine.",
+  ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken status ./bank-data",
-  run,
+  ...onNode(run),
 };
 
-async function run(input: CommandInput): Promise<number> {
-  const { answer, running, holder } = await ask<Record<string, unknown>>(input.arguments["DIR"]!, {
-    command: "status",
-  });
-  if (input.flags["json"] === true) {
-    await printJson({ running, ...(holder === undefined ? {} : { holder }), ...answer });
-    return exitCode.ok;
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
+  const isJson = input.flags["json"] === true;
+  if (node.whole !== undefined) {
+    const { partsText, runningText, statusOfParts } = await import("./status-parts.ts");
+    const status = await statusOfParts(node, node.whole);
+    const { totals, ...rest } = status;
+    if (isJson) return printJson({ running: status.parts.every(({ running }) => running), ...totals, ...rest });
+    // The table has these for each part.
+    const { pid: _, uptimeMs: __, ...figures } = totals;
+    const isAnyRunning = status.parts.some(({ running }) => running);
+    return print(figuresText(runningText(status), figures, isAnyRunning) + partsText(status));
   }
-  const { counters, ...rest } = answer;
-  const rows: [string, unknown][] = [
-    [
-      "running",
-      running
-        ? "yes"
-        : holder === undefined
-          ? "no"
-          : `${nameOfOwner(holder)} uses the directory but does not answer; these figures are from the disk`,
-    ],
-    ...Object.entries(rest),
-  ];
-  if (running)
-    rows.push(
-      ...Object.entries(counters as object).map(([name, value]): [string, unknown] => [`${name} since start`, value]),
-    );
+  const { answer, running, holder } = await node.parts[0]!.ask<object>({ command: "status" });
+  if (isJson) return printJson({ running, ...(holder === undefined ? {} : { holder }), ...answer });
+  const state = running
+    ? "yes"
+    : holder === undefined
+      ? "no"
+      : `${nameOfOwner(holder)} uses the directory but does not answer; these figures are from the disk`;
+  return print(figuresText(state, answer, running));
+}
+
+function figuresText(running: string, figures: object, withCounters: boolean): string {
+  const { counters, ...rest } = figures as { readonly counters: object };
+  const rows: [string, unknown][] = [["running", running], ...Object.entries(rest)];
+  if (withCounters)
+    rows.push(...Object.entries(counters).map(([name, value]): [string, unknown] => [`${name} since start`, value]));
   const width = Math.max(...rows.map(([name]) => words(name).length));
-  await print(rows.map(([name, value]) => `${words(name).padEnd(width)}  ${show(value)}\n`).join(""));
-  return exitCode.ok;
+  return rows.map(([name, value]) => `${words(name).padEnd(width)}  ${show(value)}\n`).join("");
 }
 
 /** Turns `deadLetters` into `dead letters`. */

@@ -1,8 +1,7 @@
 /** `maceken timers`: lists the durable timers of a node. */
-import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/state/timers.ts";
-import { ask } from "./ask.ts";
+import { rhythmOf, type TimerReports } from "../../observe/state/timers.ts";
+import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson, table } from "../command/output.ts";
 
 export const command: CommandSpec = {
@@ -16,16 +15,14 @@ export const command: CommandSpec = {
   ],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken timers ls ./bank-data",
-  run,
+  ...onNode(run),
 };
 
-async function run(input: CommandInput): Promise<number> {
-  const timers: TimerReport[] = [];
-  for (let more = true, after = 0; more; after = timers.at(-1)?.id ?? 0) {
-    const { answer } = await ask<TimerReports>(input.arguments["DIR"]!, { command: "timers ls", after });
-    timers.push(...answer.timers);
-    more = answer.more;
-  }
+async function run(input: CommandInput, node: AskedNode): Promise<void> {
+  const timers = await node.list(async (part, after) => {
+    const { answer } = await part.ask<TimerReports>({ command: "timers ls", after });
+    return [answer.timers, answer.more];
+  });
   timers.sort((a, b) => (a.dueAt < b.dueAt ? -1 : a.dueAt > b.dueAt ? 1 : a.id - b.id));
   if (input.flags["json"] === true) await printJson(timers);
   else if (timers.length === 0) await print("no timers\n");
@@ -33,8 +30,7 @@ async function run(input: CommandInput): Promise<number> {
     await print(
       table(
         ["ID", "DUE", "WHAT", "NAME", "AGAIN"],
-        timers.map((timer) => [timer.id, timer.dueAt, timer.what, timer.name ?? "-", rhythmOf(timer) || "-"]),
+        timers.map((timer) => [idText(timer), timer.dueAt, timer.what, timer.name ?? "-", rhythmOf(timer) || "-"]),
       ),
     );
-  return exitCode.ok;
 }

@@ -21,6 +21,8 @@ export interface AdminOptions {
   /** Whether this process is a standby that could take over at once. */
   isStandby?(): boolean;
   metrics(): { readonly contentType: string; readonly body: string };
+  /** In a node with parts, `handle` answers with this in place of `metrics`. */
+  readonly metricsOfParts?: (() => Promise<ReturnType<AdminOptions["metrics"]>>) | undefined;
   /** Answers a question of the dashboard's page with JSON. Errors: those that the page shows. */
   ask(question: unknown): Promise<string>;
   /** Absent unless the program is traced. */
@@ -71,7 +73,10 @@ export class AdminPages {
     const path = pathOf(exchange.url);
     const page = lastPart(path);
     if (this.#isPage(page)) this.#routes?.name(exchange, page);
-    if (page === "/find") this.#find(exchange, access);
+    const { metricsOfParts } = this.#options;
+    if (page === "/metrics" && metricsOfParts !== undefined && ["GET", "HEAD"].includes(exchange.method))
+      void metricsOfParts().then(({ contentType, body }) => exchange.answer(textAnswer(contentType, body)));
+    else if (page === "/find") this.#find(exchange, access);
     else if (page === "/ask" && exchange.method === "POST")
       this.#ask(exchange, access, (answer) => exchange.answer(answer));
     else if (page === "/ask") exchange.answer(wrongMethod(exchange, "POST"));

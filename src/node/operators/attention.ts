@@ -259,7 +259,7 @@ function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[
 }
 
 /** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
-async function stuckCalls({ state, options: { name } }: Kernel, nowMs: number): Promise<Attention[]> {
+async function stuckCalls({ state, options: { name, part } }: Kernel, nowMs: number): Promise<Attention[]> {
   const byHandler = new Map<string, { oldest: SuspendedCall; count: number }>();
   let seen = 0;
   await inSlices(state.suspended ?? [], (call) => {
@@ -282,7 +282,7 @@ async function stuckCalls({ state, options: { name } }: Kernel, nowMs: number): 
       const { what, waitsFor, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const place = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
-      const next = peerAsked(waitsFor, name);
+      const next = peerAsked(waitsFor, part?.node ?? name);
       const others = count === 1 ? "" : `; ${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
       return {
         level: "warn",

@@ -11,6 +11,7 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { effectReports } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
+import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { deferredReports } from "../../observe/state/deferred.ts";
 import { suspendedCallReports } from "../../observe/state/suspended.ts";
@@ -18,6 +19,7 @@ import { timerReports } from "../../observe/state/timers.ts";
 import { waitingCalls } from "../../turn/state/suspended-call.ts";
 import { deadLetterReports, operateOnLetters, type DeadQuestion, type DeadRequest } from "./dead-letters.ts";
 import { operateOnEffects, pauseEffects, type EffectRequest, type PauseRequest } from "./effect-commands.ts";
+import type { PartRequest, PartTarget } from "./part-commands.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 
 export type ControlRequest =
@@ -36,11 +38,11 @@ export type ControlRequest =
   | { readonly command: "frames ls" | "deferred ls" | "timers ls" | "effects ls"; readonly after?: number }
   | EffectRequest
   | PauseRequest
+  | PartRequest
   | { readonly command: "frames cancel"; readonly id: number }
   | { readonly command: "peers forget"; readonly peer: string };
 
-export interface ControlTarget {
-  readonly kernel: Kernel;
+export interface ControlTarget extends PartTarget {
   readonly effects: Pick<OutsideEffects, "progressOf" | "hurry" | "resume">;
   /** Resolves when the operation's turn is durable. */
   operate(operation: Operation): Promise<Outcome<unknown>>;
@@ -53,6 +55,8 @@ export interface ControlTarget {
 export function controlHandler(target: ControlTarget): (request: unknown) => Promise<unknown> {
   let snapshot: Promise<"done"> | undefined;
   const operate = (operation: Operation): Promise<void> => operateDurably(target, operation);
+  // Now, because a deployment may replace the files later.
+  const asPart = target.kernel.options.part && import("./part-commands.ts");
   return async (request) => {
     const asked = demandTypes(request);
     switch (asked?.command) {
@@ -94,6 +98,12 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
         if (done) snapshot = undefined;
         return { done };
       }
+      case "of part":
+      case "own metrics":
+      case "own dashboard":
+        return asPart === undefined
+          ? answerFromState(target.kernel, asked)
+          : (await asPart).answerAsPart(target, asked);
       case "status":
         return { ...statusOf(target.kernel), ...reachesOf(target.kernel), ...target.status() };
       case "peers ls":
@@ -197,6 +207,7 @@ function statusOf(kernel: Kernel): object {
   const { state, channels } = kernel;
   return {
     name: kernel.options.name,
+    ...(state.part === undefined ? {} : { part: state.part.index }),
     key: kernel.options.peering.key,
     incarnation: state.incarnation,
     version: state.version,
@@ -204,7 +215,10 @@ function statusOf(kernel: Kernel): object {
     durable: kernel.durable,
     services: [...state.services.keys()],
     ...(state.keyed === undefined ? {} : { keyedServices: state.keyed.size }),
-    peers: channels.size,
+    peers:
+      state.part === undefined
+        ? channels.size
+        : [...channels.all()].filter(({ peer }) => !isOwnPart(kernel, peer)).length,
     ...waitingOf(channels),
     timers: state.timers.size,
     waitingCalls: state.calls.size,

@@ -16,6 +16,8 @@ export interface Attention {
   readonly see?: "peers" | "calls" | "effects" | "dead" | "turns";
   /** The peer whose dashboard says more. */
   readonly next?: string;
+  /** In a node with parts: those that have this trouble. The texts are those of the first. */
+  readonly parts?: readonly number[];
 }
 
 export interface TimesOf {
@@ -30,6 +32,8 @@ export interface Overview {
   readonly name: string;
   readonly version: number;
   readonly services: readonly string[];
+  /** How many keyed services there are; absent if the app has none. */
+  readonly keys?: number | undefined;
   /** When this was read, and how long the process has run. */
   readonly atMs: number;
   readonly uptimeMs: number;
@@ -48,6 +52,33 @@ export interface Overview {
   readonly heapBytes: number;
   /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
   readonly dashboards?: Readonly<Record<string, string>> | undefined;
+  /** Of a node with parts. The figures above are then the totals of those that have answered. */
+  readonly parts?: readonly PartSummary[];
+  /** Of a node with parts in a database, as long as that answers. */
+  readonly machines?: readonly MachineSummary[] | undefined;
+}
+
+export interface PartSummary {
+  readonly part: number;
+  /** Absent if it has not answered, for the reason in `problem`. */
+  readonly runs?: Pick<Overview, "version" | "executed" | "refuses" | "waiting" | "heapBytes"> & {
+    readonly pid: number;
+    readonly host: string;
+    readonly keys: number;
+  };
+  readonly problem?: string;
+  /** Their hosts; absent without `machines`. */
+  readonly standbys?: readonly string[] | undefined;
+}
+
+export interface MachineSummary {
+  readonly pid: number;
+  readonly host: string;
+  readonly version: number;
+  readonly state: "runs" | "leaves" | "lost";
+  /** The parts that it runs, and those for which it has a standby. */
+  readonly owns: readonly number[];
+  readonly follows: readonly number[];
 }
 
 /** A part of a list of peers, those in trouble first. */
@@ -56,6 +87,8 @@ export interface PeersFound {
   /** How many there are with the text that was asked for, and before how many this part begins. */
   readonly count: number;
   readonly skip: number;
+  /** Those of `peers` that are parts of this node. They are only listed while they are in trouble. */
+  readonly ownParts: readonly string[];
 }
 
 export interface TurnsFound {

@@ -7,6 +7,7 @@ import type { Histogram, Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
+import { isInTrouble, isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReport } from "../../observe/state/peers.ts";
 import { attentionOf, peerNames, type Watched } from "./attention.ts";
 import type { DashboardRequest, Overview, PeersFound, TimesOf } from "./dashboard-data.ts";
@@ -114,6 +115,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
     name: kernel.options.name,
     version: state.version,
     services: Array.from(state.services.keys()).slice(0, mostServices),
+    keys: state.keyed?.size,
     atMs,
     uptimeMs: Math.round(process.uptime() * 1_000),
     executed,
@@ -162,10 +164,13 @@ async function findPeers(kernel: Kernel, text: string, skip: number): Promise<Pe
   const needle = text.toLowerCase();
   await inSlices(peerNames(kernel), (name) => {
     if (!name.toLowerCase().includes(needle)) return;
-    const trouble = order.indexOf(kernel.peers.reachOf(name).state);
+    const { state } = kernel.peers.reachOf(name);
+    if (isOwnPart(kernel, name) && !isInTrouble(state)) return;
+    const trouble = order.indexOf(state);
     found.push({ name, trouble, waiting: kernel.channels.get(name)?.outbox.length ?? 0 });
   });
   found.sort((a, b) => a.trouble - b.trouble || b.waiting - a.waiting || (a.name < b.name ? -1 : 1));
   const peers = found.slice(skip, skip + peersAtOnce).map(({ name }) => peerReport(kernel, name, true));
-  return { peers, count: found.length, skip };
+  const ownParts = peers.map(({ name }) => name).filter((name) => isOwnPart(kernel, name));
+  return { peers, count: found.length, skip, ownParts };
 }

@@ -42,6 +42,11 @@ export const hitTitles: Readonly<Record<HitKind, string>> = {
   turn: "turn",
 };
 
+/** `dead letter 17`, or in a node with parts `dead letter 3/17`. */
+export function hitTitle({ kind, id, part }: Hit): string {
+  return id === undefined ? hitTitles[kind] : `${hitTitles[kind]} ${part === undefined ? "" : `${part}/`}${id}`;
+}
+
 export const mostNodes = 1_000;
 export const defaultFindMs = 15_000;
 /** Of all answers of one node. */
@@ -225,7 +230,10 @@ function isFindings(given: object): given is NodeFindings {
   const isList = (list: unknown, fits: (item: never) => boolean, most = 500): boolean =>
     Array.isArray(list) && list.length <= most && (list as never[]).every(fits);
   const isHit = (hit: Partial<Hit> | null): boolean =>
-    isKind(hit?.kind) && isText(hit!.what) && isList(hit!.about, isText) && Number.isInteger(hit!.id ?? 0);
+    isKind(hit?.kind) &&
+    isText(hit!.what) &&
+    isList(hit!.about, isText) &&
+    [hit!.id ?? 0, hit!.part ?? 0].every(Number.isInteger);
   const { hits, more, gaps, peers } = given as Partial<NodeFindings>;
   return (
     isList(hits, isHit) &&

@@ -81,8 +81,9 @@ export class OtherParts implements PartPorts, LiveParts {
   readonly acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, defaultHttpLimits.maxDepth);
 }
 
-/** Without details, which may be anything. */
+/** Details go as JSON, as they do on the control socket. */
 function sendable(error: unknown): MaceKenError {
   if (!(error instanceof MaceKenError)) return new MaceKenError("MK_HANDLER_FAILED", messageOf(error));
-  return new MaceKenError(error.code as "MK_USAGE", error.message, { remedy: error.remedy });
+  const details: unknown = JSON.parse(JSON.stringify(error.details ?? null));
+  return new MaceKenError(error.code as "MK_USAGE", error.message, { remedy: error.remedy, details });
 }

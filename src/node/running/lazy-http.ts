@@ -29,12 +29,16 @@ export interface LazyHttpOptions
   figures(): DriverFigures;
   /** Called with the first question of the dashboard. Errors: MK_HELD_BACK while the node starts. */
   dashboard?(): Omit<DashboardOptions, "kernel" | "figures" | "refuses">;
+  /** The URL of the database with the node's log, if it is in one. */
+  readonly log?: string | undefined;
 }
 
 export class LazyHttp {
   readonly #options: LazyHttpOptions;
   #loaded: Promise<NodeHttp> | undefined;
   #dashboard: Dashboard | undefined;
+  /** What this process answers by itself. In a node with parts, that is the share of one part. */
+  #own: Pick<NodeHttpOptions, "metrics" | "ask"> | undefined;
   #isClosed = false;
 
   constructor(options: LazyHttpOptions) {
@@ -50,11 +54,25 @@ export class LazyHttp {
     return this.#loaded;
   }
 
+  /** Errors: MK_HELD_BACK if its files are gone. */
+  async ownMetrics(): Promise<string> {
+    await this.load().catch((cause: unknown) => Promise.reject(filesAreGone(cause)));
+    return this.#own!.metrics().body;
+  }
+
+  /** Errors: those of the dashboard's questions. */
+  async ownAnswer(question: unknown): Promise<string> {
+    await this.load().catch((cause: unknown) => Promise.reject(filesAreGone(cause)));
+    return this.#own!.ask(question);
+  }
+
   async #load(): Promise<NodeHttp> {
-    const { app, kernel, figures, dashboard, ...options } = this.#options;
-    const [{ NodeHttp }, { metricsOf, programMetrics }] = await Promise.all([
+    const { app, kernel, figures, dashboard, log, ...options } = this.#options;
+    const { part } = kernel.options;
+    const [{ NodeHttp }, { metricsContentType: contentType, metricsOf, programMetrics }, forParts] = await Promise.all([
       import("../server/node-http.ts"),
       import("../../observe/state/metrics.ts"),
+      part && import("../operators/whole-node.ts"),
     ]);
     const note = rareNotes(options.onNote ?? (() => {}));
     const loadDashboard =
@@ -65,26 +83,34 @@ export class LazyHttp {
       );
     const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel.state, note));
     const answers = { ok: 0, refused: 0, unavailable: 0, failed: 0 };
+    const own = (this.#own = {
+      metrics: () => metricsOf(kernel, { ...figures(), answers, live: http.liveFigures, program: program() }),
+      ask: async (question: unknown): Promise<string> => {
+        if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
+        return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);
+      },
+    });
+    const control = async (request: unknown): Promise<unknown> => dashboard!().control(request);
+    const whole =
+      forParts && new forParts.WholeNode({ part: part!, log, control, ownMetrics: () => own.metrics().body });
     const http: NodeHttp = new NodeHttp({
       ...options,
       ...(openApiOptionsOf(app.httpOptions) && (await this.#withDocument())),
       answers,
-      name: kernel.options.name,
+      name: part?.node ?? kernel.options.name,
       http: app.httpOptions,
       isKeyed: (asked) => app.isKeyed(asked),
       kindOf: (target) => kindOf(kernel, target),
       isKnown: (target) => knownEntry(kernel, target) !== undefined,
       missing: (target) => missing(kernel, target),
-      metrics: () => metricsOf(kernel, { ...figures(), answers, live: http.liveFigures, program: program() }),
+      metrics: own.metrics,
+      metricsOfParts: whole && (async () => ({ contentType, body: await whole.metrics() })),
       loadLive: (edge) =>
         import("../live/live-requests.ts").then(
           ({ LiveRequests }) => new LiveRequests(edge),
           (cause: unknown) => Promise.reject(filesAreGone(cause)),
         ),
-      ask: async (question) => {
-        if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
-        return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);
-      },
+      ask: (question) => (whole === undefined ? own.ask(question) : whole.answer(question)),
     });
     return http;
   }

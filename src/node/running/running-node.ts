@@ -120,6 +120,7 @@ export class RunningNode {
       onNote: options.onNote,
       limits: options.httpLimits,
       access: options.access,
+      log: options.storage.log,
       dashboard: () => {
         if (this.#phase === "starting") throw new MaceKenError("MK_HELD_BACK", "the node is not ready");
         const control: Commands = async (request) => (await this.commands())(request);

@@ -10,6 +10,8 @@ export interface Hit {
   readonly kind: HitKind;
   /** As the command for this kind takes it. Absent for places in the state, replies and messages. */
   readonly id?: number;
+  /** In a node with parts: the one in which it was found. */
+  readonly part?: number;
   /** A path in the state, or a call with its arguments. */
   readonly what: string;
   /** Lines: its value, what it waits for, why it failed. */

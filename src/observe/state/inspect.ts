@@ -18,6 +18,8 @@ export interface Inspection {
   /** The path as requested; empty for the list of services. */
   readonly path: string;
   readonly view: View;
+  /** The service that the path begins with; only in a node with parts. */
+  readonly service?: string;
   /**
    * True if the view says how many objects and bytes each part has, false if there were too many to count. Absent if
    * not measured.
@@ -42,23 +44,46 @@ export function inspectState(
   withPending = true,
 ): Inspection {
   const all = { ...defaultBounds, ...bounds };
-  const parts = new Map<object, Sized>();
   if (path === "") {
-    const shown: ViewBounds = { ...all, depth: bounds.depth ?? 1 };
+    const parts = new Map<object, Sized>();
+    const shown: ViewBounds = { ...all, depth: bounds.depth ?? 1, skip: 0 };
     const { keyed = new Map<string, object>(), services } = state;
+    const skip = all.skip ?? 0;
     const fields: [string, View][] = [];
-    for (const [name, service] of allServices(state))
-      if (services.size > 0 || fields.length < all.items) fields.push([name, viewOf(service, shown, name, parts)]);
+    let seen = 0;
+    for (const [name, service] of allServices(state)) {
+      if (seen >= services.size && fields.length >= all.items) break;
+      if (seen++ >= skip) fields.push([name, viewOf(service, shown, name, parts)]);
+    }
     const size = services.size + keyed.size;
-    const view: View = { $: "object", size, fields, ...(size > fields.length ? { more: size - fields.length } : {}) };
+    const view: View = { $: "object", size, fields, ...(size > seen ? { more: size - seen } : {}) };
+    const roots = [services, keyed].filter(({ size }) => size > 0);
     return {
       path,
       view,
-      ...measured(measuring, services.size > 0 ? services : keyed, parts),
+      ...measured(measuring, roots, parts),
       ...(withPending ? { pending: pendingOf(state, all.items) } : {}),
     };
   }
   const service = serviceIn(path, state);
+  if (state.part === undefined) return inspectService(state, service, path, all, measuring);
+  // Another part may have a service whose name fits better.
+  try {
+    return { ...inspectService(state, service, path, all, measuring), service };
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    throw new MaceKenError("MK_PATH_UNKNOWN", error.message, { details: { ...(error.details as object), service } });
+  }
+}
+
+function inspectService(
+  state: NodeState,
+  service: string,
+  path: string,
+  bounds: ViewBounds,
+  measuring: Measuring | undefined,
+): Inspection {
+  const parts = new Map<object, Sized>();
   let value: unknown = findService(state, service);
   let at = service;
   for (const step of parseSteps(path, service.length)) {
@@ -67,12 +92,16 @@ export function inspectState(
     value = found.value;
     at += step.text;
   }
-  const view = viewOf(value, all, at, parts);
-  return { path, view, ...(typeof value === "object" && value !== null ? measured(measuring, value, parts) : {}) };
+  const view = viewOf(value, bounds, at, parts);
+  return { path, view, ...(typeof value === "object" && value !== null ? measured(measuring, [value], parts) : {}) };
 }
 
-function measured(measuring: Measuring | undefined, root: object, parts: Map<object, Sized>): { measured?: boolean } {
-  return measuring === undefined ? {} : { measured: measureParts(measuring.heap, root, parts, measuring.mostObjects) };
+function measured(
+  measuring: Measuring | undefined,
+  roots: readonly object[],
+  parts: Map<object, Sized>,
+): { measured?: boolean } {
+  return measuring === undefined ? {} : { measured: measureParts(measuring.heap, roots, parts, measuring.mostObjects) };
 }
 
 interface Step {
@@ -190,11 +219,16 @@ interface Frame {
 }
 
 /**
- * Fills in the sizes of `parts`, which are objects at or below `root`: how many objects each one consists of, and their
+ * Fills in the sizes of `parts`, which are objects at or below `roots`: how many objects each one consists of, and their
  * bytes in a snapshot. An object counts only where it is reached first. Iterative. Returns false if it stopped at
  * `mostObjects`.
  */
-function measureParts(heap: Heap, root: object, parts: ReadonlyMap<object, Sized>, mostObjects: number): boolean {
+function measureParts(
+  heap: Heap,
+  roots: readonly object[],
+  parts: ReadonlyMap<object, Sized>,
+  mostObjects: number,
+): boolean {
   const meter = new ImageMeter(heap);
   const seen = new Set<object>();
   const stack: Frame[] = [];
@@ -216,7 +250,7 @@ function measureParts(heap: Heap, root: object, parts: ReadonlyMap<object, Sized
     size.bytes = (size.bytes ?? 0) + measured.bytes;
     stack.push({ references: measured.references, at: 0, size, into: own === undefined ? undefined : around });
   };
-  enter(root, undefined);
+  for (const root of roots.toReversed()) enter(root, undefined);
   for (let frame = stack.at(-1); frame !== undefined; frame = stack.at(-1)) {
     if (frame.at < frame.references.length && seen.size < mostObjects) {
       enter(frame.references[frame.at++]!, frame.size);

@@ -8,11 +8,12 @@ import { wallMs } from "../../base/timers-node.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { messageOf } from "../../base/error.ts";
-import { keyOfName, nameOfKey } from "../../base/service-key.ts";
+import { keyOfName } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import { findService } from "../../turn/state/service-table.ts";
 import { programStack } from "../words/program-frames.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
@@ -48,7 +49,7 @@ export interface DriverFigures {
   readonly program?: readonly ProgramMetric[];
 }
 
-const metricsContentType = "text/plain; version=0.0.4; charset=utf-8";
+export const metricsContentType = "text/plain; version=0.0.4; charset=utf-8";
 
 /** Any further peers are added up under one label, so that the size of the metrics page is bounded. */
 const peersShown = 100;
@@ -310,19 +311,30 @@ export type ProgramMetric = readonly [name: string, value: MetricValue];
 
 /**
  * The metrics of the program (service/metric-options.ts), read from the state between two turns. One that throws, or
- * gives no number, is left out and noted. A write would throw.
+ * gives no number, is left out and noted. A write would throw. Each part of a node reads its own services, and
+ * leaves out, without a note, a metric that needs a service of another part.
  */
 export function programMetrics(app: AppDefinition, state: NodeState, onNote: (note: Note) => void): ProgramMetric[] {
   const all = Object.entries(app.metricReaders);
   if (all.length === 0) return [];
-  const services = state.keyed === undefined ? Object.fromEntries(state.services) : byKey(state.keyed);
+  const { keyed, part } = state;
+  let isElsewhere = false;
+  const find = (asked: string): object | undefined => {
+    const name = app.nameOf(asked) ?? "";
+    if (part !== undefined && app.partOf(name, part.count) !== part.index) isElsewhere = true;
+    return findService(state, name);
+  };
+  const services = keyed === undefined ? Object.fromEntries(state.services) : byKey(keyed, find);
   return all.flatMap(([name, read]): ProgramMetric[] => {
+    isElsewhere = false;
     try {
       const value = read(services);
       if (!(typeof value === "object" && value !== null ? Object.values(value) : [value]).every(isNumber))
         throw new Error("it returned no number");
+      if (isElsewhere && Number.isNaN(value)) return [];
       return [[name, value]];
     } catch (error) {
+      if (isElsewhere) return [];
       const stack = programStack(error);
       onNote({
         level: "error",
@@ -338,10 +350,12 @@ function isNumber(value: unknown): boolean {
   return typeof value === "number";
 }
 
-/** A node may have a million of them, so an object with all is only made if somebody lists them. */
-function byKey(keyed: ReadonlyMap<string, object>): object {
-  const find = (key: string | symbol): object | undefined =>
-    typeof key === "string" ? keyed.get(nameOfKey(key) ?? "") : undefined;
+/**
+ * A node may have a million of them, so an object with all is only made if somebody lists them. Named services are found,
+ * but not listed.
+ */
+function byKey(keyed: ReadonlyMap<string, object>, findByText: (key: string) => object | undefined): object {
+  const find = (key: string | symbol): object | undefined => (typeof key === "string" ? findByText(key) : undefined);
   return new Proxy({} as Record<string, object>, {
     get: (_, key) => find(key),
     has: (_, key) => find(key) !== undefined,

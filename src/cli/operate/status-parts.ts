@@ -1,0 +1,136 @@
+/** `maceken status` for a node in parts: the totals, a line for each part and, with --log, one for each machine. */
+import { hostname } from "node:os";
+import { delay } from "../../base/timers-node.ts";
+import type { LogOwner } from "../../database/read-copy.ts";
+import type { LockOwner } from "../../log/disk/data-directory.ts";
+import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
+import type { Machine } from "../../places/machines-table.ts";
+import type { NodeInParts } from "../command/each-part.ts";
+import { table } from "../command/output.ts";
+import type { AskedNode } from "./asked-node.ts";
+
+/** The fields of a part's answer that are used here. */
+interface Figures {
+  readonly name?: string;
+  readonly part?: number;
+  readonly version?: number;
+  readonly keyedServices?: number;
+  readonly durable?: number;
+  readonly deadLetters?: number;
+  readonly heldBack?: string | null;
+  readonly pid?: number;
+  readonly uptimeMs?: number;
+  readonly address?: object;
+}
+
+interface PartStatus extends Figures {
+  readonly part: number;
+  /** Whether it has answered itself. Otherwise its figures are from its log. */
+  readonly running: boolean;
+  /** The process that has it although it could not be asked. */
+  readonly holder?: LockOwner | { readonly pid: number; readonly host: string };
+  readonly host?: string;
+  /** The hosts of its standbys; only with --log. */
+  readonly standbys?: readonly string[];
+  /** Why it has no figures. */
+  readonly problem?: string;
+}
+
+export interface PartsStatus {
+  readonly totals: Figures;
+  readonly parts: readonly PartStatus[];
+  readonly machines?: readonly Machine[];
+}
+
+export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promise<PartsStatus> {
+  const { name, log } = whole;
+  const [answered, machines] = await Promise.all([
+    node.each(async ({ ask, index }) => ({ part: index!, ...(await ask<Figures>({ command: "status" })) })),
+    log === undefined
+      ? undefined
+      : import("../../places/machines-table.ts").then((table) => table.machinesOf(log, name)),
+  ]);
+  const unasked = node.parts
+    .map((_, i) => i)
+    .filter((i) => !answered.some(({ part, running }) => part === i && running));
+  const owners = log === undefined ? undefined : await livingOwners(log, whole.places, unasked);
+  const parts = node.parts.map((_, part): PartStatus => {
+    const { answer, running = false, holder } = answered.find((each) => each.part === part) ?? {};
+    const owner = owners?.[part];
+    const other = running ? undefined : (holder ?? (owner && { pid: owner.pid, host: owner.host }));
+    const followers = machines?.filter(({ follows, isLost }) => !isLost && follows.includes(part));
+    return {
+      part,
+      running,
+      ...(other === undefined ? {} : { holder: other }),
+      ...(running || other !== undefined ? { host: owner?.host ?? hostname() } : {}),
+      ...(followers === undefined ? {} : { standbys: followers.map(({ host }) => host) }),
+      ...(answer ?? { problem: node.failures.get(part)!.message }),
+    };
+  });
+  const { part: _, ...totals } = merged(
+    answered.map(({ answer }) => answer),
+    { name: () => name, version: leastValue, uptimeMs: leastValue, pid: firstValue, address: firstValue },
+  );
+  return { totals, parts, ...(machines === undefined ? {} : { machines }) };
+}
+
+/** By part. The row of a part still names a process that was killed, so those in `unasked` have to show that they live. */
+async function livingOwners(
+  log: string,
+  names: readonly string[],
+  unasked: readonly number[],
+): Promise<(LogOwner | undefined)[]> {
+  const [{ ownersOfLogs }, { leaseMs }] = await Promise.all([
+    import("../../database/read-copy.ts"),
+    import("../../database/claim.ts"),
+  ]);
+  const look = async (): Promise<(LogOwner | undefined)[]> => {
+    const owners = await ownersOfLogs(log, names);
+    return names.map((name) => (owners.get(name)?.hasStopped === false ? owners.get(name) : undefined));
+  };
+  const first = await look();
+  if (unasked.every((part) => first[part] === undefined)) return first;
+  await delay(leaseMs);
+  return (await look()).map((owner, i) => (unasked.includes(i) && owner?.sign === first[i]?.sign ? undefined : owner));
+}
+
+/** For the line `running`. */
+export function runningText({ parts }: PartsStatus): string {
+  const count = parts.filter(({ running }) => running).length;
+  const unasked = parts.filter(({ holder }) => holder !== undefined).length;
+  if (count === parts.length) return `yes, all ${count} parts`;
+  if (count + unasked === 0) return `no, none of ${parts.length} parts`;
+  const rest =
+    unasked === 0 ? "" : `; ${unasked} of them cannot be asked from here, so their figures are from their logs`;
+  return `${count + unasked} of ${parts.length} parts${rest}`;
+}
+
+export function partsText({ parts, machines = [] }: PartsStatus): string {
+  const hasStandbys = parts[0]!.standbys !== undefined;
+  const partRows = parts.map((each) => [
+    each.part,
+    stateOf(each),
+    each.pid ?? each.holder?.pid ?? "-",
+    each.host ?? "-",
+    ...[each.version, each.keyedServices, each.durable, each.deadLetters].map((figure) => figure ?? "?"),
+    ...(hasStandbys ? [each.standbys!.join(", ") || "none"] : []),
+  ]);
+  const head = ["PART", "STATE", "PROCESS", "MACHINE", "VERSION", "KEYS", "TURN", "DEAD LETTERS"];
+  const list = (indexes: readonly number[]): string => indexes.join(", ") || "-";
+  const machineRows = machines.map(({ host, pid, isLost, isLeaving, silentMs, version, owns, follows, starts }) => [
+    host,
+    pid,
+    isLost ? `lost for ${Math.round(silentMs / 1000)} s` : isLeaving ? "leaves" : "runs",
+    version,
+    ...[owns, follows, starts].map(list),
+  ]);
+  const machineHead = ["MACHINE", "PROCESS", "STATE", "VERSION", "PARTS", "STANDBY OF", "STARTS"];
+  return `\n${table(hasStandbys ? [...head, "STANDBY"] : head, partRows)}${machines.length === 0 ? "" : `\n${table(machineHead, machineRows)}`}`;
+}
+
+function stateOf({ running, holder, problem, heldBack = null }: PartStatus): string {
+  if (problem !== undefined) return "unknown";
+  if (running) return heldBack === null ? "runs" : "refuses requests";
+  return holder === undefined ? "stopped" : "not asked";
+}
