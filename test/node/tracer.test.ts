@@ -244,12 +244,12 @@ test("a request is named by its route, and a caller cannot invent routes", async
 
 test("a key is an attribute, and no part of a route or of the name of a span", async () => {
   const keyed = app({ version: 1 }).keyed(() => new Counter());
-  const node = await startNode({ app: keyed, name: "keyed", data: join(directory, "keyed") });
+  const node = await startNode({ app: keyed, name: "by-key", data: join(directory, "keyed") });
   await node.client("ann@example.org").addLater(1);
   assert.equal(await routeOf(() => node.fetch(posted("/bob/add"))), "/{key}/add");
   assert.equal(await routeOf(() => node.fetch(posted("/bob/fly"))), "/{key}/{message}");
   await node.stop();
-  const spans = exporter.getFinishedSpans().filter(({ attributes }) => attributes["maceken.node"] === "keyed");
+  const spans = exporter.getFinishedSpans().filter(({ attributes }) => attributes["maceken.node"] === "by-key");
   assert.deepEqual(
     new Set(spans.map(({ name, attributes }) => `${name} ${attributes["maceken.key"]}`)),
     new Set(["*.addLater ann@example.org", "*.add bob", "unknown message undefined"]),
