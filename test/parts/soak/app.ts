@@ -1,0 +1,81 @@
+/**
+ * The apps of `npm run parts`. Every service keeps books of what it has received from whom. versions.ts makes later versions from this text: each has
+ * one more method, and sends with it.
+ */
+import { app, ref, Service, type Messages } from "maceken";
+
+const version = 1;
+
+export interface Stream {
+  count: number;
+  sum: number;
+  /** Depends on the order of the amounts. */
+  hash: number;
+  /** How many messages had another number than the next. */
+  misplaced: number;
+}
+
+export interface Statement {
+  readonly version: number;
+  readonly requests: number;
+  readonly balance: number;
+  readonly streams: Readonly<Record<string, Stream>>;
+}
+
+export class Books extends Service {
+  static readonly messages: Messages<Books> = {
+    pay: true,
+    statement: { readOnly: true },
+    receive1: true,
+  };
+  readonly #address: string;
+  readonly #sent = new Map<string, number>();
+  readonly #streams = new Map<string, Stream>();
+  #requests = 0;
+  #balance = 0;
+
+  constructor(address: string) {
+    super();
+    this.#address = address;
+  }
+
+  /** Sends each amount as a message. Returns the number of this request and, if it waits, how many messages of this sender the receiver has had. */
+  async pay(to: string, amounts: number[], waits: boolean): Promise<[number, number | null]> {
+    const request = ++this.#requests;
+    if (this.#address.startsWith("carts/")) this.#send("carts/totals", request);
+    let last: PromiseLike<number> | undefined;
+    for (const amount of amounts) last = this.#send(to, amount);
+    return [request, waits ? await last! : null];
+  }
+
+  statement(): Statement {
+    return { version, requests: this.#requests, balance: this.#balance, streams: Object.fromEntries(this.#streams) };
+  }
+
+  #send(to: string, amount: number): PromiseLike<number> {
+    const [node, service] = to.split("/") as [string, string];
+    const number = (this.#sent.get(to) ?? 0) + 1;
+    this.#sent.set(to, number);
+    this.#balance -= amount;
+    const method = `receive${node === "carts" ? version : 1}` as "receive1";
+    return ref<Books>(node, service)[method](this.#address, number, amount);
+  }
+
+  receive1(from: string, number: number, amount: number): number {
+    if (!this.#streams.has(from)) this.#streams.set(from, { count: 0, sum: 0, hash: 0, misplaced: 0 });
+    const stream = this.#streams.get(from)!;
+    if (number !== ++stream.count) stream.misplaced++;
+    stream.sum += amount;
+    stream.hash = (stream.hash * 31 + amount) % 1_000_000_007;
+    this.#balance += amount;
+    return stream.count;
+  }
+}
+
+export const outside = app({ version })
+  .service("north", () => new Books("outside/north"))
+  .service("south", () => new Books("outside/south"));
+
+export default app({ version })
+  .service("totals", () => new Books("carts/totals"))
+  .keyed((key) => new Books(`carts/${key}`));
