@@ -33,7 +33,8 @@ async function beats(connectionString) {
   client.on("error", () => {});
   client.on("notice", ({ code }) => (isWarned ||= String(code).startsWith("01")));
   client.on("notification", ({ payload }) => {
-    const { to, by, at } = parse(payload) || {};
+    const { to, by, at, placed } = parse(payload) || {};
+    if (typeof placed === "string") parentPort.postMessage({ placed });
     if (to === owner && typeof by === "string") parentPort.postMessage({ asked: by, at });
   });
   try {
@@ -113,6 +114,8 @@ export interface BeatEvents {
   failing(trouble: string): void;
   /** Another process asks for the log: its word, as in `Claimed`. `at`: what it says about where it can be reached, unchecked. */
   asked(by: string, at: unknown): void;
+  /** This node has published where it listens, by a message that anybody can send. Undefined: such messages may have been missed. */
+  placed?(node: string | undefined): void;
   /** The database names another owner: a later one, or an earlier one because it was set back to an earlier time. */
   shutOut(why: "taken over" | "set back"): void;
   /** The thread has ended for another reason than `stop`. */
@@ -128,6 +131,7 @@ type Told =
   | BothClocks
   | { readonly trouble: string }
   | { readonly asked: string; readonly at: unknown }
+  | { readonly placed: string }
   | "connected"
   | "taken over"
   | "set back";
@@ -200,11 +204,13 @@ export class BeatThread {
     if (told === "connected") {
       this.isConnected = true;
       if (this.#epoch !== undefined) this.#thread.postMessage(this.#epoch);
+      this.#events?.placed?.(undefined);
     } else if (typeof told === "string") this.#events?.shutOut(told);
     else if ("trouble" in told) {
       this.#events?.failing(told.trouble);
       this.#findPrimary();
     } else if ("asked" in told) this.#events?.asked(told.asked, told.at);
+    else if ("placed" in told) this.#events?.placed?.(told.placed);
     else this.#events?.proved(told);
   }
 

@@ -46,22 +46,30 @@ export interface FoundDatabase {
   /** Until when to wait for the database, and for another owner to end; on the clock of `nowMs`. */
   readonly untilMs: number;
   readonly directory: string;
+  /** The address of this machine from which it reaches the database. */
+  readonly localAddress?: string | undefined;
 }
 
 /**
  * Connects for the first time, and makes the working directory. Errors: MK_USAGE, MK_PACKAGE_MISSING,
  * MK_DATABASE_UNAVAILABLE, MK_DATABASE_TABLE, MK_DIRECTORY_FORMAT, MK_DIRECTORY_UNUSABLE. `goesOn`: whether to wait for the database beyond `waitMs`.
+ * `check` runs first, in the same session, and may refuse the start.
  */
 export async function findDatabase(
   text: string,
   node: string,
   waitMs: number,
   goesOn?: () => boolean,
+  check?: (session: DatabaseSession, url: LogUrl) => Promise<void>,
 ): Promise<FoundDatabase> {
   const url = parseLogUrl(text);
   const untilMs = url.ports.nowMs() + waitMs;
-  const id = await withSession(url, untilMs, (session) => findLogId(session, url, node), goesOn);
-  return { url, node, id, untilMs, directory: workingDirectory(id) };
+  const find = async (session: DatabaseSession): Promise<Pick<FoundDatabase, "id" | "localAddress">> => {
+    await check?.(session, url);
+    return { id: await findLogId(session, url, node), localAddress: session.localAddress };
+  };
+  const { id, localAddress } = await withSession(url, untilMs, find, goesOn);
+  return { url, node, id, untilMs, directory: workingDirectory(id), localAddress };
 }
 
 /** The names of the nodes that have files in the database. */
@@ -82,7 +90,7 @@ interface Ownings {
 }
 
 export class OwnedLog implements Ownership {
-  readonly #found: FoundDatabase;
+  readonly found: FoundDatabase;
   readonly #onNote: (note: Note) => void;
   #own: Ownings | undefined;
   /** Started before the claim. */
@@ -91,6 +99,7 @@ export class OwnedLog implements Ownership {
   #watch: OwnerWatch | undefined;
   #whenLost: ((error: unknown) => void) | undefined;
   #whenAsked: ((by: string, at: unknown) => void) | undefined;
+  #whenPlaced: ((node: string | undefined) => void) | undefined;
   #stopLooking = (): void => {};
   #wasAway = false;
   /** Why the statements wait, as far as the server shows it, and the last reason that an operator was told. */
@@ -118,20 +127,20 @@ export class OwnedLog implements Ownership {
 
   /** The log belongs to nobody, or to another process, until `own` is called. */
   constructor(found: FoundDatabase, onNote: (note: Note) => void) {
-    this.#found = found;
+    this.found = found;
     this.#onNote = onNote;
   }
 
   /** This process is going to claim the log with this word, and this server is the primary. True if the beats could begin at once. */
   prepare(owner: string, server: string): boolean {
-    const { url, node } = this.#found;
+    const { url, node } = this.found;
     if (this.#beats?.isStopped !== false) this.#beats = new BeatThread(url, { node, owner, server }, leaseMs);
     return this.#beats.isConnected;
   }
 
   /** This process is going to let go of the log, and perhaps takes it back. */
   prepareToLetGo(): void {
-    const { url, node } = this.#found;
+    const { url, node } = this.found;
     this.#watch ??= new OwnerWatch(url, node);
     this.prepare(this.#watch.own, this.#owned.claimed.server);
   }
@@ -141,7 +150,7 @@ export class OwnedLog implements Ownership {
     claimed: Claimed,
     complete: () => Promise<{ readonly files: LaidOut; readonly session?: DatabaseSession | undefined }>,
   ): Promise<void> {
-    const found = this.#found;
+    const found = this.found;
     const { node, url } = found;
     const beats = this.#beats?.isStopped === false ? this.#beats : new BeatThread(url, claimed, leaseMs);
     this.#beats = undefined;
@@ -149,7 +158,12 @@ export class OwnedLog implements Ownership {
     const lease = new Lease(
       url.ports,
       leaseMs,
-      (events) => beats.begin(claimed, { ...events, asked: (by, at) => this.#whenAsked?.(by, at) }),
+      (events) =>
+        beats.begin(claimed, {
+          ...events,
+          asked: (by, at) => this.#whenAsked?.(by, at),
+          placed: (peer) => this.#whenPlaced?.(peer),
+        }),
       (why) => (why === "set back" ? rolledBack(node, url) : takenOver(found)),
       claimed.sentAt,
     );
@@ -169,6 +183,7 @@ export class OwnedLog implements Ownership {
       throw error;
     }
     if (this.#whenLost !== undefined) this.whenLost(this.#whenLost);
+    this.#whenPlaced?.(undefined);
     // Not while clients wait for the first turn.
     this.#cautionsDueMs = url.ports.nowMs() + lookMs;
     this.#look();
@@ -176,6 +191,11 @@ export class OwnedLog implements Ownership {
 
   get isOwned(): boolean {
     return this.#own !== undefined;
+  }
+
+  /** The word for this process, as the row of the log has it. */
+  get owner(): string {
+    return this.#owned.claimed.owner;
   }
 
   get disk(): MirroredDisk {
@@ -219,6 +239,11 @@ export class OwnedLog implements Ownership {
     this.#whenAsked = callback;
   }
 
+  /** Calls back when a node has published where it listens. Without a node: any place may have changed, also that of this one. */
+  whenPlaced(callback: (node: string | undefined) => void): void {
+    this.#whenPlaced = callback;
+  }
+
   /** Every request asks for it, so the clocks are read only now and then while the database answers. */
   get lack(): string | undefined {
     return this.#lack === undefined ? undefined : (this.#lack = this.#findLack());
@@ -231,7 +256,7 @@ export class OwnedLog implements Ownership {
   }
 
   #look(): void {
-    const { ports } = this.#found.url;
+    const { ports } = this.found.url;
     this.#stopLooking = ports.after(lookMs, () => this.#look());
     const lack = (this.#lack = this.#findLack());
     const { store, lease } = this.#owned;
@@ -253,7 +278,7 @@ export class OwnedLog implements Ownership {
   }
 
   async #askWhy(): Promise<void> {
-    const { url } = this.#found;
+    const { url } = this.found;
     this.#whyDueMs = Infinity;
     this.#why = await withSession(url, 0, (session) => whyWaiting(session, url.needsReplica)).catch(() => "");
     this.#whyDueMs = url.ports.nowMs() + awayMs / 4;
@@ -261,7 +286,7 @@ export class OwnedLog implements Ownership {
 
   /** Each is noted once for as long as it lasts. */
   async #noteCautions(): Promise<void> {
-    const { url } = this.#found;
+    const { url } = this.found;
     this.#cautionsDueMs = url.ports.nowMs() + cautionsMs;
     const notes = await withSession(url, 0, cautions).catch(() => undefined);
     if (notes === undefined) return;
@@ -279,7 +304,7 @@ export class OwnedLog implements Ownership {
 
   /** Call it when the node was told to continue from what the database still has. */
   acceptLoss(): Promise<void> {
-    return withSession(this.#found.url, 0, (session) => acceptLoss(session, this.#owned.claimed));
+    return withSession(this.found.url, 0, (session) => acceptLoss(session, this.#owned.claimed));
   }
 
   /**
@@ -289,7 +314,7 @@ export class OwnedLog implements Ownership {
   async settle(): Promise<void> {
     const isFlushed = await new Promise<boolean>((resolve) => {
       this.disk.flush(() => resolve(true));
-      this.#found.url.ports.after(lastMs, () => resolve(false));
+      this.found.url.ports.after(lastMs, () => resolve(false));
     });
     if (isFlushed) return;
     this.#owned.lease.stop();
@@ -321,7 +346,7 @@ export class OwnedLog implements Ownership {
    * `isOurs`: whether the files, which may have changed, still end with the last turn of this process. False if they do not.
    */
   async takeBack(isOurs: () => boolean): Promise<boolean> {
-    const { url, node, directory } = this.#found;
+    const { url, node, directory } = this.found;
     const { last } = this.#owned.store;
     const files = new FileCopy(node, directory, { ...last, sizes: this.disk.sizes });
     const watch = this.#watch ?? new OwnerWatch(url, node);
@@ -350,7 +375,7 @@ export class OwnedLog implements Ownership {
 
   /** Call it when the log is closed. The next owner then need not wait. `isWanted`: another process waits to take it back, and is to be the next. */
   async release(isWanted = false): Promise<void> {
-    const { url, directory } = this.#found;
+    const { url, directory } = this.found;
     this.#beats?.stop();
     if (this.#own === undefined) return url.ports.clear(directory);
     this.#stopLooking();

@@ -4,6 +4,7 @@
  */
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
+import { indexOfPart } from "../base/part.ts";
 import { setTimeout } from "../base/timers-node.ts";
 import { Driver } from "../driver/driver.ts";
 import { MachineClock } from "../driver/machine-clock.ts";
@@ -74,7 +75,7 @@ export async function start<S>(
     () => old?.close(),
     () => storage.release(),
   );
-  const places = await openPlaces(options);
+  const places = await openPlaces(options, storage);
   opened.closeWith(() => places?.close());
   const listen = options.listen ?? (places && { host: places.host, port: 0 });
   const parts: OtherParts | undefined =
@@ -194,8 +195,6 @@ export async function start<S>(
     ...(http && { http }),
     ...(admin && { admin }),
   };
-  if (node.address.listen !== undefined)
-    places?.publish({ ...node.address.listen, key }, (peer) => driver.step({ kind: "moved", peer }));
 
   // The first write.
   const first =
@@ -217,6 +216,11 @@ export async function start<S>(
   found?.directory.markBorn();
   // Standbys wait for this.
   storage.log?.disk.flush(() => {});
+  // Not before the key is durable: peers pin it.
+  places?.publish({ ...node.address.listen!, key }, (peer) => {
+    transport.giveUpDial(peer, "it has moved");
+    driver.step({ kind: "moved", peer });
+  });
   await node.begun();
   // Not earlier, so that a restarted node answers soon. If a handler runs earlier, that starts the thread.
   setTimeout(() => watchdog?.start(), watchdogAfterReadyMs).unref();
@@ -224,7 +228,8 @@ export async function start<S>(
   // What only a running node has.
   storage.archive?.begin(kernel, directory, node.snapshot);
   watchAbsentPeers({
-    peers: [...options.peering.listed].filter((peer) => !kernelOptions.peering.dials.has(peer)),
+    peers: [...options.peering.listed].filter((peer) => !peers.has(peer) && indexOfPart(part, peer) === undefined),
+    seeks: storage.log !== undefined,
     listen: node.address.listen && showHostPort(node.address.listen),
     isAway: (peer) => node.isReady && kernel.peers.reachOf(peer).state === "away",
     onNote,

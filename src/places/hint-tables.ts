@@ -9,24 +9,23 @@ import type { DatabaseSession, Row } from "../database/session.ts";
 
 export const answerMs = 10_000;
 
-/** No rows if a table is missing. */
+/** A statement that fails would say the same, but also in the server's log. */
+async function hasTable(session: DatabaseSession, table: string): Promise<boolean> {
+  return (await session.query("SELECT WHERE to_regclass($1) IS NOT NULL", [table], answerMs)).count > 0;
+}
+
+/** No rows if the table is missing from which the statement reads first. */
 export async function rowsIfThere(session: DatabaseSession, text: string, values: unknown[]): Promise<readonly Row[]> {
-  try {
-    return (await session.query(text, values, answerMs)).rows;
-  } catch (error) {
-    if (errorStateOf(error) === "42P01") return [];
-    throw error;
-  }
+  const [, table] = /\bFROM (maceken_\w+)/.exec(text)!;
+  return (await hasTable(session, table!)) ? (await session.query(text, values, answerMs)).rows : [];
 }
 
 /** Runs `create` unless the table is there. Any number of processes may do so at once. */
 export async function makeTable(session: DatabaseSession, table: string, create: string): Promise<void> {
-  const isThere = async (): Promise<boolean> =>
-    (await session.query("SELECT WHERE to_regclass($1) IS NOT NULL", [table], answerMs)).count > 0;
   // Also IF NOT EXISTS needs the right to create tables.
-  if (await isThere()) return;
+  if (await hasTable(session, table)) return;
   await session.query(create, [], answerMs).catch(async (error: unknown) => {
-    if (errorStateOf(error) === "" || !(await isThere())) throw error;
+    if (errorStateOf(error) === "" || !(await hasTable(session, table))) throw error;
   });
 }
 

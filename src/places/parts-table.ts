@@ -3,6 +3,7 @@
  * born, and keeps the names of parts and of other nodes apart. A node in one piece has no row.
  */
 import { MaceKenError } from "../base/error.ts";
+import { nameOfPart, partsDiffer } from "../base/part.ts";
 import { findLogId, withSession } from "../database/claim.ts";
 import { errorStateOf } from "../database/failures.ts";
 import { type LogUrl, parseLogUrl } from "../database/log-url.ts";
@@ -18,6 +19,9 @@ export const partsTable = `CREATE TABLE IF NOT EXISTS maceken_parts (
 );`;
 
 const findCounts = "SELECT node, parts FROM maceken_parts JOIN maceken_nodes USING (node, id) WHERE node = ANY($1)";
+
+const store = `INSERT INTO maceken_parts AS old SELECT node, id, $2 FROM maceken_nodes WHERE node = $1
+  ON CONFLICT (node) DO UPDATE SET id = excluded.id, parts = $2 WHERE (old.id, old.parts) <> (excluded.id, $2)`;
 
 /** Logs that a process has, or that have files. Those of a first start that has failed do not count. */
 const findUsed = `SELECT node FROM maceken_nodes log WHERE node = ANY($1) AND (beat <> -1 OR EXISTS (
@@ -46,28 +50,43 @@ export async function claimPartsInDatabase(
 
 /** The same in a session that is open. Close it if this throws. */
 export async function claimPartsIn(session: DatabaseSession, url: LogUrl, name: string, count: number): Promise<void> {
-  if (count === 1) return void isKnown(await readableCounts(session, [name, wholeOf(name).node]), url, name, 1);
-  const names = Array.from({ length: count }, (_, index) => (index === 0 ? name : `${name}.${index}`));
+  const whole = wholeOf(name).node;
+  if (count === 1) return void (await isKnown(session, await readableCounts(session, [name, whole]), url, name, 1));
   const isNew = async (): Promise<boolean> => {
     // In this order: the row is there before any part has a log.
-    const [used] = await rowsIfThere(session, findUsed, [names]);
-    const counts = await countsOf(session, [...names, wholeOf(name).node]);
-    if (isKnown(counts, url, name, count)) return false;
-    const taken = names.find((each) => counts.has(each)) ?? (used?.["node"] as string | undefined);
-    if (taken !== undefined) throw nameTaken(url, name, count, taken);
+    const used = await usedOf(session, name, count);
+    const counts = await countsOf(session, [...namesOf(name, count), whole]);
+    if (await isKnown(session, counts, url, name, count)) return false;
+    const other = namesOf(name, count).find((each) => counts.has(each));
+    // The row may be lost. No part would be born, and each knows from its state what it is.
+    if (other === undefined && used.length === count) return false;
+    if (other !== undefined || used.length > 0) throw nameTaken(url, name, count, other ?? used[0]!);
     return true;
   };
   try {
     if (!(await isNew())) return;
-    const id = await findLogId(session, url, name);
+    await findLogId(session, url, name);
     await makeTable(session, "maceken_parts", partsTable);
     await session.query("BEGIN; LOCK maceken_parts IN EXCLUSIVE MODE", [], answerMs);
-    const insert = "INSERT INTO maceken_parts VALUES ($1, $2, $3) ON CONFLICT (node) DO UPDATE SET id = $2, parts = $3";
-    if (await isNew()) await session.query(insert, [name, id, count], answerMs);
+    if (await isNew()) await storeParts(session, name, count);
     await session.query("COMMIT", [], answerMs);
   } catch (error) {
     throw hintTableError(error, url, "maceken_parts");
   }
+}
+
+/** Also for a part that runs, and so knows the number: it repairs the row. */
+export async function storeParts(session: DatabaseSession, name: string, count: number): Promise<void> {
+  await session.query(store, [name, count], answerMs);
+}
+
+function namesOf(name: string, count: number): string[] {
+  return Array.from({ length: count }, (_, index) => nameOfPart(name, index));
+}
+
+async function usedOf(session: DatabaseSession, name: string, count: number): Promise<string[]> {
+  const rows = await rowsIfThere(session, findUsed, [namesOf(name, count)]);
+  return rows.map(({ node }) => node as string);
 }
 
 async function countsOf(session: DatabaseSession, names: readonly string[]): Promise<Map<string, number>> {
@@ -90,28 +109,32 @@ function wholeOf(name: string): { readonly node: string; readonly index: number 
 }
 
 /** Whether the node has a row. Throws if that has another number, or if the name is that of another node's part. */
-function isKnown(counts: ReadonlyMap<string, number>, { shown }: LogUrl, name: string, count: number): boolean {
+async function isKnown(
+  session: DatabaseSession,
+  counts: ReadonlyMap<string, number>,
+  { shown }: LogUrl,
+  name: string,
+  count: number,
+): Promise<boolean> {
   const { node, index } = wholeOf(name);
   const ofWhole = counts.get(node) ?? 0;
   if (index < ofWhole)
-    throw new MaceKenError("MK_USAGE", `${name} in ${shown} is one of the ${ofWhole} parts of ${node}`, {
+    throw new MaceKenError("MK_PARTS_DIFFER", `${name} in ${shown} is one of the ${ofWhole} parts of ${node}`, {
       remedy: `Start ${node} with --parts ${ofWhole}, or give this node another name.`,
     });
   const known = counts.get(name);
   if (known === undefined || known === count) return known !== undefined;
-  throw new MaceKenError("MK_USAGE", `${name} in ${shown} has ${known} parts, not ${count}`, {
+  const error = partsDiffer(`${name} in ${shown}`, known, count);
+  if ((await usedOf(session, name, known)).length > 0) throw error;
+  throw new MaceKenError("MK_PARTS_DIFFER", `${error.message}, though none of them has data yet`, {
     details: { stored: known, given: count },
-    remedy: `Start it with --parts ${known}, or give a new node another name.`,
+    remedy: `Start it with --parts ${known}. Or, if no process is starting it: DELETE FROM maceken_parts WHERE node = '${name}'`,
   });
 }
 
 function nameTaken({ shown }: LogUrl, name: string, count: number, taken: string): MaceKenError {
-  if (taken !== name)
-    return new MaceKenError("MK_USAGE", `${shown} has a node ${taken}, and a part of ${name} needs this name`, {
-      remedy: "Give the node with parts another name.",
-    });
-  return new MaceKenError("MK_USAGE", `${name} in ${shown} is a node in one piece, not in ${count} parts`, {
-    details: { stored: 1, given: count },
-    remedy: `Start it without --parts. To divide it, make a backup and restore that with --parts ${count}.`,
+  if (taken === name) return partsDiffer(`${name} in ${shown}`, 1, count);
+  return new MaceKenError("MK_PARTS_DIFFER", `${shown} has a node ${taken}, and a part of ${name} needs this name`, {
+    remedy: "Give the node with parts another name.",
   });
 }

@@ -29,7 +29,8 @@ export class TcpTransport implements Transport {
   readonly #servers: Server[] = [];
   #lastConnection = 0;
   #closed = false;
-  readonly #dialling = new Set<Socket>();
+  /** With the peer for which each is meant. */
+  readonly #dialling = new Map<Socket, string>();
 
   constructor(wire: Wire, events: TransportEvents) {
     this.#wire = wire;
@@ -70,13 +71,18 @@ export class TcpTransport implements Transport {
       if (this.#closed) connected.destroy();
       else this.#adopt(connected, peer, key);
     });
-    this.#dialling.add(socket);
+    this.#dialling.set(socket, peer);
     socket.setTimeout(dialTimeoutMs, () => socket.destroy(new Error("no answer")));
     const failed = (error: Error): void => {
       this.#dialling.delete(socket);
       this.#events.dialFailed(peer, failureText(error));
     };
     socket.once("error", failed);
+  }
+
+  /** Lets a dial that is under way fail now: a machine that is lost does not even refuse. */
+  giveUpDial(peer: string, reason: string): void {
+    for (const [socket, meant] of this.#dialling) if (meant === peer) socket.destroy(new Error(reason));
   }
 
   #adopt(socket: Socket, peer: string | undefined, key: string): void {
@@ -150,7 +156,7 @@ export class TcpTransport implements Transport {
   stop(): void {
     this.#closed = true;
     this.stopListening();
-    for (const socket of this.#dialling) socket.destroy();
+    for (const socket of this.#dialling.keys()) socket.destroy();
     for (const { socket } of this.#connections.values()) {
       socket.end();
       socket.unref();

@@ -129,8 +129,11 @@ export class PostgresServer {
     const client = new pg.Client({ connectionString: this.url });
     await client.connect();
     let rows: Record<string, unknown>[] = [];
-    for (const statement of statements) ({ rows } = await client.query(statement));
-    await client.end();
+    try {
+      for (const statement of statements) ({ rows } = await client.query(statement));
+    } finally {
+      await client.end();
+    }
     return rows;
   }
 

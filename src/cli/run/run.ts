@@ -65,13 +65,13 @@ export const command: CommandSpec = {
     listen: {
       type: "string",
       value: "HOST:PORT",
-      help: "address on which other nodes connect; without it, this node can only connect to them",
+      help: "address on which other nodes connect; parts, and peers that share --log, need none",
     },
     peer: {
       type: "string",
       value: "NAME[=HOST:PORT][#KEY]",
       multiple: true,
-      help: "a node to talk to; without an address, it has to connect to this one",
+      help: "a node to talk to; without an address, it connects to this one or is found with --log",
     },
     http: { type: "string", value: "[HOST:]PORT", help: "address for HTTP requests" },
     admin: {

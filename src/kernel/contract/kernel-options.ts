@@ -58,6 +58,11 @@ export interface Peering {
   readonly listed: Names;
   /** Those of them with an address, which this node dials. */
   readonly dials: Names;
+  /**
+   * Those of `dials` that are other nodes and were given no address. They are dialled once they have published one. That may be out of reach from here,
+   * so this node never lets their connections rest.
+   */
+  readonly sought?: Names | undefined;
   /** Those whose key the configuration gives. */
   readonly keys: Pick<ReadonlyMap<string, string>, "get" | "has">;
   /** The key that a peer has published with its address. It counts only until one is pinned. */

@@ -25,6 +25,9 @@ const notedFailures = 40;
 
 export class Dialling {
   readonly #dials: Names;
+  readonly #peering: Pick<Peering, "sought" | "publishedKey">;
+  /** Peers that are to be dialled as soon as they have an address. */
+  readonly #unplaced = new Set<string>();
   readonly #restsFirst: boolean;
   readonly #redialDelayMs: number;
   readonly #emit: (effect: KernelEffect) => void;
@@ -35,20 +38,33 @@ export class Dialling {
 
   /** `restsFirst`: all peers rest at first, as if they had connected before and had nothing to say. */
   constructor(
-    { dials, restsFirst = false }: Pick<Peering, "dials" | "restsFirst">,
+    peering: Pick<Peering, "dials" | "sought" | "publishedKey" | "restsFirst">,
     { redialDelayMs }: Pick<KernelLimits, "redialDelayMs">,
     emit: (effect: KernelEffect) => void,
     note: (note: Note) => void,
   ) {
-    this.#dials = dials;
+    this.#peering = peering;
+    this.#dials = peering.dials;
     this.#redialDelayMs = redialDelayMs;
-    this.#restsFirst = restsFirst;
+    this.#restsFirst = peering.restsFirst === true;
     this.#emit = emit;
     this.#note = note;
   }
 
+  /** Whether this node can count on reaching the peer. */
   canDial(peer: string): boolean {
-    return this.#dials.has(peer);
+    return this.#dials.has(peer) && this.#peering.sought?.has(peer) !== true;
+  }
+
+  dial(peer: string, delayMs: number): void {
+    const { sought, publishedKey } = this.#peering;
+    if (sought?.has(peer) === true && publishedKey?.(peer) === undefined) this.#unplaced.add(peer);
+    else this.#emit({ kind: "dial", peer, delayMs });
+  }
+
+  /** The peer has published an address. */
+  placed(peer: string, isConnected: boolean): void {
+    if (this.#unplaced.delete(peer) && !isConnected) this.dial(peer, 0);
   }
 
   /** Called when a connection is gone or could not be made. `hasBusiness`: something waits for the peer. */
@@ -61,7 +77,7 @@ export class Dialling {
       this.#setResting(peer, false);
     }
     const delayMs = Math.max(isRefused ? refusedDelayMs : this.#redialDelayMs, this.#failures.size * delayPerPeerMs);
-    this.#emit({ kind: "dial", peer, delayMs });
+    this.dial(peer, delayMs);
   }
 
   /** `isPart`: the peer is a part of this node. These start together, and move. */
@@ -101,6 +117,6 @@ export class Dialling {
   wake(peer: string): void {
     if (!this.isResting(peer)) return;
     this.#setResting(peer, false);
-    this.#emit({ kind: "dial", peer, delayMs: 0 });
+    this.dial(peer, 0);
   }
 }

@@ -37,6 +37,9 @@ export interface IntroductionPorts {
  */
 export type GreetingAnswer = "open" | "close" | "wait" | "postpone";
 
+/** So often a peer that is sought may connect before its key is published or read. Then it is refused, and learns why. */
+const mostUnplaced = 100;
+
 export class Introductions {
   readonly #kernel: IntroductionPorts;
   readonly #closePeer: (peer: string) => void;
@@ -44,6 +47,9 @@ export class Introductions {
   readonly #learning = new Set<string>();
   /** Peers whose last greeting seemed to come from older data. */
   readonly #doubted = new Set<string>();
+
+  /** How often each has connected while its key was not known. */
+  readonly #unplaced = new Map<string, number>();
 
   constructor(kernel: IntroductionPorts, closePeer: (peer: string) => void) {
     this.#kernel = kernel;
@@ -91,13 +97,16 @@ export class Introductions {
       throw new MaceKenError("MK_PEER_NAME_TAKEN", `the node at the address of ${peer} is ${owner.peer}`, {
         remedy: "Give each peer one name.",
       });
+    const configured = peering.keys.get(peer) ?? (pinned === "" ? peering.publishedKey?.(peer) : undefined);
+    if (pinned === "" && configured === undefined && peering.sought?.has(peer) === true)
+      this.#unplaced.set(peer, (this.#unplaced.get(peer) ?? 0) + 1);
     return checkKey({
       peer,
       key,
       pinned,
-      configured: peering.keys.get(peer) ?? (pinned === "" ? peering.publishedKey?.(peer) : undefined),
+      configured,
       dialled: dialled !== undefined,
-      dials: peering.dials.has(peer),
+      dials: peering.dials.has(peer) && (this.#unplaced.get(peer) ?? 0) <= mostUnplaced,
       acceptsAny: peering.acceptsAny && !this.isPart(peer),
     });
   }

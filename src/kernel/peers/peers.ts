@@ -130,6 +130,7 @@ export class Peers {
   /** The peer has published another address. Its new process may have connected already. */
   moved(peer: string): void {
     const session = this.#open.get(peer);
+    this.#dialling.placed(peer, session !== undefined);
     if (session === undefined) return;
     if (this.#now - session.lastReceivedAt < movedAfterMs) return this.#doubt(session);
     this.#close(session);
@@ -410,7 +411,7 @@ export class Peers {
   dialAll(): void {
     const { dials, restsFirst } = this.#kernel.options.peering;
     if (restsFirst === true) for (const channel of this.#kernel.channels.all()) this.touch(channel);
-    else for (const peer of dials) this.#emit({ kind: "dial", peer, delayMs: 0 });
+    else for (const peer of dials) this.#dialling.dial(peer, 0);
   }
 
   closePeer(peer: string): void {

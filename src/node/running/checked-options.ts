@@ -69,6 +69,7 @@ export function checkedOptions(
     configured.flatMap(([peer, { address }]) => (address === undefined ? [] : [[peer, address] as const])),
   );
   const keys = new Map(configured.flatMap(([peer, { key }]) => (key === undefined ? [] : [[peer, key] as const])));
+  const sought = options.log === undefined ? [] : configured.map(([peer]) => peer).filter((peer) => !peers.has(peer));
   const asked = addressOf(options.listen, "--listen");
   const listen = isInner ? innerAddress(asked, part, options.log !== undefined) : asked;
   const maxTurnMs = durationOf(options.maxTurnMs, "maxTurnMs") ?? 30_000;
@@ -103,7 +104,8 @@ export function checkedOptions(
     },
     peering: {
       listed: new Set([...configured.map(([peer]) => peer), ...own]),
-      dials: new Set([...peers.keys(), ...own]),
+      dials: new Set([...peers.keys(), ...own, ...sought]),
+      sought: new Set(sought),
       keys,
       acceptsAny: options.accept === "any" && !isInner,
     },

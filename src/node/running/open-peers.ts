@@ -34,9 +34,30 @@ export async function openWire(
 }
 
 /** Where peers without an address are found; undefined if this node seeks none, and none seeks it. */
-export async function openPlaces({ storage: { data, part } }: CheckedOptions): Promise<Places | undefined> {
-  if (part === undefined || data === undefined) return undefined;
-  return new (await import("../../places/directory-places.ts")).DirectoryPlaces(resolve(data), part);
+export async function openPlaces(options: CheckedOptions, { log }: NodeStorage): Promise<Places | undefined> {
+  const {
+    storage: { data, part },
+    peering,
+    peers,
+    listen,
+    isPlain,
+    onNote,
+  } = options;
+  if (log === undefined)
+    return part && new (await import("../../places/directory-places.ts")).DirectoryPlaces(resolve(data!), part);
+  const sought = new Map(
+    [...peering.listed].filter((peer) => !peers.has(peer)).map((peer) => [peer, peering.keys.get(peer)]),
+  );
+  if (sought.size === 0 && listen === undefined) return undefined;
+  const { DatabasePlaces } = await import("../../places/database-places.ts");
+  return new DatabasePlaces({
+    log,
+    sought,
+    part,
+    isNeeded: part !== undefined || listen === undefined,
+    isPlain,
+    onNote,
+  });
 }
 
 /** Peers, as the driver hears of them. */

@@ -93,18 +93,23 @@ async function ownDirectory(data: string, part: NodePart | undefined): Promise<s
 /** The node may be with another process. Then this one is its standby. */
 async function openDatabase(
   url: string,
-  { name, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner, history, onStandby }: StorageOptions,
+  { name, part, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner, history, onStandby }: StorageOptions,
   archive: Archiving | undefined,
   onNote: (note: Note) => void,
 ): Promise<NodeStorage> {
-  const [{ findDatabase, OwnedLog }, { FollowedLog }, { Standby }] = await Promise.all([
+  const [{ findDatabase, OwnedLog }, { FollowedLog }, { Standby }, { claimPartsIn }] = await Promise.all([
     import("../../database/owned-log.ts"),
     import("../../database/followed-log.ts"),
     import("../moving/new-database-standby.ts"),
+    import("../../places/parts-table.ts"),
   ]);
   // A standby that begins again does not end because the database is away just then.
   const goesOn = (): boolean => hasSeenOwner === true && waitMs === undefined && signal?.aborted !== true;
-  const { lock, found } = await lockWorkingDirectory(await findDatabase(url, name, waitMs ?? 0, goesOn));
+  const database = await findDatabase(url, name, waitMs ?? 0, goesOn, async (session, at) => {
+    await claimPartsIn(session, at, part?.node ?? name, part?.count ?? 1);
+    if (part !== undefined) await (await import("../../places/database-places.ts")).demandPlaces(session, at);
+  });
+  const { lock, found } = await lockWorkingDirectory(database);
   const { directory } = found;
   const log = new OwnedLog(found, onNote);
   const line = asks ? new (await import("../moving/new-database-line.ts")).OwnerLine(directory, onNote) : undefined;

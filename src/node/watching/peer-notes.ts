@@ -47,6 +47,8 @@ const patienceMs = 60_000;
 interface AbsentPeersOptions {
   /** Configured without an address. */
   readonly peers: readonly string[];
+  /** Whether they are sought in the database of the log. */
+  readonly seeks?: boolean;
   /** Where peers connect, as people write it; undefined when this node does not listen. */
   readonly listen: string | undefined;
   /** Whether the peer is neither connected nor in the pause after a connection. */
@@ -63,6 +65,7 @@ interface AbsentPeersOptions {
  */
 export function watchAbsentPeers({
   peers,
+  seeks = false,
   listen,
   isAway,
   onNote,
@@ -85,10 +88,10 @@ export function watchAbsentPeers({
     for (const peer of peers.filter(isAway)) {
       onNote({
         level: "warn",
-        message: `${peer} has not connected for ${patienceMs / 1000} s: it has no address here, so it has to connect to ${listen}`,
+        message: `${peer} has not connected for ${patienceMs / 1000} s: it has no address here${seeks ? " or in the database" : ""}, so it has to connect to ${listen}`,
         fields: {
           peer,
-          remedy: `Check that ${peer} runs with --peer NAME=HOST:PORT of this node, or give its address here: --peer ${peer}=HOST:PORT.`,
+          remedy: `Check that ${peer} runs with ${seeks ? "the same --log and --peer NAME" : "--peer NAME=HOST:PORT"} of this node, or give its address here: --peer ${peer}=HOST:PORT.`,
         },
       });
     }
