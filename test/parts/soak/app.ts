@@ -42,7 +42,7 @@ export class Books extends Service {
   /** Sends each amount as a message. Returns the number of this request and, if it waits, how many messages of this sender the receiver has had. */
   async pay(to: string, amounts: number[], waits: boolean): Promise<[number, number | null]> {
     const request = ++this.#requests;
-    if (this.#address.startsWith("carts/")) this.#send("carts/totals", request);
+    if (this.#address.startsWith("carts/")) void this.#send("carts/totals", request);
     let last: PromiseLike<number> | undefined;
     for (const amount of amounts) last = this.#send(to, amount);
     return [request, waits ? await last! : null];
