@@ -8,6 +8,9 @@ import { pathToFileURL } from "node:url";
 import { planCommit } from "#maceken/database/commit-plan.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
 import { logTables } from "#maceken/database/tables.js";
+import { placesTable } from "#maceken/places/database-places.js";
+import { machineTables } from "#maceken/places/machines-table.js";
+import { partsTable } from "#maceken/places/parts-table.js";
 import { ownAddresses } from "#maceken/node/moving/direct-connection.js";
 import { startNode } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
@@ -87,7 +90,8 @@ test("without the package pg, the error has the line to type", async () => {
 });
 
 test("the page about missing tables has the statements", () => {
-  assert.ok(readDocument("docs/errors/MK_DATABASE_TABLE.md").includes(logTables));
+  for (const statements of [logTables, placesTable, partsTable, machineTables])
+    assert.ok(readDocument("docs/errors/MK_DATABASE_TABLE.md").includes(statements), statements);
 });
 
 test("a commit is planned by its result: what is removed in it is not sent, and adjacent writes are one", () => {
