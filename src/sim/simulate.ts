@@ -18,6 +18,7 @@ import type { Tampering } from "./machines/simulated-process.ts";
 import type { TraceLine } from "./time/timeline.ts";
 import { World, type Seen, type Violation, type WorldOptions } from "./world.ts";
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
+import { membersOf } from "./world/members.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
 
 /**
@@ -269,8 +270,10 @@ function settingsOf(seed: number, options: SimulateOptions): WorldSettings {
 
 function planOf(definition: WorldDefinition, seed: number, options: SimulateOptions): RunPlan {
   const { horizonMs } = settingsOf(seed, options);
+  const members = [...membersOf(definition.nodes).values()];
   const faults = drawPlan(new SeededChoices(seed), {
-    nodes: [...definition.nodes.keys()],
+    nodes: members.map(({ name }) => name),
+    parts: members.filter(({ part }) => part !== undefined).map(({ name }) => name),
     kinds: options.faults ?? maskedFaults,
     horizonMs,
     most: options.maxFaults ?? maxFaults,

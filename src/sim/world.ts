@@ -13,6 +13,7 @@ import { between, type ChoiceSource } from "./time/choices.ts";
 import { FaultInjection } from "./faults/fault-injection.ts";
 import type { PlannedFault } from "./faults/fault-plan.ts";
 import { handlersOf } from "./world/handlers.ts";
+import { innerParts, type Member, membersOf, memberWith, namesOfParts } from "./world/members.ts";
 import { InvariantWatch } from "./judges/invariants.ts";
 import { LiveView } from "./judges/live-view.ts";
 import { copyOfOutcome } from "./world/message-copies.ts";
@@ -110,7 +111,10 @@ export class World {
   /** The violation is a livelock, which takes seconds to find again. */
   isLivelock = false;
   readonly #definition: WorldDefinition;
+  readonly #members: ReadonlyMap<string, Member>;
   readonly #options: WorldOptions;
+  /** Processes may wait for promises. */
+  readonly #hasPromises: boolean;
   readonly #view: LiveView;
   readonly #properties: PropertyWatch;
   /** Only then may nodes wait with connecting until one has a message: whichever it is, it can dial the other. */
@@ -129,17 +133,24 @@ export class World {
     const { choices, settings, trace, plan } = options;
     this.#definition = definition;
     this.#options = options;
-    const names = [...definition.nodes.keys()];
+    this.#members = membersOf(definition.nodes);
+    this.#hasPromises = options.logs !== undefined || plan.some(({ kind }) => kind === "move");
+    const names = [...this.#members.keys()];
     this.#circling = new CirclingMessages(names.length);
     this.#allDialAll = [...definition.nodes.values()].every(
-      ({ dials }) => dials === undefined || dials.length === names.length - 1,
+      ({ dials }) => dials === undefined || dials.length === definition.nodes.size - 1,
     );
     const timeline = (this.timeline = new Timeline(choices, trace));
     this.history = new TurnHistory(names, options.checksReference);
-    this.network = new SimulatedNetwork(timeline, names, {
-      latencyMs: settings.linkLatencyMs,
-      jitterMs: settings.linkJitterMs,
-    });
+    this.network = new SimulatedNetwork(
+      timeline,
+      names,
+      {
+        latencyMs: settings.linkLatencyMs,
+        jitterMs: settings.linkJitterMs,
+      },
+      innerParts(this.#members),
+    );
     this.network.windowBytes = settings.windowBytes;
     for (const name of names) this.machines.set(name, this.#makeMachine(name));
     this.injection = new FaultInjection(
@@ -165,12 +176,14 @@ export class World {
 
   #makeMachine(name: string): SimulatedMachine {
     const { settings, choices, tampering, logs } = this.#options;
-    const { app, dials } = this.#definition.nodes.get(name)!;
+    const { nodes } = this.#definition;
+    const { node, app, part } = this.#members.get(name)!;
     const { timeline } = this;
     const ownWork = new OwnWork(name, turnsInARow(this.#options.maxTurnsInARow));
     return new SimulatedMachine({
       name,
       app,
+      part,
       timeline,
       audit: settings.audit,
       hasDisk: settings.haveDisks ?? true,
@@ -181,9 +194,10 @@ export class World {
       syncMostMs: settings.syncMostMs,
       peering: this.network.peeringOf(
         name,
-        dials,
+        nodes.get(node)!.dials,
         settings.areKeysKnown,
         settings.idlesFirst === true && this.#allDialAll,
+        namesOfParts(nodes, node),
       ),
       limits: settings.limits,
       log: settings.log,
@@ -221,13 +235,16 @@ export class World {
 
   #makeClient(name: string, id: string, calls: readonly ClientCall[]): SimulatedClient {
     const { horizonMs } = this.#options.settings;
-    const program = this.#definition.programs.has(name);
+    const { nodes, programs } = this.#definition;
+    const program = programs.has(name);
     return new SimulatedClient(
       {
         timeline: this.timeline,
         id,
         name,
-        machine: (node) => this.machines.get(node)!,
+        parts: (node) => namesOfParts(nodes, node).map((part) => this.machines.get(part)!),
+        owner: ({ node, service }) =>
+          this.machines.get(memberWith(nodes, node, nodes.get(node)!.app.nameOf(service) ?? service))!,
         // Spreads the calls over the phase with faults. No call begins after it: the second phase is for pending work.
         thinkMs: () => Math.max(1, Math.min((2 * horizonMs) / calls.length, horizonMs - this.timeline.nowMs)),
         lostPerMille: () => this.injection.lostAnswersPerMille,
@@ -316,7 +333,7 @@ export class World {
 
   async #runUntil(atMs: number): Promise<void> {
     const { timeline } = this;
-    const { logs, atWork } = this.#options;
+    const { atWork } = this.#options;
     for (let isMore = true; isMore && !this.#isOver; ) {
       if (atWork !== undefined && this.#steps++ % stepsBetweenSigns === 0) atWork();
       try {
@@ -326,7 +343,7 @@ export class World {
         if (!(error instanceof SimulatedCrash)) throw error;
       }
       // Promises go as far as they can before time does.
-      if (logs !== undefined) await new Promise<void>((resolve) => process.nextTick(resolve));
+      if (this.#hasPromises) await new Promise<void>((resolve) => process.nextTick(resolve));
     }
   }
 
@@ -374,7 +391,7 @@ export class World {
     const calls = (): Pending =>
       pendingWork(
         [],
-        this.clients.filter((client) => !this.#callsDeparted(client)),
+        this.clients.filter((client) => !client.callsDeparted),
         0,
       );
     const still = this.#pending(0);
@@ -395,10 +412,6 @@ export class World {
       ? "only periodic timers are left"
       : "nothing more can happen";
     this.violated(everythingEnds, `${rest}, and these still wait: ${this.#waiting.join(", ")}`);
-  }
-
-  #callsDeparted({ calls, answers }: SimulatedClient): boolean {
-    return this.machines.get(calls[answers.length]?.node ?? "")?.hasDeparted === true;
   }
 
   #isQuiet(): boolean {
@@ -447,19 +460,17 @@ export class World {
 
   #compare(): void {
     // Of the last version that ran.
-    const apps = new Map(
-      Array.from(this.#definition.nodes, ([name, { app }]) => [
-        name,
-        this.machines.get(name)!.kernel?.options.app ?? app,
-      ]),
-    );
+    const members = Array.from(this.#members.values(), (member) => ({
+      ...member,
+      app: this.machines.get(member.name)!.kernel?.options.app ?? member.app,
+    }));
     const calls = new Map(this.clients.map(({ id, calls: encoded }) => [id, encoded]));
     const final = new Map(
       [...this.machines].flatMap(([name, { kernel, hasDeparted }]) =>
         kernel === undefined || hasDeparted ? [] : [[name, kernel.state] as const],
       ),
     );
-    const difference = referenceDifference(this.history.inOrder(), apps, calls, final);
+    const difference = referenceDifference(this.history.inOrder(), members, calls, final);
     if (difference !== undefined) this.violated("a run with failures is like one without", difference);
   }
 }

@@ -42,7 +42,7 @@ export function demandNewClasses(state: NodeState, app: AppDefinition, node: str
 /** Undefined if the app has no such service any more, or its constructor works only in a turn. */
 function classMadeBy(app: AppDefinition, name: string, made: object): ReturnType<typeof classOfInstance> {
   try {
-    const service = app.perKey === undefined ? app.factories.get(name)?.(made) : app.perKey(keyOfName(name)!);
+    const service = app.isKeyed(name) ? app.perKey!(keyOfName(name)!) : app.factories.get(name)?.(made);
     return typeof service === "object" && service !== null ? classOfInstance(service) : undefined;
   } catch {
     return undefined;

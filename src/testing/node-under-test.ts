@@ -1,208 +1,43 @@
 /**
- * One node of a system under test: a simulated machine with the real kernel, heap and log, the test's fakes of effects,
- * and the HTTP interface. system-under-test.ts joins the nodes.
+ * One node of a system under test, as the test sees it: whole, in however many parts it runs (part-under-test.ts). A call
+ * goes straight to the part that has its service. system-under-test.ts joins the nodes.
  */
-import { MaceKenError, messageOf } from "../base/error.ts";
+import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
 import type { Outcome } from "../base/rejection.ts";
-import type { Peering } from "../kernel/contract/kernel-options.ts";
-import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
-import { deadLetterReports, type DeadLetterReport } from "../node/operators/dead-letters.ts";
-import { LazyHttp } from "../node/running/lazy-http.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import type { AppDefinition } from "../service/app.ts";
-import { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
-import type { SimulatedNetwork } from "../sim/machines/simulated-network.ts";
-import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
-import type { Timeline } from "../sim/time/timeline.ts";
-import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
-import { handlerOf } from "../turn/running/turn-input.ts";
-import { findService } from "../turn/state/service-table.ts";
-import { FakedEffects, type NodeFakes } from "./faked-effects.ts";
-import type { LivelockWatch } from "./livelock-watch.ts";
-import { OutsideCalls } from "./outside-calls.ts";
-import type { Progress } from "./progress.ts";
-import type { SentMessages } from "./sent-messages.ts";
-import type { FailedWork } from "./system-types.ts";
-import type { ThrownErrors } from "./thrown-errors.ts";
-import { RuleBroken } from "./watched-world.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
-
-export interface NodeSettings {
-  readonly name: string;
-  readonly app: AppDefinition;
-  readonly fakes: NodeFakes;
-  readonly peering: Peering;
-  readonly startedAt: number;
-}
-
-export interface SystemPorts {
-  readonly timeline: Timeline;
-  readonly network: SimulatedNetwork;
-  readonly progress: Progress;
-  readonly sent: SentMessages;
-  isFakeBusy(): boolean;
-  readonly thrown: ThrownErrors;
-  readonly livelocks: LivelockWatch;
-  /** The world, if the test runs one. */
-  readonly world: WorldDefinition | undefined;
-  /** A turn has ended. */
-  settled(): void;
-}
-
-/**
- * How long work takes, in ms. It is so little that a system can do a great deal within one millisecond, and still
- * enough for an order: a disk is faster than the network.
- */
-export const moment = { sync: 2e-7, round: 1e-7, way: 2e-6 } as const;
-const log = { segmentBytes: 64 * 1024, firstSegmentBytes: 16 * 1024, sliceBytes: 64 * 1024 };
+import { findService } from "../turn/state/service-table.ts";
+import { demandNewClasses } from "./module-copies.ts";
+import { type PartSettings, PartUnderTest, type SystemPorts } from "./part-under-test.ts";
+import type { FailedWork } from "./system-types.ts";
 
 export class NodeUnderTest {
-  readonly machine: SimulatedMachine;
-  readonly calls: OutsideCalls;
-  readonly effects: FakedEffects;
   readonly name: string;
-  /** As the test gave it, with its real effects. */
-  #given: AppDefinition;
-  #app: AppDefinition;
-  /** Why the last start failed. */
-  #startError: { readonly error: unknown } | undefined;
-  #isStarting = false;
-  /** The start that follows a crash. */
-  #restart: { cancelled: boolean } | undefined;
+  /** Only one for a node in one piece. */
+  readonly parts: readonly PartUnderTest[];
   readonly #system: SystemPorts;
-  readonly #edges = new WeakMap<SimulatedProcess, LazyHttp>();
-  /** Dead letters that the test has asked for. */
-  readonly #known = new Set<number>();
+  /** Resolves when the last move or upgrade is over. */
+  #changed: Promise<unknown> = Promise.resolve();
 
-  constructor({ name, app, fakes, peering, startedAt }: NodeSettings, system: SystemPorts) {
+  constructor(name: string, parts: readonly Omit<PartSettings, "submit">[], system: SystemPorts) {
     this.name = name;
     this.#system = system;
-    const { timeline, network, progress, sent, world } = system;
-    this.effects = new FakedEffects(fakes, {
-      node: name,
-      timeline,
-      nowMs: () => startedAt + progress.nowMs,
-      wake: () => progress.wake(),
-      yield: () => progress.yield(),
-      fail: (error) => progress.fail(error),
-      outcomesOf: world && ((effect, args) => world.outcomesOf(effect, args)),
-    });
-    this.#given = app;
-    this.#app = this.effects.appWithFakes(app);
-    const node = this;
-    this.machine = new SimulatedMachine({
-      name,
-      // Read at each start.
-      get app() {
-        return node.#app;
-      },
-      timeline,
-      network,
-      // Whole milliseconds, because a system is idle between them.
-      clockSetting: () => ({ rate: 1, offsetMs: 0, epochMs: startedAt, isWhole: true }),
-      syncLeastMs: moment.sync,
-      syncMostMs: 2 * moment.sync,
-      peering,
-      // One turn in each step, so that a test can stop between any two. What fails is tried again at once.
-      limits: { turnsPerStep: 1, retryDelaysMs: [0], redialDelayMs: 0 },
-      audit: "full",
-      hasDisk: true,
-      isLogRead: true,
-      log,
-      snapshots: defaultSnapshotPolicy,
-      roundMs: moment.round,
-      // The clocks of this machine are right, and it is never suspended.
-      longestAlarmMs: Infinity,
-      listener: (machine) => ({
-        started: (kernel) => void (machine.kernel = kernel),
-        recovered: (lastTurn) => sent.cut(name, lastTurn),
-        begins: (input, { kind }, { turnNumber }) => {
-          sent.begins(name, turnNumber, input);
-          const handler = handlerOf(input, machine.kernel!.state);
-          const livelock = system.livelocks.begins(name, handler, kind === "call", progress.nowMs);
-          if (livelock !== undefined) progress.fail(livelock);
-        },
-        ran: ({ clock, outputs }) => sent.ran(name, clock.turnNumber, outputs, machine.kernel!.state),
-        acknowledged() {},
-        failed: (input, error) => {
-          system.thrown.add(error);
-          if (world === undefined) return;
-          const handler = handlerOf(input, machine.kernel!.state);
-          progress.fail(new RuleBroken(noHandlerThrows, `${name}: ${handler}: ${messageOf(error)}`, error));
-        },
-        settled: () => system.settled(),
-      }),
-      runEffect: (process, key, effect, args, givenKey) => this.effects.run(process, key, effect, args, givenKey),
-      abandonEffect: (process, key) => this.effects.abandon(process, key),
-      ended: (process) => {
-        this.calls.lost(process);
-        this.effects.ended(process);
-      },
-      violated: (_, what, error = new Error(what)) => {
-        if (this.#isStarting) this.#startError = { error };
-        else progress.fail(error);
-      },
-      onNote() {},
-    });
-    this.calls = new OutsideCalls(this.machine, timeline);
+    const submit: PartSettings["submit"] = (request) => this.submit(request, false);
+    this.parts = parts.map((settings) => new PartUnderTest({ ...settings, submit }, system));
   }
 
-  /** Errors: those of startNode. */
-  start(): void {
-    this.#isStarting = true;
-    this.#startError = undefined;
-    try {
-      withTraps(() => this.machine.start());
-    } finally {
-      this.#isStarting = false;
-      if (this.#startError !== undefined || this.machine.process?.isDead === true) this.machine.kill();
-    }
-    const failed = this.#startError as { readonly error: unknown } | undefined;
-    if (failed !== undefined) throw failed.error;
-  }
-
-  crash(downMs: number): void {
-    if (this.machine.process === undefined) return;
-    this.machine.kill();
-    if (this.#restart !== undefined) this.#restart.cancelled = true;
-    this.#restart = this.#system.timeline.after(downMs, undefined, () => this.machine.start());
-  }
-
-  /** Writes the last record, as a clean stop does. No turn runs any more. */
-  end(): void {
-    withTraps(() => this.machine.process?.driver?.end());
-  }
-
-  /** What the app that runs now says about HTTP. */
-  get httpOptions(): AppDefinition["httpOptions"] {
-    return this.#app.httpOptions;
-  }
-
-  /** Errors: those of a start; then the node goes on with its old app. */
-  replaceApp(app: AppDefinition): void {
-    const before = this.#given;
-    this.machine.kill();
-    this.#take(app);
-    try {
-      this.start();
-    } catch (error) {
-      this.#take(before);
-      this.start();
-      throw error;
-    }
-  }
-
-  #take(app: AppDefinition): void {
-    this.#given = app;
-    this.#app = this.effects.appWithFakes(app);
+  /** The one that runs now. */
+  get app(): AppDefinition {
+    return this.parts[0]!.app;
   }
 
   /** The name of the service that an address means. Errors: MK_SERVICE_UNKNOWN. */
   serviceName(asked: string): string {
-    const name = this.#app.nameOf(asked);
-    if (name !== undefined && (this.#app.perKey !== undefined || this.#app.has(name))) return name;
-    const names = [...this.#app.factories.keys()];
+    const name = this.app.nameOf(asked);
+    if (name !== undefined && (this.app.perKey !== undefined || this.app.has(name))) return name;
+    const names = [...this.app.factories.keys()];
     const near = nearestName(asked, names);
     throw new MaceKenError(
       "MK_SERVICE_UNKNOWN",
@@ -210,10 +45,30 @@ export class NodeUnderTest {
     );
   }
 
+  /** `asked`: a key, or the name of a service. */
+  #partWith(asked: string): PartUnderTest {
+    const { app, parts } = this;
+    return parts[app.partOf(app.nameOf(asked) ?? asked, parts.length)]!;
+  }
+
+  /** Errors: MK_USAGE, MK_SERVICE_UNKNOWN. */
+  partOfKey(key: string): PartUnderTest {
+    if (this.app.perKey === undefined)
+      throw new MaceKenError("MK_USAGE", `${this.name} has no keyed services, so no part of it has a key`, {
+        remedy: `Restart the whole node: system.crash("${this.name}").`,
+      });
+    if (typeof key !== "string")
+      throw new MaceKenError("MK_USAGE", `a key is a string, not ${typeof key}`, {
+        remedy: `Name a key of ${this.name}, such as "ann".`,
+      });
+    this.serviceName(key);
+    return this.#partWith(key);
+  }
+
   /** The service after the last turn. Errors: MK_SERVICE_UNKNOWN. */
   service(asked: string): object {
     const name = this.serviceName(asked);
-    const { kernel } = this.machine;
+    const { kernel } = this.#partWith(asked).machine;
     const service = kernel && findService(kernel.state, name);
     if (service === undefined)
       throw new MaceKenError(
@@ -227,55 +82,72 @@ export class NodeUnderTest {
   }
 
   async submit(request: SubmittedRequest, isRepeated: boolean): Promise<Outcome<unknown>> {
-    const answer = this.calls.add(request, isRepeated, this.#system.isFakeBusy());
+    const answer = this.#partWith(request.service).calls.add(request, isRepeated, this.#system.isFakeBusy());
     this.#system.progress.wake();
     const outcome = await answer;
     if (!outcome.ok) this.#system.thrown.tell(outcome.error);
     return outcome;
   }
 
-  /** Errors: MK_CLIENT_UNREACHABLE while the node is down. */
+  /** The first part that is up takes it. Errors: MK_CLIENT_UNREACHABLE while the node is down. */
   async fetch(request: Request): Promise<Response> {
-    const { process, kernel } = this.machine;
-    if (process === undefined || kernel === undefined)
-      throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${this.name} is down`);
-    let edge = this.#edges.get(process);
-    if (edge === undefined) this.#edges.set(process, (edge = this.#edgeOf(process)));
-    return (await edge.load()).fetch(request);
-  }
-
-  #edgeOf(process: SimulatedProcess): LazyHttp {
-    const { kernel } = process;
-    return new LazyHttp({
-      app: this.#app,
-      kernel,
-      submit: (request, answered) => void this.submit(request, false).then(answered),
-      notReady: () => process.driver?.heldBack,
-      figures: () => ({ unanswered: process.driver!.unanswered, isHeldBack: process.driver!.heldBack !== undefined }),
-      onRefused() {},
-    });
-  }
-
-  get #letters(): readonly DeadLetterReport[] {
-    const { kernel } = this.machine;
-    return kernel === undefined ? [] : deadLetterReports(kernel, { command: "dead ls" }, Infinity).letters;
+    const part = this.parts.find(({ machine }) => machine.process !== undefined);
+    if (part === undefined) throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${this.name} is down`);
+    return part.fetch(request);
   }
 
   deadLetters(): FailedWork[] {
-    const letters = this.#letters;
-    for (const { id } of letters) this.#known.add(id);
+    const letters = this.parts.flatMap((part) => part.deadLetters());
+    if (this.parts.length > 1) letters.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
     return letters.map(({ what, error, attempts }) => ({ what, error, attempts }));
   }
 
-  /**
-   * The dead letters that the test does not know of, and what was thrown. `hasLost`: the test has restored a node, so some
-   * messages are lost.
-   */
-  forgotten(hasLost: boolean): { readonly text: string; readonly cause: unknown }[] {
-    const { thrown } = this.#system;
-    return this.#letters
-      .filter(({ id, error }) => !this.#known.has(id) && !(hasLost && error.includes("MK_PEER_LOST")))
-      .map(({ what, error }) => ({ text: `${this.name}: ${what}: ${error}`, cause: thrown.in(error) }))
-      .filter(({ cause }) => cause === undefined || !thrown.isTold(cause));
+  /** It stops at the turn at which it is. Only the requests that it has taken still run. */
+  move(part: PartUnderTest): Promise<void> {
+    const { progress } = this.#system;
+    const { calls, machine } = part;
+    return this.#inTurn(async () => {
+      const hasNoRequests = (): boolean => {
+        calls.isPaused = true;
+        return (machine.process?.kernel.waitingRequests ?? 0) === 0;
+      };
+      try {
+        await progress.reach({ kind: "state", holds: hasNoRequests });
+        await this.#restart(part, part.app);
+      } finally {
+        calls.isPaused = false;
+      }
+      await progress.reach({ kind: "idle" });
+    });
+  }
+
+  /** Errors: those of a start; then all parts go on with the old app. */
+  upgrade(app: AppDefinition): Promise<void> {
+    const { name, parts } = this;
+    const { progress } = this.#system;
+    return this.#inTurn(async () => {
+      await progress.reach({ kind: "idle" });
+      for (const { kernel } of parts.map(({ machine }) => machine))
+        if (kernel !== undefined) withTraps(() => demandNewClasses(kernel.state, app, name));
+      // If the first cannot start, nothing has changed yet.
+      for (const part of parts.slice(1)) part.rehearse(app);
+      for (const part of parts) {
+        await this.#restart(part, app);
+        await progress.reach({ kind: "idle" });
+      }
+    });
+  }
+
+  async #restart(part: PartUnderTest, app: AppDefinition): Promise<void> {
+    part.end();
+    await this.#system.progress.reach({ kind: "idle" });
+    part.replaceApp(app);
+  }
+
+  /** A test need not wait for one change before it begins the next. */
+  #inTurn(change: () => Promise<void>): Promise<void> {
+    const changed = this.#changed.then(change);
+    this.#changed = changed.catch(() => {});
+    return changed;
   }
 }

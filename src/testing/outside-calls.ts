@@ -1,5 +1,5 @@
 /**
- * Calls from outside to one node of a system under test. Like those of a real client, they are numbered, and repeated
+ * Calls from outside to one node, or one part, of a system under test. Like those of a real client, they are numbered, and repeated
  * when the node's process ends before it has answered (K10). Unlike the clients of a simulation (simulated-client.ts),
  * they may be under way together, and wait for the node without any time passing.
  */
@@ -31,6 +31,8 @@ export class OutsideCalls {
   readonly #timeline: Timeline;
   readonly #numbers: CallNumbers;
   readonly #calls = new Set<OutsideCall>();
+  /** The process is about to stop: calls wait for the next one. */
+  isPaused = false;
 
   constructor(machine: SimulatedMachine, timeline: Timeline) {
     this.#machine = machine;
@@ -61,7 +63,7 @@ export class OutsideCalls {
 
   /** Gives the node what it does not have yet, if it takes requests. Returns whether there was anything. */
   send(): boolean {
-    if (this.#calls.size === 0) return false;
+    if (this.#calls.size === 0 || this.isPaused) return false;
     const { process, isReady } = this.#machine;
     if (process === undefined || !isReady || process.driver!.heldBack !== undefined) return false;
     let isAny = false;
@@ -73,12 +75,13 @@ export class OutsideCalls {
       const session = number === undefined ? request.session : this.#numbers.head(number);
       const [args, user] = valuesOf(call.values) as [unknown[], unknown];
       const caller = request.caller && { ...request.caller, user };
-      this.#timeline.after(0, process, () =>
+      this.#timeline.after(0, process, () => {
+        if (this.isPaused) return void (call.process = undefined);
         process.driver!.submit({ ...request, args, caller, session }, (outcome) => {
           // The node keeps its own for when the call comes again.
           if (call.process === process && !process.isDead) call.outcome = copyOfOutcome(outcome);
-        }),
-      );
+        });
+      });
     }
     return isAny;
   }

@@ -2,11 +2,13 @@
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../base/error.ts";
+import { nameOfPart, partsDiffer } from "../base/part.ts";
 import { readManifest, writeManifest } from "../log/disk/data-directory.ts";
 import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
+import { partDirectory, readParts } from "../places/parts-directory.ts";
 import { MemoryDisk } from "../sim/machines/memory-disk.ts";
 import { dataPath } from "../sim/machines/simulated-process.ts";
 import { restoredDisk } from "../sim/machines/simulated-machine.ts";
@@ -17,8 +19,29 @@ export interface ProductionData {
   readonly key: string;
 }
 
-/** Errors: MK_FILE_NOT_FOUND, MK_DIRECTORY_FOREIGN, MK_DIRECTORY_LOCKED, and those of the log. */
-export async function productionData(path: string, incarnation: string): Promise<ProductionData> {
+/**
+ * By the names of the node's parts. `parts`: how many the test wants, if it says so. Errors: MK_PARTS_DIFFER, MK_FILE_NOT_FOUND,
+ * MK_DIRECTORY_FOREIGN, MK_DIRECTORY_LOCKED, and those of the log.
+ */
+export async function productionData(
+  path: string,
+  node: string,
+  parts: number | undefined,
+): Promise<Map<string, ProductionData>> {
+  const stored = readParts(path)?.count ?? 1;
+  const data = new Map<string, ProductionData>();
+  for (let index = 0; index < stored; index++) {
+    const name = nameOfPart(node, index);
+    data.set(name, await readData(stored === 1 ? path : partDirectory(path, index), `${name}-restored`));
+  }
+  if (parts === undefined || parts === stored) return data;
+  const divide = parts > stored ? `, or divide a backup first: \`maceken restore BACKUP TARGET --parts ${parts}\`` : "";
+  throw new MaceKenError("MK_PARTS_DIFFER", partsDiffer(path, stored, parts).message, {
+    remedy: `Write \`parts: { ${node}: ${stored} }\`${divide}.`,
+  });
+}
+
+async function readData(path: string, incarnation: string): Promise<ProductionData> {
   const directory = resolve(path);
   const real = new NodeDisk();
   if (withLogErrors(() => real.kind(directory)) !== "directory")

@@ -5,7 +5,9 @@
  */
 import { basename } from "node:path";
 import { performance } from "node:perf_hooks";
+import type { Duration } from "../base/duration.ts";
 import type { PlannedFault, SimulateOptions, SimulationViolation } from "../sim/sim.ts";
+import { type Member, membersOf } from "../sim/world/members.ts";
 import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
 import { systemOf, type SystemUnderTest } from "./system-under-test.ts";
 import { valueInCode } from "./value-in-code.ts";
@@ -31,7 +33,7 @@ export async function repeatingTest(
   file: string,
   options: Pick<SimulateOptions, "faults" | "faultyMs" | "settleMs">,
 ): Promise<string> {
-  const steps = isWatched(definition, violation) ? stepsOf(violation) : undefined;
+  const steps = isWatched(definition, violation) ? stepsOf(definition, violation) : undefined;
   const found = steps && (await findSeed(definition, violation, steps));
   const world = JSON.stringify(`./${basename(file)}`);
   const title = JSON.stringify(violation.property);
@@ -70,7 +72,7 @@ function isWatched({ properties }: WorldDefinition, { property }: SimulationViol
 }
 
 /** Undefined if something in the run has no counterpart in a test. */
-function stepsOf({ made, schedule }: SimulationViolation): Step[] | undefined {
+function stepsOf({ nodes }: WorldDefinition, { made, schedule }: SimulationViolation): Step[] | undefined {
   const steps: Step[] = [];
   for (const [at, { client, node, service, method, args, atMs }] of made.entries()) {
     const values = args.map(valueInCode);
@@ -88,8 +90,9 @@ function stepsOf({ made, schedule }: SimulationViolation): Step[] | undefined {
       },
     });
   }
+  const members = membersOf(nodes);
   for (const [at, fault] of schedule.entries()) {
-    const own = stepsOfFault(fault, at + 1);
+    const own = "node" in fault ? stepsOfFault(fault, members.get(fault.node)!, at + 1) : [];
     if (own === undefined) return undefined;
     steps.push(...own);
   }
@@ -97,25 +100,46 @@ function stepsOf({ made, schedule }: SimulationViolation): Step[] | undefined {
 }
 
 /** Empty for faults that no service can notice. */
-function stepsOfFault(fault: PlannedFault, number: number): Step[] | undefined {
+function stepsOfFault(fault: PlannedFault, member: Member, number: number): Step[] | undefined {
   const { atMs } = fault;
+  const { node, app, part } = member;
+  const crash = (downMs: Duration): Step[] => {
+    const key = part && keyIn(member);
+    const code = `system.crash("${node}", { ${key === undefined ? "" : `key: "${key}", `}downMs: ${JSON.stringify(downMs)} });`;
+    return [{ atMs, kind: "fault", code, run: (system) => system.crash(node, { key, downMs }) }];
+  };
   switch (fault.kind) {
     case "crash":
-    case "power loss": {
-      const downMs = Math.max(1, Math.round(fault.downMs));
-      const code = `system.crash("${fault.node}", { downMs: ${downMs} });`;
-      return [{ atMs, kind: "fault", code, run: (system) => system.crash(fault.node, { downMs }) }];
-    }
-    case "departure": {
-      const code = `system.crash("${fault.node}", { downMs: "365 d" });`;
-      return [{ atMs, kind: "fault", code, run: (system) => system.crash(fault.node, { downMs: "365 d" }) }];
+    case "power loss":
+      return crash(Math.max(1, Math.round(fault.downMs)));
+    case "departure":
+      return crash("365 d");
+    case "move": {
+      if (app.perKey === undefined) return crash(1);
+      const key = keyIn(member);
+      return [
+        {
+          atMs,
+          kind: "fault",
+          code: `await system.move("${node}", "${key}");`,
+          run: (system) => system.move(node, key),
+        },
+      ];
     }
     case "old backup":
     case "lost disk":
       return undefined;
     default:
-      return "ageMs" in fault ? stepsOfRestore(fault, number) : [];
+      if (!("ageMs" in fault)) return [];
+      // A test restores all parts together.
+      return part === undefined ? stepsOfRestore(fault, number) : undefined;
   }
+}
+
+/** Any key that this part has. */
+function keyIn({ app, part }: Member): string {
+  for (let number = 0; ; number++)
+    if (part === undefined || app.partOf(`key${number}`, part.count) === part.index) return `key${number}`;
 }
 
 function stepsOfRestore({ node, atMs, ageMs }: { node: string; atMs: number; ageMs: number }, number: number): Step[] {

@@ -3,7 +3,9 @@
  * was not sent.
  */
 import type { Address } from "../base/address.ts";
+import { indexOfPart } from "../base/part.ts";
 import { classOfService } from "../service/service-class.ts";
+import type { Member } from "../sim/world/members.ts";
 import { bytesOf, valuesOf } from "../sim/world/message-copies.ts";
 import { entryOf } from "../turn/running/dispatch.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
@@ -13,7 +15,7 @@ import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { TurnOutputs } from "../turn/running/turn-outputs.ts";
 
 interface SentMessage {
-  /** The node whose turn sent it, or received it from outside; and the number of that turn. */
+  /** The node or part whose turn sent it, or received it from outside; and the number of that turn. */
   readonly node: string;
   turn: number;
   readonly from: string;
@@ -28,23 +30,24 @@ export class SentMessages {
   readonly #begun = new Map<string, number>();
 
   /** A turn is about to handle this input. */
-  begins(node: string, turn: number, input: TurnInput): void {
+  begins({ name: node, node: whole }: Member, turn: number, input: TurnInput): void {
     if (input.kind !== "request") return;
     const { service, method, args, sender, origin } = input.request;
     // What nodes send is noted when they send it.
     if (origin.kind !== "external" || this.#begun.get(node) === origin.request) return;
     this.#begun.set(node, origin.request);
     const bytes = bytesOf(args, `${service}.${method}`);
-    this.#messages.push({ node, turn, from: sender.kind, to: `${node}/${service}`, method, args: bytes });
+    this.#messages.push({ node, turn, from: sender.kind, to: `${whole}/${service}`, method, args: bytes });
   }
 
-  /** A turn has ended. */
-  ran(node: string, turn: number, { messages, localIds }: TurnOutputs, state: NodeState): void {
+  /** A turn has ended that has not only passed a request on. */
+  ran(member: Member, turn: number, { messages, localIds }: TurnOutputs, state: NodeState): void {
     for (const { node: peer, payload } of messages) {
       const read = readPayload(payload);
       if (read.kind !== "request") continue;
       const { service, method, args } = read;
-      this.#add(node, turn, `${peer}/${service}`, method, args);
+      const to = indexOfPart(member.part, peer) === undefined ? peer : member.node;
+      this.#add(member, turn, service.includes("/") ? (service as Address) : `${to}/${service}`, method, args);
     }
     for (const id of localIds) {
       const message = state.local.get(id);
@@ -53,12 +56,12 @@ export class SentMessages {
       const found = findService(state, service);
       // A service also sends itself what nobody else may call.
       if (found === undefined || entryOf(classOfService(found), method) !== undefined)
-        this.#add(node, turn, `${node}/${service}`, method, args);
+        this.#add(member, turn, `${member.node}/${service}`, method, args);
     }
   }
 
-  #add(node: string, turn: number, to: Address, method: string, args: readonly unknown[]): void {
-    this.#messages.push({ node, turn, from: node, to, method, args: bytesOf(args, method) });
+  #add({ name: node, node: from }: Member, turn: number, to: Address, method: string, args: readonly unknown[]): void {
+    this.#messages.push({ node, turn, from, to, method, args: bytesOf(args, method) });
   }
 
   /** The node has recovered up to this turn. */

@@ -2,7 +2,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Duration } from "../base/duration.ts";
 import type { CallOptions } from "../node/clients/local-client.ts";
-import type { App, OutsideOf, UserOf } from "../service/app.ts";
+import type { App, NamedOf, OutsideOf, UserOf } from "../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../service/http-options.ts";
 import type { Client, MethodName } from "../service/messages.ts";
 import type { EffectArgs, EffectResult } from "../service/turn-context.ts";
@@ -25,8 +25,16 @@ export type At<A, P> = P extends `${infer N}/${infer K}`
     : never
   : never;
 
+/**
+ * The nodes whose apps have keyed services.
+ * @group Supporting types
+ */
+export type KeyedNodes<A> = { [N in keyof A & string]: string extends keyof ServicesOf<A[N]> ? N : never }[keyof A &
+  string];
+
 type Together<U> = (U extends unknown ? (each: U) => void : never) extends (all: infer I) => void ? I : never;
-type EffectsOf<S> = Together<{ [K in keyof S]: OutsideOf<S[K]> }[keyof S]>;
+type EffectsOfEach<S> = { [K in keyof S]: OutsideOf<S[K]> }[keyof S];
+type EffectsOf<S> = Together<EffectsOfEach<S> | EffectsOfEach<NamedOf<S>>>;
 /** A fake has the effect's own parameters and no context, so `expect(fake).toHaveBeenCalledWith("ann", "Welcome")` reads well. */
 export type Fakes<O> = {
   readonly [K in keyof O]?: (...args: EffectArgs<O[K]>) => EffectResult<O[K]> | Promise<EffectResult<O[K]>>;
@@ -52,6 +60,14 @@ export interface SystemOptions<A> {
    * await startSystem({ mailer }, { from: { mailer: "./backups/monday" }, now: new Date("2026-11-03") });
    */
   readonly from?: { readonly [N in keyof A]?: string } | undefined;
+  /**
+   * In how many parts nodes with keyed services run: a power of two up to 64. Default: as the world or the data of `from` have it, otherwise 1. With 2, a
+   * test finds out whether a service counts on an order between keys; `partOf` says which keys are in different parts.
+   * @example
+   * const carts = app({ version: 1 }).keyed((customer) => new Cart(customer));
+   * await startSystem({ carts }, { parts: { carts: 2 } });
+   */
+  readonly parts?: { readonly [N in keyof A]?: N extends KeyedNodes<A> ? number : never } | undefined;
   /** The system's time at the start. Default 2030-01-01T00:00Z. */
   readonly now?: Date | undefined;
   /** Decides chance in services, and which of two messages arrives first. Default 1. */
@@ -111,6 +127,8 @@ export interface FailedWork {
 export interface CrashOptions {
   /** How long the node is down, in the system's time. Default 1 s. */
   readonly downMs?: Duration | undefined;
+  /** For a node with keyed services: only the part that has this key. Default: all parts. */
+  readonly key?: string | undefined;
 }
 
 /**
@@ -127,8 +145,8 @@ export interface System<A extends Apps> extends AsyncDisposable {
    */
   client<P extends Addresses<A>>(address: P, options?: CallOptions<UserOf<At<A, P>>>): Client<At<A, P>>;
   /**
-   * The service itself, after the last turn. You can read its fields, and call methods that only read. A write throws MK_WRITE_OUTSIDE_TURN. After a crash, an
-   * upgrade or a restore, call `read` again.
+   * The service itself, after the last turn. You can read its fields, and call methods that only read. A write throws MK_WRITE_OUTSIDE_TURN. After a crash, a
+   * move, an upgrade or a restore, call `read` again.
    */
   read<P extends Addresses<A>>(address: P): At<A, P>;
   /** The service as text, with its #private fields: for snapshots. */
@@ -155,11 +173,20 @@ export interface System<A extends Apps> extends AsyncDisposable {
 
   /** Kills a node, as `kill -9` does. It starts again after a second of the system's time, or after `downMs`. */
   crash(node: keyof A & string, options?: CrashOptions): void;
+  /**
+   * Moves the part that has this key to another machine: it stops cleanly and starts again with its data, so `restarted` runs and volatile fields begin
+   * again. Other parts go on, and no time passes. A node in one piece moves as a whole.
+   * @example
+   * const carts = app({ version: 1 }).keyed((customer) => new Cart(customer));
+   * await using system = await startSystem({ carts }, { parts: { carts: 2 } });
+   * await system.move("carts", "ann");
+   */
+  move(node: KeyedNodes<A>, key: string): Promise<void>;
   /** Cuts the network between two nodes, until you call the function that it returns. With `using`, until the end of the block. */
   partition(one: keyof A & string, other: keyof A & string): Disposable & (() => void);
   /**
    * Starts a node again with another app and the same data. Resolves to the same system, typed for the new app. If the new app cannot start, it rejects with
-   * the error that `maceken run` prints, and the old one goes on.
+   * the error that `maceken run` prints, and the old one goes on. Parts are upgraded one after the other.
    */
   upgrade<N extends keyof A & string, B extends AnyApp>(
     node: N,

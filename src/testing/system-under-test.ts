@@ -6,6 +6,7 @@ import { isName, nodeOfAddress, type Address } from "../base/address.ts";
 import { durationRemedy, millisecondsOf, type Duration } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { nearestName } from "../base/near-names.ts";
+import { demandPartCount, partsDiffer } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
 import { localClient, type CallOptions } from "../node/clients/local-client.ts";
@@ -20,12 +21,13 @@ import type { MemoryDisk } from "../sim/machines/memory-disk.ts";
 import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import { simulatedKey, SimulatedNetwork } from "../sim/machines/simulated-network.ts";
 import { Timeline } from "../sim/time/timeline.ts";
+import { type DeclaredNode, innerParts, membersOf, mistakeInParts, namesOfParts } from "../sim/world/members.ts";
 import { WorldDefinition } from "../sim/world/world-definition.ts";
 import { AskedCalls, TestLine } from "./asked-calls.ts";
 import type { NodeFakes } from "./faked-effects.ts";
 import { LivelockWatch } from "./livelock-watch.ts";
-import { demandNewClasses } from "./module-copies.ts";
-import { moment, NodeUnderTest, type SystemPorts } from "./node-under-test.ts";
+import { NodeUnderTest } from "./node-under-test.ts";
+import { moment, type PartUnderTest, type SystemPorts } from "./part-under-test.ts";
 import { productionData, type ProductionData } from "./production-data.ts";
 import { Progress } from "./progress.ts";
 import { SentMessages } from "./sent-messages.ts";
@@ -33,11 +35,11 @@ import type { CrashOptions, FailedWork } from "./system-types.ts";
 import { ThrownErrors } from "./thrown-errors.ts";
 import { WatchedWorld } from "./watched-world.ts";
 import { type Next, whatIsNext } from "./what-is-next.ts";
-import { withTraps } from "../sim/time/turn-traps.ts";
 
 export interface SystemSettings {
   readonly effects?: Readonly<Record<string, NodeFakes | undefined>>;
   readonly from?: Readonly<Record<string, string | undefined>>;
+  readonly parts?: Readonly<Record<string, number | undefined>>;
   readonly now?: Date;
   readonly seed?: number;
   readonly maxTurnsInARow?: number;
@@ -52,7 +54,8 @@ interface GivenNodes {
 /** A node's data, as `backup` returns them. */
 interface NodeBackup {
   readonly node: string;
-  readonly disk: MemoryDisk;
+  /** One for each part. */
+  readonly disks: readonly MemoryDisk[];
 }
 
 const usualStart = Date.UTC(2030, 0, 1);
@@ -60,6 +63,8 @@ const inspected = { ...defaultBounds, depth: 20, items: 1_000 };
 
 export class SystemUnderTest {
   readonly #nodes = new Map<string, NodeUnderTest>();
+  /** Those of all nodes, by name. */
+  readonly #parts = new Map<string, PartUnderTest>();
   readonly #network: SimulatedNetwork;
   readonly #progress: Progress;
   readonly #sent = new SentMessages();
@@ -80,8 +85,9 @@ export class SystemUnderTest {
     const livelocks = new LivelockWatch(maxTurnsInARow);
     this.#startedAt = now === undefined ? usualStart : now.getTime();
     const timeline = new Timeline(new SeededChoices(seed));
-    const nodes = this.#nodes;
-    const each = <T>(ask: (node: NodeUnderTest) => T): T[] => Array.from(nodes.values(), ask);
+    const members = membersOf(apps);
+    const parts = this.#parts;
+    const each = <T>(ask: (part: PartUnderTest) => T): T[] => Array.from(parts.values(), ask);
     const isAwaited = (): boolean => each(({ calls }) => !calls.isEmpty).includes(true);
     const isFakeBusy = (): boolean => each(({ effects: { isBusy } }) => isBusy).includes(true);
     const progress = (this.#progress = new Progress(timeline, {
@@ -93,16 +99,21 @@ export class SystemUnderTest {
       testGoesOn: () => livelocks.testGoesOn(),
       next: () => this.#next(),
     }));
-    const network = (this.#network = new SimulatedNetwork(timeline, [...apps.keys()], {
-      latencyMs: moment.way,
-      jitterMs: moment.way,
-    }));
+    const network = (this.#network = new SimulatedNetwork(
+      timeline,
+      [...members.keys()],
+      {
+        latencyMs: moment.way,
+        jitterMs: moment.way,
+      },
+      innerParts(members),
+    ));
     network.resendMs = 0;
     network.doDialsWait = true;
     const keys = new Map(Array.from(data, ([name, { key }]) => [name, key]));
-    network.keyOf = (name) => keyOf(name, keys, nodes);
+    network.keyOf = (name) => keyOf(name, keys, parts);
     const machines = new Map<string, SimulatedMachine>();
-    const world = definition && new WatchedWorld(definition, machines, isAwaited);
+    const world = definition && new WatchedWorld(definition, apps, machines, isAwaited);
     const ports: SystemPorts = {
       timeline,
       network,
@@ -120,22 +131,28 @@ export class SystemUnderTest {
         }
       },
     };
-    for (const [name, { app, dials }] of apps) {
-      const peering = network.peeringOf(name, dials, true);
-      const node = new NodeUnderTest(
-        { name, app, fakes: effects[name] ?? {}, peering, startedAt: this.#startedAt },
-        ports,
-      );
-      nodes.set(name, node);
-      machines.set(name, node.machine);
+    for (const [name, { dials }] of apps) {
+      const names = namesOfParts(apps, name);
+      const settings = names.map((part) => ({
+        member: members.get(part)!,
+        fakes: effects[name] ?? {},
+        peering: network.peeringOf(part, dials, true, false, names),
+        startedAt: this.#startedAt,
+      }));
+      const node = new NodeUnderTest(name, settings, ports);
+      this.#nodes.set(name, node);
+      for (const part of node.parts) {
+        parts.set(part.name, part);
+        machines.set(part.name, part.machine);
+      }
     }
     try {
       // Those that know the keys of others come first.
       for (const [name, { disk }] of data) {
-        nodes.get(name)!.machine.disk = disk;
-        nodes.get(name)!.start();
+        parts.get(name)!.machine.disk = disk;
+        parts.get(name)!.start();
       }
-      for (const [name, node] of nodes) if (!data.has(name)) node.start();
+      for (const [name, part] of parts) if (!data.has(name)) part.start();
     } catch (error) {
       this.#end();
       throw error;
@@ -144,7 +161,7 @@ export class SystemUnderTest {
 
   #end(): void {
     this.#progress.end();
-    for (const { machine } of this.#nodes.values()) machine.kill();
+    for (const { machine } of this.#parts.values()) machine.kill();
   }
 
   #node(name: string): NodeUnderTest {
@@ -159,17 +176,17 @@ export class SystemUnderTest {
   }
 
   #next(): Next {
-    return whatIsNext(this.#nodes, this.now());
+    return whatIsNext(this.#parts, this.now());
   }
 
   #giveUp(failure: Error | undefined): void {
-    for (const { calls, name } of this.#nodes.values()) {
+    for (const { calls, node } of this.#parts.values()) {
       if (failure !== undefined && !calls.isEmpty) this.#progress.isFailureReported = true;
       calls.giveUp((what) => {
         if (failure !== undefined) return failure;
         const { words, remedy = "Let time pass before you await the answer: `await system.advance(…)`." } =
           this.#next();
-        return new MaceKenError("MK_TIMED_OUT", `${name}/${what} has no answer while time stands still${words}`, {
+        return new MaceKenError("MK_TIMED_OUT", `${node}/${what} has no answer while time stands still${words}`, {
           remedy,
         });
       });
@@ -190,7 +207,7 @@ export class SystemUnderTest {
       if (!outcome.ok) line.place(outcome.error);
       return outcome;
     };
-    const statusOf: StatusChooser = (error) => statusChooser(node.httpOptions, () => {})(error);
+    const statusOf: StatusChooser = (error) => statusChooser(node.app.httpOptions, () => {})(error);
     const client = localClient(service, submit, options, undefined, statusOf) as Record<
       string,
       (...args: unknown[]) => Promise<unknown>
@@ -233,8 +250,15 @@ export class SystemUnderTest {
     await new TestLine().of(this.#progress.reach({ kind: "state", holds }));
   }
 
-  crash(node: string, { downMs = 1_000 }: CrashOptions = {}): void {
-    this.#node(node).crash(demandMs(downMs, "downMs"));
+  crash(name: string, { downMs = 1_000, key }: CrashOptions = {}): void {
+    const node = this.#node(name);
+    const ms = demandMs(downMs, "downMs");
+    for (const part of key === undefined ? node.parts : [node.partOfKey(key)]) part.crash(ms);
+  }
+
+  async move(name: string, key: string): Promise<void> {
+    const node = this.#node(name);
+    await new TestLine().of(node.move(node.partOfKey(key)));
   }
 
   partition(one: string, other: string): (() => void) & Disposable {
@@ -256,27 +280,36 @@ export class SystemUnderTest {
     const node = this.#node(name);
     const definition = demandApp(app, name);
     await loadRetired(definition);
-    await this.begun();
-    const state = node.machine.kernel?.state;
-    if (state !== undefined) withTraps(() => demandNewClasses(state, definition, name));
-    node.end();
-    await this.begun();
-    node.replaceApp(definition);
-    await this.begun();
+    demandParts(
+      new Map([
+        [name, { app: definition, dials: undefined, parts: node.parts.length === 1 ? undefined : node.parts.length }],
+      ]),
+    );
+    await node.upgrade(definition);
     return this;
   }
 
   backup(name: string): NodeBackup {
-    return { node: name, disk: this.#node(name).machine.backup() };
+    return { node: name, disks: this.#node(name).parts.map(({ machine }) => machine.backup()) };
   }
 
   async restore(name: string, backup: NodeBackup): Promise<void> {
     const node = this.#node(name);
     if (backup.node !== name)
       throw new MaceKenError("MK_DIRECTORY_OTHER_NODE", `this is a backup of ${backup.node}, not of ${name}`);
-    this.#sent.keep(name);
+    if (backup.disks.length !== node.parts.length)
+      throw new MaceKenError(
+        "MK_PARTS_DIFFER",
+        partsDiffer(`this backup of ${name}`, backup.disks.length, node.parts.length).message,
+        {
+          remedy: "Give both systems the same `parts`.",
+        },
+      );
     this.#hasLost = true;
-    node.machine.restore(backup.disk, 0);
+    for (const [index, part] of node.parts.entries()) {
+      this.#sent.keep(part.name);
+      part.machine.restore(backup.disks[index]!, 0);
+    }
     await this.begun();
   }
 
@@ -293,7 +326,7 @@ export class SystemUnderTest {
     }
     const { unseen } = this.#asked;
     if (unseen !== undefined) throw unseen.error;
-    const letters = Array.from(this.#nodes.values(), (node) => node.forgotten(this.#hasLost)).flat();
+    const letters = Array.from(this.#parts.values(), (part) => part.forgotten(this.#hasLost)).flat();
     if (letters.length === 0) return;
     const what = letters.length === 1 ? "a dead letter" : `${letters.length} dead letters`;
     const error = new MaceKenError(
@@ -324,10 +357,10 @@ function noNode(name: string, names: readonly string[]): MaceKenError {
 }
 
 /** As production knows the node, if there are data of production. */
-function keyOf(name: string, given: ReadonlyMap<string, string>, nodes: ReadonlyMap<string, NodeUnderTest>): string {
+function keyOf(name: string, given: ReadonlyMap<string, string>, parts: ReadonlyMap<string, PartUnderTest>): string {
   const own = given.get(name);
   if (own !== undefined && own !== "") return own;
-  for (const { machine } of nodes.values()) {
+  for (const { machine } of parts.values()) {
     const pinned = machine.kernel?.channels.get(name)?.key;
     if (pinned !== undefined && pinned !== "") return pinned;
   }
@@ -363,22 +396,34 @@ function nodesIn(given: object): GivenNodes["nodes"] {
   return nodes;
 }
 
+function demandParts(nodes: GivenNodes["nodes"]): void {
+  const mistake = mistakeInParts(nodes);
+  if (mistake !== undefined) throw new MaceKenError("MK_USAGE", mistake.what, { remedy: mistake.remedy });
+}
+
 /** `given`: apps by the names of their nodes, or a world. Errors: those of startNode. */
 export async function systemOf(given: object, settings: SystemSettings = {}): Promise<SystemUnderTest> {
   const line = new TestLine();
   const system =
     given instanceof WorldDefinition ? { nodes: given.nodes, definition: given } : { nodes: nodesIn(given) };
-  const { effects = {}, from = {}, now } = settings;
-  const unknown = [...Object.keys(effects), ...Object.keys(from)].find((name) => !system.nodes.has(name));
+  const { effects = {}, from = {}, parts = {}, now } = settings;
+  const unknown = [effects, from, parts].flatMap(Object.keys).find((name) => !system.nodes.has(name));
   if (unknown !== undefined) throw noNode(unknown, [...system.nodes.keys()]);
   // A test runner may have a Date of its own.
   if (now !== undefined && Number.isNaN(now.getTime?.() ?? NaN))
     throw new MaceKenError("MK_USAGE", "`now` is not a valid Date", { remedy: 'Write `now: new Date("2026-11-03")`.' });
   for (const { app } of system.nodes.values()) await loadRetired(app);
   const data = new Map<string, ProductionData>();
-  for (const [name, path] of Object.entries(from))
-    if (path !== undefined) data.set(name, await productionData(path, `${name}-restored`));
-  const started = new SystemUnderTest(system, data, settings, line);
+  const nodes = new Map<string, DeclaredNode>();
+  for (const [name, node] of system.nodes) {
+    const wanted = parts[name] === undefined ? node.parts : demandPartCount(parts[name], `\`parts.${name}\``);
+    const stored = from[name] === undefined ? undefined : await productionData(from[name], name, wanted);
+    for (const [part, each] of stored ?? []) data.set(part, each);
+    const count = stored?.size ?? wanted;
+    nodes.set(name, { ...node, parts: count === 1 ? undefined : count });
+  }
+  demandParts(nodes);
+  const started = new SystemUnderTest({ ...system, nodes }, data, settings, line);
   try {
     await started.begun();
   } catch (error) {

@@ -18,10 +18,15 @@ export class WatchedWorld {
   readonly #definition: WorldDefinition;
   readonly #view: LiveView;
 
-  /** `isAwaited`: whether the test waits for an answer. */
-  constructor(definition: WorldDefinition, machines: ReadonlyMap<string, SimulatedMachine>, isAwaited: () => boolean) {
+  /** `nodes`: with the parts that the test has given them. `isAwaited`: whether the test waits for an answer. */
+  constructor(
+    definition: WorldDefinition,
+    nodes: WorldDefinition["nodes"],
+    machines: ReadonlyMap<string, SimulatedMachine>,
+    isAwaited: () => boolean,
+  ) {
     this.#definition = definition;
-    this.#view = new LiveView(definition, machines, [], isAwaited);
+    this.#view = new LiveView(definition, machines, [], isAwaited, nodes);
   }
 
   /** Call it after each turn. Throws RuleBroken, and what a property throws. */

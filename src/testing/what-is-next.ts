@@ -1,7 +1,7 @@
 /** Says what an idle system waits for, for the messages of tests that wait in vain. */
 import { span } from "../base/span.ts";
 import { handlerOf } from "../turn/running/turn-input.ts";
-import type { NodeUnderTest } from "./node-under-test.ts";
+import type { PartUnderTest } from "./part-under-test.ts";
 
 export interface Next {
   /** `; next is a timer of orders, orders.expire, in 30 min`. */
@@ -15,17 +15,17 @@ interface Event {
   readonly words: string;
 }
 
-/** `nodes`: by name. `nowMs`: the system's time. */
-export function whatIsNext(nodes: ReadonlyMap<string, NodeUnderTest>, nowMs: number): Next {
+/** `nodes`: by name, with each part as one. `nowMs`: the system's time. */
+export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: number): Next {
   const tries: Event[] = [];
   let timer: Event | undefined;
   const other: string[] = [];
   const cutOff: string[] = [];
   const absent = new Set<string>();
-  for (const { name, machine, effects } of nodes.values()) {
-    for (const effect of effects.hanging.values()) other.push(`the fake of ${name} for ${effect} has not answered`);
+  for (const { name, node, inWords, machine, effects } of nodes.values()) {
+    for (const effect of effects.hanging.values()) other.push(`the fake of ${node} for ${effect} has not answered`);
     if (machine.kernel === undefined || machine.process === undefined) {
-      other.push(`${name} is down`);
+      other.push(`${inWords} is down`);
       continue;
     }
     const { state, channels } = machine.kernel;
@@ -36,20 +36,20 @@ export function whatIsNext(nodes: ReadonlyMap<string, NodeUnderTest>, nowMs: num
       // Acknowledgements may wait for the next tick, and time stands still.
       if (isThere && sent <= (other.machine.kernel?.channels.get(name)?.received ?? 0)) continue;
       if (!isThere) absent.add(peer);
-      cutOff.push(`${name} waits for ${peer}, which ${isThere ? "it cannot reach" : "is not in this system"}`);
+      cutOff.push(`${node} waits for ${peer}, which ${isThere ? "it cannot reach" : "is not in this system"}`);
     }
     for (const [id, { dueAt }] of state.timers) {
       const inMs = dueAt - nowMs;
       if (timer !== undefined && timer.inMs <= inMs) continue;
       const handler = handlerOf({ kind: "timer", id }, state);
-      timer = { inMs, words: `next is a timer of ${name}, ${handler}, in ${span(inMs)}` };
+      timer = { inMs, words: `next is a timer of ${node}, ${handler}, in ${span(inMs)}` };
     }
     for (const { key, name: effect } of state.effects.values()) {
       const { nextTryAt, error } = effects.progressOf(machine.process, key) ?? {};
       const inMs = nextTryAt === undefined ? undefined : nextTryAt - nowMs;
       const how = inMs === undefined ? "is under way" : `is tried again in ${span(inMs)}`;
       const why = error === undefined ? "" : `, after the error: ${error.split("\n", 1)[0]}`;
-      const words = `the effect ${effect} of ${name} ${how}${why}`;
+      const words = `the effect ${effect} of ${node} ${how}${why}`;
       if (inMs === undefined) other.push(words);
       else tries.push({ inMs, words });
     }

@@ -20,7 +20,7 @@ import {
 } from "../kernel-checking/campaign-run.ts";
 import { noCounts } from "../kernel-checking/run.ts";
 import type { Hunted } from "./hunted.ts";
-import { simulateReplicated, simulateShops } from "./whole-nodes.ts";
+import { simulateParts, simulateReplicated, simulateShops } from "./whole-nodes.ts";
 
 Error.stackTraceLimit = 4;
 const [detector, budgetMs, budgetPoints, seed] = [
@@ -75,6 +75,7 @@ let what = "";
 try {
   if (detector === "checker") check();
   else if (detector === "storms") storms(going);
+  else if (detector === "parts") what = await simulateParts(seed, goOn, counts);
   else what = await (detector === "whole nodes" ? simulateShops : simulateReplicated)(seed, goOn, counts);
 } catch (error) {
   what = error instanceof Found ? error.message : String((error as Error).stack);

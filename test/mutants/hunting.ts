@@ -4,17 +4,18 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { copyWith } from "./copy.ts";
 import type { Hunted } from "./hunted.ts";
-import { type Mutant, ofReplicatedLogs } from "./mutants.ts";
+import { type Mutant, ofParts, ofReplicatedLogs } from "./mutants.ts";
 
-export const detectors = ["checker", "storms", "whole nodes", "replicated logs"] as const;
+export const detectors = ["checker", "storms", "whole nodes", "replicated logs", "parts"] as const;
 export type Detector = (typeof detectors)[number];
 
 export type Hunt = Readonly<Partial<Record<Detector, Hunted>>>;
 
 /** Those that run the code of the mutant. */
 function detectorsOf(mutant: Mutant | undefined): readonly Detector[] {
-  const isReplicated = mutant !== undefined && ofReplicatedLogs.includes(mutant);
-  return detectors.filter((detector) => (detector === "replicated logs") === isReplicated);
+  if (mutant !== undefined && ofReplicatedLogs.includes(mutant)) return ["replicated logs"];
+  if (mutant !== undefined && ofParts.includes(mutant)) return ["parts"];
+  return ["checker", "storms", "whole nodes"];
 }
 
 /** Whole nodes only show how much a user's simulation finds: what counts is found by another detector. */

@@ -640,4 +640,40 @@ export const ofReplicatedLogs: readonly Mutant[] = [
   },
 ];
 
-export const mutants: readonly Mutant[] = [...protocol, ...kernel, ...turns, ...log, ...ofReplicatedLogs];
+/** Only a node in parts runs this code. */
+export const ofParts: readonly Mutant[] = [
+  {
+    name: "sender-changes-its-way",
+    file: "turn/running/routes.js",
+    invariant: "K4",
+    find: "if (node === own)",
+    replace: "if (node === own && (index === 0 || (this.isDirect = !this.isDirect)))",
+    why: "every other message between two parts goes through part 0, and is overtaken",
+  },
+  {
+    name: "passed-on-without-sender",
+    file: "turn/input-runner.js",
+    invariant: "K10",
+    find: 'sender.kind === "self" ? undefined : sender',
+    replace: "undefined",
+    why: "a message of another node seems to come from the node itself",
+  },
+  {
+    name: "older-part-gets-messages",
+    file: "kernel/peers/peers.js",
+    invariant: "liveness",
+    find: "isHeldBack = version < state.version",
+    replace: "isHeldBack = false",
+    why: "a part gets messages of a newer version of the app, for which it may have no method",
+  },
+  {
+    name: "passed-request-repeated",
+    file: "driver/passed-requests.js",
+    invariant: "K10",
+    find: "else if (mayRepeat(asked))",
+    replace: "else if (true)",
+    why: "a request without a key is passed on again after its connection has ended, and runs twice",
+  },
+];
+
+export const mutants: readonly Mutant[] = [...protocol, ...kernel, ...turns, ...log, ...ofReplicatedLogs, ...ofParts];

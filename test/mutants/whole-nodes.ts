@@ -3,6 +3,7 @@ import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
 import type { Counts } from "../kernel-checking/run.ts";
 import { replicated } from "../sim/database/replicated-logs.ts";
+import { deployedRun } from "../sim/parts-runs.ts";
 import { shops, tellers } from "../sim/worlds.ts";
 
 /** What it found; empty when nothing. A seed is a run, a death of a process a crash. */
@@ -31,3 +32,12 @@ const search =
 
 export const simulateShops = search(shops(), { faultyMs: 2_000 });
 export const simulateReplicated = search(tellers(), replicated());
+
+export const simulateParts: Search = async (first, goOn, counts) => {
+  for (let seed = first; goOn(); seed++) {
+    const { wrong, crashes } = await deployedRun(seed);
+    counts.crashes += crashes;
+    if (wrong !== "") return `seed ${seed}: ${wrong}`;
+  }
+  return "";
+};

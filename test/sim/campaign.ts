@@ -2,6 +2,7 @@
 import { campaignOptions, ProgressLine, wrong } from "../lib/campaign-command.ts";
 import { simulate, type SimulateOptions, type SimulationFigures, type WorldDefinition } from "#maceken/sim/sim.js";
 import { replicated } from "./database/replicated-logs.ts";
+import { talkers } from "./parts-world.ts";
 import { shops, tellers } from "./worlds.ts";
 
 const command = "npm run simulate";
@@ -17,7 +18,10 @@ the surviving turns are then run again without faults and must have the same res
   options: {
     seeds: { default: 2_000, help: "how many, for each world" },
     seed: { default: 1, help: "the first one" },
-    only: { default: "", help: "worlds whose names contain this: three nodes, five nodes or logs in a database" },
+    only: {
+      default: "",
+      help: "worlds whose names contain this: three nodes, five nodes, parts or logs in a database",
+    },
     "faulty-ms": { default: 0, help: "how long faults happen, in simulated time; 0: the seed decides" },
   },
   again: "A failing seed is reported with a minimal list of faults, its events, and the command that repeats it.",
@@ -27,6 +31,7 @@ const counts: Record<string, number> = {};
 const worlds: Readonly<Record<string, readonly [WorldDefinition, SimulateOptions?]>> = {
   "three nodes": [shops()],
   "five nodes": [shops(["north", "south", "east", "west"], 4)],
+  parts: [talkers()],
   "logs in a database": [tellers(), replicated(counts)],
 };
 const chosen = Object.entries(worlds).filter(([name]) => name.includes(only));

@@ -23,6 +23,7 @@ import {
   type Reply,
   type Serves,
 } from "maceken";
+import { startSystem } from "maceken/testing";
 import * as v from "valibot";
 import { z } from "zod";
 
@@ -567,4 +568,40 @@ export async function namedBesideKeyed(): Promise<void> {
   void ann!.answer("text");
   // @ts-expect-error a part is written as "3/8"
   await startNode({ app: first, name: "a", part: 3, data: "d" });
+}
+
+// ---------------------------------------------------------------------------------------- tests of nodes in parts
+
+class Register extends Service<{ print: (args: [line: string]) => Promise<void> }> {
+  static readonly messages: Messages<Register> = { size: true };
+  size(): number {
+    return 0;
+  }
+}
+
+export async function inParts(): Promise<void> {
+  const depots = app({ version: 1 })
+    .keyed(() => new Depot())
+    .service("register", () => new Register());
+  const office = app({ version: 1 }).service("register", () => new Register());
+  const system = await startSystem(
+    { depots, office },
+    { parts: { depots: 2 }, effects: { depots: { print: (line) => void line.trim() } } },
+  );
+  await system.client("depots/north").add("apples");
+  (await system.client("depots/register").size()) satisfies number;
+  // @ts-expect-error: a named service is no key
+  await system.client("depots/register").add("apples");
+  // @ts-expect-error: nor is a key a named service
+  system.read("depots/north").size();
+  await system.move("depots", "north");
+  system.crash("depots", { key: "north", downMs: "1 min" });
+  // @ts-expect-error: a node without keyed services has no parts
+  await startSystem({ depots, office }, { parts: { office: 2 } });
+  // @ts-expect-error: also if no node has any
+  await startSystem({ office }, { parts: { office: 2 } });
+  // @ts-expect-error: and none of them can move
+  await system.move("office", "north");
+  // @ts-expect-error: the fake of a named service has its arguments
+  await startSystem({ depots }, { effects: { depots: { print: (line: number) => void line } } });
 }

@@ -34,6 +34,8 @@ export interface Offer {
   readonly exported: string | undefined;
   /** The name of the key's parameter. */
   readonly key: string;
+  /** The node's named services: no key has one of these names. */
+  readonly named: readonly string[];
   readonly parameters: readonly (Parameter & { readonly schema?: StandardSchemaV1 | undefined })[];
   readonly literals: readonly unknown[];
   /** Empty if the service does not look at users. */
@@ -66,6 +68,7 @@ export class Offers {
     const types = new Map<Offer, ServiceClass>();
     for (const { name: node, file, app } of apps) {
       const sources = new Sources(file);
+      const named = [...app.factories.keys()];
       for (const [service, type] of classesOf(node, app)) {
         for (const method of sources.callsOf(type.name)) called.push([type, method]);
         const exported = sources.exports(type.name) ? type.name : undefined;
@@ -74,7 +77,11 @@ export class Offers {
           const name = `${node}/${service ?? "*"}.${method}`;
           const found = read(type, method, sources);
           if (typeof found === "string") this.leftOut.set(name, found);
-          else types.set(this.all[this.all.push({ name, node, service, method, exported, key, ...found }) - 1]!, type);
+          else
+            types.set(
+              this.all[this.all.push({ name, node, service, method, exported, key, named, ...found }) - 1]!,
+              type,
+            );
         }
       }
       for (const effect of Object.keys(app.effects)) this.#readEffect(effect, sources.result(effect));
@@ -121,7 +128,12 @@ export function callsToTry(offer: Offer, given: Omit<Hints, "literals">): Client
   });
   const keys = service === undefined ? valuesOfShape({ kind: "string" }, offer.key, { ...hints, literals: [] }) : [];
   const services =
-    service === undefined ? keys.slice(0, 3).flatMap((key) => nameOfKey(key as string) ?? []) : [service];
+    service === undefined
+      ? keys
+          .filter((key) => !offer.named.includes(key as string))
+          .slice(0, 3)
+          .flatMap((key) => nameOfKey(key as string) ?? [])
+      : [service];
   return combinations([services, ...lists], mostCalls).flatMap(([at, ...args]) => {
     const call = { node, service: at as string, method, args };
     return users.length === 0 ? [call] : users.map((user) => ({ ...call, user }));
@@ -130,12 +142,15 @@ export function callsToTry(offer: Offer, given: Omit<Hints, "literals">): Client
 
 /** A keyed service has no name, and does not exist before it is used. So one is made here like a named one. */
 function classesOf(node: string, app: AppDefinition): [service: string | undefined, type: ServiceClass][] {
-  const { perKey } = app;
-  const named = perKey === undefined ? app : new AppDefinition(app, new Map([["a", () => perKey("a")]]), app.effects);
+  const { perKey, factories, effects } = app;
+  let key = "a";
+  while (factories.has(key)) key += "a";
+  const named =
+    perKey === undefined ? app : new AppDefinition(app, new Map([...factories, [key, () => perKey(key)]]), effects);
   const bench = new Workbench([{ name: node, app: named }], {});
   const services = [...bench.nodeStates(bench.first)[0]!.state.services];
   bench.model.release();
-  return services.map(([name, service]) => [perKey === undefined ? name : undefined, classOfService(service)]);
+  return services.map(([name, service]) => [factories.has(name) ? name : undefined, classOfService(service)]);
 }
 
 /** Returns why, if no call can be made. */

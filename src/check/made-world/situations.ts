@@ -309,12 +309,13 @@ function fewOf([first, ...others]: readonly Tried[]): Tried[] {
 }
 
 /** The call with its first two texts exchanged, if they are of one kind. The key of a keyed service counts as one. */
-function mirrorOf({ service }: Offer, call: ClientCall): ClientCall | undefined {
+function mirrorOf({ service, named }: Offer, call: ClientCall): ClientCall | undefined {
   const [one, other] = [service === undefined ? call.service : undefined, ...call.args].filter(
     (each) => typeof each === "string",
   );
   const isMadeUp = (kind: RegExp): boolean => kind.test(one!) === kind.test(other!);
   if (other === undefined || one === other || !isMadeUp(/^(?:ann|ben)$/) || !isMadeUp(/^[ab]$/)) return undefined;
+  if (service === undefined && named.includes(other)) return undefined;
   const args = call.args.map((each) => (each === one ? other : each === other ? one : each));
   return { ...call, args, service: service ?? nameOfKey(other) ?? call.service };
 }

@@ -10,7 +10,7 @@ import {
   isCertain,
   explanationKey,
   ModelRun,
-  partOf,
+  partOfCall,
   withParts,
   type Explanation,
   type ModelCall,
@@ -62,8 +62,8 @@ export class LinearStates {
     if (hasDoneNothing(answer)) return state;
     const call = waiting.get(id)!;
     if (!isCertain(answer)) return this.#numberOf({ explanations, lost: new Map(lost).set(id, call) });
-    const part = partOf(this.#model, call);
-    const others = new Map([...waiting, ...lost].filter(([, other]) => partOf(this.#model, other) === part));
+    const part = partOfCall(this.#model, call);
+    const others = new Map([...waiting, ...lost].filter(([, other]) => partOfCall(this.#model, other) === part));
     const found = new Map<string, Explanation>();
     const possible = new Set<string>();
     const tried = new Map(explanations.map((each) => [explanationKey(each), each]));

@@ -6,6 +6,7 @@
  */
 import { CollectionCursor, forgetLoops } from "../../async/collection-cursor.ts";
 import { assert } from "../../base/assert.ts";
+import type { NodePart } from "../../base/part.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { isTurnOpen, touch } from "../../heap/changes/barrier.ts";
@@ -57,6 +58,8 @@ export interface NodePorts {
   /** Whether the search swaps nodes or clients. */
   readonly isSymmetric: boolean;
   readonly app: AppDefinition;
+  /** Undefined for a node in one piece. */
+  readonly part: NodePart | undefined;
   readonly chance: Chance;
   readonly turn: CheckedTurn;
   readonly notes: SearchNotes;
@@ -122,7 +125,7 @@ export class LoadedNode {
   readonly #looped = new Set<object>();
 
   private constructor(ports: NodePorts) {
-    const { name, app, chance, turn, orders } = ports;
+    const { name, app, part, chance, turn, orders } = ports;
     this.#ports = ports;
     const commit = this.#heap.commit.bind(this.#heap);
     this.#heap.commit = (writer) => {
@@ -135,6 +138,7 @@ export class LoadedNode {
     const nameOf = (service: object): string => nameOfService(this.state, service) ?? "";
     this.#executor = new TurnExecutor(this.#heap, app, {
       nodeName: name,
+      part,
       random: () => turn.random(),
       choose: (options) => chance.choose(options),
       watched: turn.watched,
@@ -191,6 +195,10 @@ export class LoadedNode {
 
   get state(): NodeState {
     return this.#heap.root as NodeState;
+  }
+
+  get part(): NodePart | undefined {
+    return this.#ports.part;
   }
 
   get work(): number {

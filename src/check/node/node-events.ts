@@ -50,7 +50,13 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
   const { state } = node;
   switch (event.kind) {
     case "message":
-      return messageInput(event.from, readPayload(event.payload), state.histories?.get(event.from)?.begun);
+      return messageInput(
+        event.from,
+        readPayload(event.payload),
+        state.histories?.get(event.from)?.begun,
+        undefined,
+        node.part,
+      );
     case "call": {
       const { service, method, args, user } = event.call;
       return {
@@ -116,7 +122,7 @@ export function eventInWords(event: NodeEvent, node: LoadedNode): string {
     case "lost":
       return `${event.peer} has lost its data`;
     case "restart":
-      return "restarts";
+      return node.part === undefined ? "restarts" : "restarts or moves";
     case "local":
       return `${handler} by itself`;
   }

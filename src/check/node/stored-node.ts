@@ -21,6 +21,14 @@ export interface StoredNode {
 export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode): NodeMoment {
   if (kernel.options.name !== ports.name)
     throw invalidWorld(`the data directory given for ${ports.name} belongs to ${kernel.options.name}`);
+  const [stored, declared] = [kernel.state.part?.count ?? 1, ports.part?.count ?? 1];
+  if (stored !== declared)
+    throw invalidWorld(
+      `the data of ${ports.name} were written with \`parts: ${stored}\`, but the world has ${declared}`,
+      {
+        remedy: `Declare the node as { app, parts: ${stored} }.`,
+      },
+    );
   if (kernel.state.version !== ports.app.version)
     throw invalidWorld(
       `the data of ${ports.name} were written by version ${kernel.state.version} of its app, but the world has version ${ports.app.version}`,

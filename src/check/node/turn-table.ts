@@ -4,7 +4,7 @@
  */
 import { stackWithWaits } from "../../async/passages.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
-import { handlerOf } from "../../turn/running/turn-input.ts";
+import { handlerOf, requestOf } from "../../turn/running/turn-input.ts";
 import type { Chance } from "./chance.ts";
 import type { ClientStates } from "./clients.ts";
 import type { MessageTable } from "./messages.ts";
@@ -83,6 +83,8 @@ export class TurnTable {
   #isRunning = false;
   executed = 0;
   lookedUp = 0;
+  /** Whether a turn of this part has been for one of its keys. */
+  hasKeys = false;
 
   constructor(states: NodeStates, parts: TurnParts) {
     this.#states = states;
@@ -195,7 +197,7 @@ export class TurnTable {
 
   #runOnce(state: number, event: NodeEvent, laterMs: number): RanTurn {
     this.executed++;
-    const { notes, turn } = this.#states.ports;
+    const { notes, turn, app, part } = this.#states.ports;
     const moment = this.#states.moment(state);
     const { node } = moment;
     this.#parts.chance.again();
@@ -204,6 +206,11 @@ export class TurnTable {
     const input = inputOf(event, node);
     const handler = (this.#handler = handlerOf(input, node.state));
     notes.ran.add(handler);
+    if (part !== undefined && !this.hasKeys) {
+      const service = requestOf(input, node.state)?.service ?? "/";
+      // With a slash, it is the address to which a request is passed on.
+      this.hasKeys = !service.includes("/") && app.isKeyed(service) && app.partOf(service, part.count) === part.index;
+    }
     this.#isRunning = true;
     const ran = event.kind === "restart" ? node.restart(moment) : node.run(input, handler, isRetried(event), laterMs);
     this.#isRunning = false;

@@ -3,6 +3,7 @@
  * trace file. A step of a file must do the same as when it was recorded. If it does not, the app or the world has
  * changed, or a handler depends on something that the world does not control. Prints nothing.
  */
+import { membersOf } from "../../sim/world/members.ts";
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
@@ -105,7 +106,7 @@ export function replayTrace(definition: WorldDefinition, trace: TraceFile, from?
 
 function replayTrapped(definition: WorldDefinition, trace: TraceFile, from: ModelOptions["from"]): Explorer {
   const { persistence, faults, crashes, steps, circleFrom, property } = trace;
-  const names = [...definition.nodes.keys()];
+  const names = [...membersOf(definition.nodes).keys()];
   if (!isDeepStrictEqual(names, trace.nodes))
     throw different(`the world has the nodes ${names.join(", ")}, but the trace has ${trace.nodes.join(", ")}`);
   const isOld = trace.refined === undefined;

@@ -27,6 +27,7 @@ export type GapKind =
   | "chance"
   | "effect"
   | "absent"
+  | "parts"
   | "restore"
   | "quiet"
   | "circles";
@@ -120,6 +121,10 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
   absent: {
     what: (nodes) => `messages to nodes that the world does not have were never delivered: ${nodes}`,
     remedy: "Add these nodes to the world.",
+  },
+  parts: {
+    what: (nodes) => `orders between keys in different parts: no two parts of ${nodes} had a key`,
+    remedy: "Use keys for which partOf(key, parts) differs.",
   },
   restore: {
     what: () => "restores: this.turn.restoredAt never changed",

@@ -2,11 +2,14 @@
  * A declared world as a model that a search can explore. A state of the world is a vector of numbers (state-layout.ts),
  * and an action is one turn of one node. This file says which actions a state has, and where each leads.
  *
+ * Each part of a node is a node here, and a move of it is a restart.
+ *
  * A crash is an action only where an app can notice it, by a volatile field or `restarted()` (model-node.ts). Faults in
  * which a node loses data are actions only if the options ask for them (model-losses.ts).
  */
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
+import { type Member, membersOf } from "../../sim/world/members.ts";
 import { handlersOf } from "../../sim/world/handlers.ts";
 import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
@@ -82,6 +85,7 @@ export interface FreeStep {
 
 export class AppModel implements Model {
   readonly definition: WorldDefinition;
+  readonly members: ReadonlyMap<string, Member>;
   readonly layout: StateLayout;
   readonly width: number;
   readonly nodes: readonly ModelNode[];
@@ -125,7 +129,8 @@ export class AppModel implements Model {
   constructor(definition: WorldDefinition, options: ModelOptions = {}) {
     const { persistence, faults = [], crashes = 1, from = new Map<string, StoredNode>(), refined = {} } = options;
     const { properties, symmetric } = definition;
-    const names = [...definition.nodes.keys()];
+    this.members = membersOf(definition.nodes);
+    const names = [...this.members.keys()];
     const { bounded = [] } = refined;
     this.definition = definition;
     this.refined = refined;
@@ -133,6 +138,11 @@ export class AppModel implements Model {
     for (const name of this.stored)
       if (!names.includes(name))
         throw invalidWorld(`it has no node ${name}, but --from names a data directory of ${name}`);
+    for (const { name, node } of this.members.values())
+      if (from.has(name) !== from.has(node))
+        throw invalidWorld(`--from has the data of only some parts of ${node}`, {
+          remedy: "Name the directory that has all parts, and give the node as many `parts` in the world.",
+        });
     const hasBackup = faults.includes("restored backup");
     const linear = properties.filter(({ kind }) => kind === "linearizable");
     this.layout = new StateLayout(names.length, definition.clients.size, linear.length, hasBackup, bounded.length);
@@ -144,8 +154,13 @@ export class AppModel implements Model {
 
     // Names are not exchanged if there are liveness properties: these need the source of each action, which depends on
     // the names of nodes, and are checked on the graph of all states. Nor if properties look at steps or histories.
+    // Nor with parts: the name of a key decides where it is.
     const isExchanged =
-      symmetric.length > 0 && properties.every(isOfStates) && !hasBackup && refined.asymmetric !== true;
+      symmetric.length > 0 &&
+      names.length === definition.nodes.size &&
+      properties.every(isOfStates) &&
+      !hasBackup &&
+      refined.asymmetric !== true;
     const swaps = isExchanged ? swapsOf(definition) : [];
     const isSymmetric = swaps.length > 0;
 
@@ -163,10 +178,10 @@ export class AppModel implements Model {
       isDeclared: (name) => Object.hasOwn(definition.effects, name),
       mostRestarts: crashes,
     };
-    this.nodes = Array.from(definition.nodes, ([name, { app }]) => {
+    this.nodes = Array.from(this.members.values(), ({ name, app, part }) => {
       const orders = new TimerOrders(refined.exactTimers === true);
       return new ModelNode(
-        { name, nodes: names, isSymmetric, app, chance, turn, notes, refined, forms: new Map(), orders },
+        { name, nodes: names, isSymmetric, app, part, chance, turn, notes, refined, forms: new Map(), orders },
         parts,
       );
     });
@@ -468,6 +483,10 @@ export class AppModel implements Model {
   /** To be called after a complete search. */
   noteRest(): void {
     if (!this.wasQuiet) for (const [name, place] of this.askingForQuiet) this.notes.gap("quiet", name, place);
+    for (const [node, { parts }] of this.definition.nodes) {
+      const used = this.nodes.filter(({ name, turns }) => turns.hasKeys && this.members.get(name)!.node === node);
+      if (parts !== undefined && used.length < 2) this.notes.gap("parts", node, undefined);
+    }
   }
 
   /** If the world is quiet and somebody still waits for an answer: who. */
@@ -480,9 +499,9 @@ export class AppModel implements Model {
     const absent = new Set<string>();
     for (const { name, number, states } of this.nodes) {
       const { suspended, calls } = states.view(state[number]!).state;
-      for (const { what } of suspended ?? []) waiting.push(`the handler ${name}/${what}`);
+      for (const { what } of suspended ?? []) waiting.push(`the handler ${this.members.get(name)!.node}/${what}`);
       for (const { node, isOpen } of calls.values())
-        if (isOpen && node !== "" && !this.definition.nodes.has(node))
+        if (isOpen && node !== "" && !this.members.has(node))
           absent.add(`; ${name} waits for ${node}, which is not in this world`);
     }
     if (waiting.length === 0) return undefined;

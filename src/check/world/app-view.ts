@@ -5,6 +5,7 @@
 import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { WorldNames, type MessageView, type WorldView, messageView } from "../../sim/world/world-definition.ts";
+import { memberWith } from "../../sim/world/members.ts";
 import type { AppModel } from "./app-model.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { programPlace } from "../verdict/program-place.ts";
@@ -24,6 +25,8 @@ export class AppView implements WorldView {
   readonly read = new Set<number>();
   #hasSaidQuiet = false;
   readonly nodes: readonly string[];
+  /** The names of the model's nodes, which include parts. */
+  readonly #members: readonly string[];
   readonly #model: AppModel;
   readonly #names: WorldNames;
   /** By channel and message. Each view is made once, frozen, and returned again. */
@@ -34,13 +37,14 @@ export class AppView implements WorldView {
     this.#model = model;
     this.#names = new WorldNames(model.definition);
     this.#state = state;
-    this.nodes = model.nodes.map(({ name }) => name);
+    this.nodes = [...model.definition.nodes.keys()];
+    this.#members = [...model.members.keys()];
   }
 
   /** The places in a state that belong to nodes, and those that belong to clients. */
   get places(): { readonly nodes: readonly number[]; readonly clients: readonly number[] } {
     return {
-      nodes: this.nodes.map((_, node) => node),
+      nodes: this.#members.map((_, node) => node),
       clients: this.#model.clients.names.map((_, client) => this.#model.layout.client(client)),
     };
   }
@@ -54,13 +58,15 @@ export class AppView implements WorldView {
 
   service<T>(address: Address): T | undefined {
     this.#names.demandAddress(address);
-    return this.#find(this.nodes.indexOf(nodeOfAddress(address)), serviceOfAddress(address)) as T | undefined;
+    const service = serviceOfAddress(address);
+    const member = memberWith(this.#model.definition.nodes, nodeOfAddress(address), service);
+    return this.#find(this.#members.indexOf(member), service) as T | undefined;
   }
 
   services<T>(name: string): readonly T[] {
     this.#names.demandService(name);
     const found: T[] = [];
-    for (let number = 0; number < this.nodes.length; number++) {
+    for (let number = 0; number < this.#members.length; number++) {
       const service = this.#find(number, name);
       if (service !== undefined) found.push(service as T);
     }
@@ -95,9 +101,13 @@ export class AppView implements WorldView {
   }
 
   #message(from: number, to: number, message: number): MessageView {
-    const known = (this.#messages[from * this.nodes.length + to] ??= []);
+    const known = (this.#messages[from * this.#members.length + to] ??= []);
     return (known[message] ??= frozen(
-      messageView(this.nodes[from]!, this.nodes[to]!, this.#model.messages.payloadOf(message)),
+      messageView(
+        this.#model.members.get(this.#members[from]!)!,
+        this.#members[to]!,
+        this.#model.messages.payloadOf(message),
+      ),
     ));
   }
 

@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
+import { memberWith } from "../../sim/world/members.ts";
 import { bytesOf } from "../../sim/world/message-copies.ts";
 import { bytesKey } from "../node/messages.ts";
 import type { ClientStates } from "../node/clients.ts";
@@ -79,7 +80,9 @@ export class ModelClients {
     const request = 1 + client + (this.#layout.hasBackup ? answers.length * this.names.length : 0);
     const key = `c ${request} ${what} ${bytesKey(bytesOf([call.user, ...call.args], what))}`;
     const event = this.#parts.events.numberOf({ kind: "call", client: name, request, call }, key);
-    return (this.#calls[client]![at] = { call, node: this.#parts.nodeNumber(call.node), event, request });
+    // Another part would only pass the call on, and its client does nothing until it has the answer.
+    const node = this.#parts.nodeNumber(memberWith(this.#definition.nodes, call.node, call.service));
+    return (this.#calls[client]![at] = { call, node, event, request });
   }
 
   /** In the newest successor, a client gets this outcome. */

@@ -6,6 +6,7 @@ import { randomInt } from "node:crypto";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
+import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { chanceHidden, reportOf, inOneLine } from "./check-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -15,6 +16,7 @@ import { print, printJson, printStyled } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { partDirectory, readParts } from "../../places/parts-directory.ts";
 import { demandWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
 
 export const command: CommandSpec = {
@@ -110,7 +112,7 @@ async function run(input: CommandInput): Promise<number> {
   const definition = await loadWorld(file);
   const directories = new Map<string, string>();
   const from = new Map<string, ReturnType<typeof readDirectory>>();
-  for (const directory of input.lists["from"]!) {
+  for (const directory of input.lists["from"]!.flatMap(directoriesOfParts)) {
     const stored = await whileRunning(directory, () => readDirectory(directory));
     const { name } = stored.kernel.options;
     if (from.has(name)) throw usage(command, `--from: two of the directories belong to node ${name}`);
@@ -173,6 +175,14 @@ async function run(input: CommandInput): Promise<number> {
   return exitOf(result, input.flags["strict"] === true);
 }
 
+/** The directory itself, unless it is that of a node with parts. */
+function directoriesOfParts(directory: string): string[] {
+  const found = readParts(directory);
+  return found === undefined
+    ? [directory]
+    : Array.from({ length: found.count }, (_, index) => partDirectory(directory, index));
+}
+
 async function exploreByHand(
   definition: WorldDefinition,
   options: CheckOptions & Pick<PropertyViolation, "refined">,
@@ -183,7 +193,10 @@ async function exploreByHand(
     import("./step-through.ts"),
   ]);
   const explorer = Explorer.after(definition, options);
-  await stepThrough({ nodes: [...definition.nodes.keys()], steps: explorer.steps, property: "", what: "" }, explorer);
+  await stepThrough(
+    { nodes: [...membersOf(definition.nodes).keys()], steps: explorer.steps, property: "", what: "" },
+    explorer,
+  );
   return exitCode.ok;
 }
 
@@ -248,5 +261,10 @@ function interrupted(): AbortSignal {
 }
 
 function counterexampleOf(definition: WorldDefinition, { trace, ...violation }: PropertyViolation): Counterexample {
-  return { nodes: [...definition.nodes.keys()], clients: [...definition.clients.keys()], ...violation, steps: trace };
+  return {
+    nodes: [...membersOf(definition.nodes).keys()],
+    clients: [...definition.clients.keys()],
+    ...violation,
+    steps: trace,
+  };
 }

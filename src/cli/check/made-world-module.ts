@@ -40,7 +40,8 @@ export function worldAsModule(apps: readonly LoadedApp[], search: RaceSearch): s
   const owners = new Map(offers.all.map(({ exported, node }) => [exported, node]));
   const typeOf = (call: ClientCall): string | undefined => {
     const { exported } = offers.all.find(
-      ({ node, service = call.service }) => node === call.node && service === call.service,
+      ({ node, service, named }) =>
+        node === call.node && (service === undefined ? !named.includes(call.service) : service === call.service),
     )!;
     return owners.get(exported) === call.node ? exported : undefined;
   };

@@ -4,6 +4,7 @@
  */
 import { maskedFaults, unmaskedFaults, type FaultKind, type TraceLine } from "../../sim/sim.ts";
 import { simulate, type InternalOptions, type SimulationResult, type SimulationViolation } from "../../sim/simulate.ts";
+import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { repeatingTest } from "../../testing/repeating-test.ts";
 import { unreachedInWords, whole } from "./check-report.ts";
@@ -174,5 +175,5 @@ function lineOf({ atMs, node, what }: TraceLine, width: number): string {
 }
 
 function widthOf(definition: WorldDefinition): number {
-  return Math.max(...Array.from(definition.nodes.keys(), (name) => name.length));
+  return Math.max(...Array.from(membersOf(definition.nodes).keys(), (name) => name.length));
 }

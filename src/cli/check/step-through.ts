@@ -1,4 +1,5 @@
 /** Shows the steps of a trace on the whole terminal until the user quits (replay-screen.ts). */
+import { allServices } from "../../turn/state/service-table.ts";
 import { emitKeypressEvents } from "node:readline";
 import type { Explorer } from "../../check/trace/replay.ts";
 import { printService } from "../../observe/words/print-view.ts";
@@ -11,7 +12,7 @@ const leaveScreen = "\x1b[?25h\x1b[?1049l";
 export async function stepThrough(trace: ShownSteps, explorer: Explorer): Promise<void> {
   const { stdin, stdout } = process;
   const stateText = (at: number, node: string): string =>
-    [...explorer.stateOf(at, node).services].map(([name, service]) => printService(name, viewOf(service))).join("");
+    [...allServices(explorer.stateOf(at, node))].map(([name, service]) => printService(name, viewOf(service))).join("");
   const screen = new ReplayScreen(trace, stateText, explorer);
   const draw = (): void => {
     const lines = screen.lines({ columns: stdout.columns || 80, rows: stdout.rows || 24 });

@@ -189,7 +189,7 @@ export function quotedKeys(state: NodeState): ((given: string) => boolean) | und
   return undefined;
 }
 
-function sessionKey(id: string, number: number): string {
+export function sessionKey(id: string, number: number): string {
   return `s ${id} ${number}`;
 }
 

@@ -78,6 +78,8 @@ export class FaultInjection {
           { power: fault.outcome, downMs: fault.downMs, again: fault.again ?? [] },
           fault.operations ?? 0,
         );
+      case "move":
+        return machine!.move(fault.downMs);
       case "pause":
         return machine!.process?.stall(fault.ms);
       case "suspend":

@@ -15,7 +15,7 @@ interface Instants {
 }
 
 /**
- * A fault at an exact time, for the option `schedule` of `simulate`.
+ * A fault at an exact time, for the option `schedule` of `simulate`. In a node with parts it hits one part: `carts` is the first, `carts.1` the next.
  * @example
  * await simulate(shop, { faults: [], schedule: [{ kind: "crash", node: "bank", atMs: 100, downMs: 2_000 }] });
  */
@@ -27,6 +27,7 @@ export type PlannedFault = { readonly atMs: number } & (
       readonly outcome: PowerOutcome;
       readonly downMs: number;
     } & Instants)
+  | { readonly kind: "move"; readonly node: string; readonly downMs: number }
   | { readonly kind: "pause" | "suspend"; readonly node: string; readonly ms: number }
   | { readonly kind: "clock jump"; readonly node: string; readonly byMs: number }
   | { readonly kind: "partition"; readonly group: readonly string[]; readonly ms: number }
@@ -56,7 +57,7 @@ export type PlannedFault = { readonly atMs: number } & (
 export type FaultKind = PlannedFault["kind"];
 
 /**
- * Faults that Ken masks.
+ * Faults that Ken masks. In a "move", a process stops cleanly and another one goes on. It is drawn only for the parts of a node.
  * @example
  * await simulate(shop, { faults: maskedFaults.filter((kind) => kind !== "power loss") });
  */
@@ -82,6 +83,7 @@ export const maskedFaults: readonly FaultKind[] = [
   "failed read",
   "no space",
   "lost answers",
+  "move",
 ];
 
 /**
@@ -107,6 +109,7 @@ export const faultsOfDisks: ReadonlySet<FaultKind> = new Set<FaultKind>([
   "old backup",
   "restored backup",
   "lost disk",
+  "move",
 ]);
 
 /**
@@ -116,6 +119,7 @@ export const faultsOfDisks: ReadonlySet<FaultKind> = new Set<FaultKind>([
 const weights: Partial<Record<FaultKind, number>> = {
   crash: 6,
   "power loss": 8,
+  move: 6,
   partition: 3,
   reset: 3,
   "one-way partition": 2,
@@ -124,19 +128,25 @@ const operationsMost = 120;
 
 export interface PlanOptions {
   readonly nodes: readonly string[];
+  /** Those of them that are parts of a node. */
+  readonly parts?: readonly string[];
   readonly kinds: readonly FaultKind[];
   readonly horizonMs: number;
   readonly most: number;
 }
 
-export function drawPlan(choices: ChoiceSource, { nodes, kinds, horizonMs, most }: PlanOptions): PlannedFault[] {
-  const usable = nodes.length > 1 ? kinds : kinds.filter((kind) => !ofLinks.has(kind));
+export function drawPlan(
+  choices: ChoiceSource,
+  { nodes, parts = [], kinds, horizonMs, most }: PlanOptions,
+): PlannedFault[] {
+  const usable = kinds.filter((kind) => (kind === "move" ? parts.length > 0 : nodes.length > 1 || !ofLinks.has(kind)));
   const weighted = usable.flatMap((kind) => Array.from({ length: weights[kind] ?? 1 }, () => kind));
   if (weighted.length === 0) return [];
   const count = choices.choose(most + 1, "plan");
-  const plan = Array.from({ length: count }, () =>
-    drawFault(choices, oneOf(choices, weighted, "plan"), nodes, horizonMs),
-  );
+  const plan = Array.from({ length: count }, () => {
+    const kind = oneOf(choices, weighted, "plan");
+    return drawFault(choices, kind, kind === "move" ? parts : nodes, horizonMs);
+  });
   return plan.sort((a, b) => a.atMs - b.atMs);
 }
 
@@ -216,6 +226,7 @@ function drawFault(choices: ChoiceSource, kind: FaultKind, nodes: readonly strin
     case "old backup":
     case "restored backup":
       return { kind, atMs, node, ageMs: ms };
+    case "move":
     case "lost disk":
       return { kind, atMs, node, downMs: death.downMs };
   }

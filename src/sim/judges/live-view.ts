@@ -7,6 +7,7 @@ import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/addres
 import type { Outcome } from "../../base/rejection.ts";
 import type { SimulatedClient } from "./simulated-client.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
+import { type Member, membersOf, memberWith } from "../world/members.ts";
 import {
   WorldNames,
   type MessageView,
@@ -20,10 +21,11 @@ import { hasPeriodicTimers, pendingWork } from "./pending-work.ts";
 export class LiveView implements WorldView {
   readonly nodes: readonly string[];
   readonly #machines: ReadonlyMap<string, SimulatedMachine>;
+  readonly #members: ReadonlyMap<string, Member>;
   readonly #clients: readonly SimulatedClient[];
   readonly #isAwaited: () => boolean;
   readonly #names: WorldNames;
-  readonly #definition: WorldDefinition;
+  readonly #declared: WorldDefinition["nodes"];
   /** Something was read that a node may still add to by its birth. */
   #isEarly = false;
   #isBetweenEvents = false;
@@ -31,16 +33,18 @@ export class LiveView implements WorldView {
   /** Whether anything has read `isQuiet`. */
   isQuietRead = false;
 
-  /** `isAwaited`: whether somebody other than these clients waits for an answer. */
+  /** `isAwaited`: whether somebody other than these clients waits for an answer. `nodes`: if a test has given them other parts. */
   constructor(
     definition: WorldDefinition,
     machines: ReadonlyMap<string, SimulatedMachine>,
     clients: readonly SimulatedClient[],
     isAwaited = () => false,
+    nodes = definition.nodes,
   ) {
     this.#names = new WorldNames(definition);
-    this.#definition = definition;
-    this.nodes = [...machines.keys()];
+    this.#declared = nodes;
+    this.nodes = [...nodes.keys()];
+    this.#members = membersOf(nodes);
     this.#machines = machines;
     this.#clients = clients;
     this.#isAwaited = isAwaited;
@@ -60,7 +64,7 @@ export class LiveView implements WorldView {
 
   service<T>(address: Address): T | undefined {
     this.#names.demandAddress(address);
-    const machine = this.#machines.get(nodeOfAddress(address));
+    const machine = this.#machines.get(memberWith(this.#declared, nodeOfAddress(address), serviceOfAddress(address)));
     if (machine === undefined || machine.hasDeparted) return undefined;
     this.#isEarly ||= machine.kernel === undefined;
     return machine.kernel && (findService(machine.kernel.state, serviceOfAddress(address)) as T | undefined);
@@ -71,7 +75,7 @@ export class LiveView implements WorldView {
     const found: T[] = [];
     for (const [node, { hasDeparted, kernel }] of this.#machines) {
       if (hasDeparted) continue;
-      if (kernel === undefined) this.#isEarly ||= this.#definition.nodes.get(node)!.app.factories.has(name);
+      if (kernel === undefined) this.#isEarly ||= this.#members.get(node)!.app.factories.has(name);
       const service = kernel && findService(kernel.state, name);
       if (service !== undefined) found.push(service as T);
     }
@@ -86,7 +90,7 @@ export class LiveView implements WorldView {
         const consumed = this.#machines.get(peer)?.kernel?.channels.get(from)?.executed ?? 0;
         for (let number = Math.max(consumed, acknowledged) + 1; number <= sent; number++) {
           const payload = outbox.payloadOf(number);
-          if (payload !== undefined) found.push(messageView(from, peer, payload));
+          if (payload !== undefined) found.push(messageView(this.#members.get(from)!, peer, payload));
         }
       }
     }

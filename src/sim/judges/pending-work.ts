@@ -30,7 +30,7 @@ export function pendingWork(
   for (const machine of alive) addNode(pending, machine, { gone, known }, timersWithinMs);
   for (const client of clients) {
     const call = client.calls[client.answers.length];
-    if (call !== undefined && !gone.has(call.node))
+    if (call !== undefined && !client.callsDeparted)
       pending.set(
         `call ${client.name} ${client.answers.length}`,
         `${client.name} waits for the answer of ${call.node}/${call.service}.${call.method}`,

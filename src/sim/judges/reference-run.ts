@@ -17,8 +17,9 @@ import { declareTables, labelsOfRoot, NodeState, ReplyState } from "../../turn/s
 import type { AppDefinition } from "../../service/app.ts";
 import { TurnExecutor, type TurnResult } from "../../turn/executor.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
+import { messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { graphDifference } from "./graph-difference.ts";
+import type { Member } from "../world/members.ts";
 import { valuesOf } from "../world/message-copies.ts";
 import type { Consumed } from "../machines/kernel-tap.ts";
 import type { RecordedTurn } from "./turn-history.ts";
@@ -34,11 +35,11 @@ const writer = new Writer(64 * 1024);
 /** Returns the first difference between the two runs, or undefined. */
 export function referenceDifference(
   turns: readonly RecordedTurn[],
-  apps: ReadonlyMap<string, AppDefinition>,
+  members: readonly Member[],
   calls: EncodedCalls,
   final: ReadonlyMap<string, NodeState>,
 ): string | undefined {
-  const nodes = new Map([...apps].map(([name, app]) => [name, new ReferenceNode(name, app, calls)]));
+  const nodes = new Map(members.map((member) => [member.name, new ReferenceNode(member, calls)]));
   const sent = new Map<string, { readonly payloads: Uint8Array[]; next: number }>();
   const channel = (from: string, to: string): { readonly payloads: Uint8Array[]; next: number } => {
     const key = `${from} ${to}`;
@@ -97,6 +98,7 @@ const answersInMemory: AnswerPlaces = { refusal: () => undefined, read() {} };
 class ReferenceNode {
   readonly #name: string;
   readonly #app: AppDefinition;
+  readonly #part: Member["part"];
   readonly #calls: EncodedCalls;
   #heap: Heap;
   #executor: TurnExecutor;
@@ -104,7 +106,8 @@ class ReferenceNode {
   #randoms: readonly number[] = [];
   #nextRandom = 0;
 
-  constructor(name: string, app: AppDefinition, calls: EncodedCalls) {
+  constructor({ name, app, part }: Member, calls: EncodedCalls) {
+    this.#part = part;
     this.#name = name;
     this.#app = app;
     this.#calls = calls;
@@ -117,6 +120,7 @@ class ReferenceNode {
     const { maxDeferred, maxSuspended, maxDeadLetters, maxDeadLetterBytes, maxMessageBytes } = defaultLimits;
     const executor = new TurnExecutor(heap, this.#app, {
       nodeName: this.#name,
+      part: this.#part,
       random: () => this.#random(),
       maxDeferred,
       maxSuspended,
@@ -200,7 +204,7 @@ class ReferenceNode {
   #inputOf(consumed: Exclude<Consumed, { kind: "birth" | "restart" }>, now: number): TurnInput {
     switch (consumed.kind) {
       case "message":
-        return messageInput(consumed.from, consumed.payload);
+        return messageInput(consumed.from, readPayload(consumed.payload), undefined, undefined, this.#part);
       case "call": {
         const { client, number, acknowledged, request } = consumed;
         const { service, method, args } = this.#calls.get(client)![number - 1]!;
@@ -241,28 +245,5 @@ class ReferenceNode {
             ),
         };
     }
-  }
-}
-
-function messageInput(from: string, bytes: Uint8Array): TurnInput {
-  const payload = readPayload(bytes);
-  switch (payload.kind) {
-    case "request": {
-      const { service, method, args, call } = payload;
-      return {
-        kind: "request",
-        request: {
-          service,
-          method,
-          args,
-          origin: { kind: "node", node: from, call },
-          sender: { kind: "node", name: from },
-        },
-      };
-    }
-    case "outcome":
-      return { kind: "outcome", call: payload.call, outcome: payload.outcome, node: from };
-    case "failure":
-      return { kind: "unusable", what: payload.what };
   }
 }

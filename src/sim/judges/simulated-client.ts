@@ -1,10 +1,11 @@
 /**
  * A client of the world. It makes its calls one after the other, in one session. Like a real client, it repeats a call
  * with the same number if the node died or was not ready, or if the answer was lost. Now and then it asks again for an
- * answer that it has, which must be the same (K10).
+ * answer that it has, which must be the same (K10). Each try reaches any part of the node.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { sessionKey } from "../../kernel/requests/client-requests.ts";
 import { between, chance } from "../time/choices.ts";
 import { graphDifference } from "./graph-difference.ts";
 import { bytesOf, copyOfOutcome, valuesOf } from "../world/message-copies.ts";
@@ -20,7 +21,10 @@ export interface ClientPorts {
   /** The session's name. */
   readonly id: string;
   readonly name: string;
-  machine(node: string): SimulatedMachine;
+  /** The machines of a node: one for each part. */
+  parts(node: string): readonly SimulatedMachine[];
+  /** The one that has the service. */
+  owner(call: EncodedCall): SimulatedMachine;
   /** The longest time between an answer and the next call. */
   thinkMs(): number;
   /**
@@ -106,7 +110,18 @@ export class SimulatedClient {
 
   /** Neither its call nor the answer is on the way: it can only wait. */
   get isWaiting(): boolean {
-    return this.#handling?.isDead === false && this.#handling.kernel.waitingRequests === 0;
+    const handling = this.#handling;
+    if (handling?.isDead !== false || handling.kernel.waitingRequests > 0) return false;
+    const { name, kernel } = this.#ports.owner(this.calls[this.#number - 1]!);
+    if (name === handling.name) return true;
+    const known = kernel?.state.keys.get(sessionKey(this.id, this.#number));
+    return known?.outcome === null && known.answer === undefined;
+  }
+
+  /** Its next call is for a service that has left for ever. */
+  get callsDeparted(): boolean {
+    const call = this.calls[this.answers.length];
+    return call !== undefined && this.#ports.owner(call).hasDeparted;
   }
 
   start(): void {
@@ -124,11 +139,11 @@ export class SimulatedClient {
   }
 
   #ask(): void {
-    const { timeline, machine } = this.#ports;
+    const { timeline, parts, owner } = this.#ports;
     const call = this.calls[this.#number - 1]!;
-    const node = machine(call.node);
-    if (node.hasDeparted) return;
-    const process = node.reached();
+    if (owner(call).hasDeparted) return;
+    const all = parts(call.node);
+    const process = all[all.length === 1 ? 0 : timeline.choices.choose(all.length, "which part")]!.reached();
     if (process === undefined) return this.#later();
     this.#asked = process;
     const number = this.#number;

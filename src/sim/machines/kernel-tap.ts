@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import type { TimeOfStep } from "../../kernel/time/kernel-clock.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
-import type { KernelInput } from "../../kernel/contract/kernel-input.ts";
+import type { ExternalRequest, KernelInput } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { NextTurn } from "../../kernel/waiting/turn-queue.ts";
 import type { TurnResult, ParkOptions } from "../../turn/executor.ts";
@@ -114,9 +114,16 @@ export class KernelTap {
   #tapStep(): void {
     const kernel = this.#kernel;
     const step = kernel.step.bind(kernel);
+    const addRequest = kernel.addRequest.bind(kernel);
+    const note = ({ request, session }: ExternalRequest): void => {
+      if (session !== undefined) this.#acknowledged.set(request, session.acknowledged);
+    };
+    kernel.addRequest = (request) => {
+      note(request);
+      addRequest(request);
+    };
     kernel.step = (input: KernelInput, time: TimeOfStep): KernelEffect[] => {
-      if (input.kind === "request" && input.session !== undefined)
-        this.#acknowledged.set(input.request, input.session.acknowledged);
+      if (input.kind === "request") note(input);
       const effects = step(input, time);
       this.#settle();
       return effects;

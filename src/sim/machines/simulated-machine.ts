@@ -84,6 +84,8 @@ export class SimulatedMachine {
   readonly #ports: MachinePorts;
   readonly #listener: TapListener;
   #incarnations = 0;
+  /** The last process that was asked to move. */
+  #moving: SimulatedProcess | undefined;
   #death: Death | undefined;
   #again: readonly number[] = [];
   /** There are no more faults: a process that dies now has a bug. */
@@ -153,7 +155,7 @@ export class SimulatedMachine {
 
   #makeProcess(): SimulatedProcess {
     this.counts.starts++;
-    const { timeline, logs } = this.#ports;
+    const { timeline, logs, app, tampering } = this.#ports;
     const [dieAt, ...again] = this.#again;
     const isLatest = (): boolean => this.#latest?.process === process;
     let wasLatest = false;
@@ -164,7 +166,7 @@ export class SimulatedMachine {
     };
     const process: SimulatedProcess = new SimulatedProcess({
       ...this.#ports,
-      app: logs === undefined ? this.#ports.app : logs.deployed(this.name, this.#ports.app),
+      app: tampering?.deployed?.(this.name, app) ?? logs?.deployed(this.name, app) ?? app,
       disk: logs === undefined ? this.disk : new MemoryDisk(),
       diskFaults: this.diskFaults,
       crashNote: this.#crashNote.open(),
@@ -297,24 +299,33 @@ export class SimulatedMachine {
     this.#startAgain(process, `stops: ${nameAndMessageOf(error)}`);
   }
 
-  #startAgain(process: SimulatedProcess, why: string): void {
+  #startAgain(process: SimulatedProcess, why: string, downMs = restartAfterFaultMs): void {
     this.#ports.timeline.after(0, undefined, () => {
       if (!this.#living.has(process)) return;
       this.#ports.timeline.note(this.name, why);
       this.#bury(process, false);
       this.disk = this.disk.restart();
-      this.#ports.timeline.after(restartAfterFaultMs, undefined, () => this.start());
+      this.#ports.timeline.after(downMs, undefined, () => this.start());
     });
   }
 
-  /** An operator, or another process, has its process stop cleanly. Only with a replicated log. */
-  stop(process: SimulatedProcess): void {
+  /** The process stops cleanly, and another one goes on with its data. Only a replicated log takes it to a machine with other clocks. */
+  move(downMs: number): void {
+    const { process } = this;
+    if (process === undefined || !this.isReady || this.#moving === process) return;
+    this.#moving = process;
+    if (this.#ports.logs !== undefined) this.startElsewhere(this.#ports.logs);
+    this.stop(process, downMs);
+  }
+
+  /** An operator, or another process, has its process stop cleanly. The world must let promises go on between its events. */
+  stop(process: SimulatedProcess, downMs?: number): void {
     if (!process.isReady) return;
     process.stop().then(
       () => {
         if (process.isDead) return;
         process.isDead = true;
-        this.#startAgain(process, "has stopped cleanly");
+        this.#startAgain(process, "has stopped cleanly", downMs);
       },
       (error: unknown) =>
         process.orFail(() => {

@@ -101,6 +101,8 @@ export class SimulatedNetwork {
   readonly #timeline: Timeline;
   /** Links are created when they are first used: a world of a thousand nodes has a million. */
   readonly #links = new Map<string, Map<string, Link>>();
+  /** The nodes that other nodes know. */
+  readonly #known: ReadonlySet<string>;
   /** What all links begin with. */
   readonly #usual: Partial<Link>;
   readonly #listening = new Map<string, Listener>();
@@ -120,8 +122,10 @@ export class SimulatedNetwork {
   /** How many connections there have been. */
   connections = 0;
 
-  constructor(timeline: Timeline, nodes: readonly string[], usual: Partial<Link>) {
+  /** `nodes` includes the parts of nodes. `inner`: those that only the other parts of their node know, which is all but the first. */
+  constructor(timeline: Timeline, nodes: readonly string[], usual: Partial<Link>, inner: readonly string[] = []) {
     this.#timeline = timeline;
+    this.#known = new Set(nodes.filter((node) => !inner.includes(node)));
     this.#usual = usual;
     for (const node of nodes) {
       this.#links.set(node, new Map());
@@ -131,12 +135,22 @@ export class SimulatedNetwork {
 
   /**
    * Whom a node knows and dials. `dials`: undefined for all others. Unless `areKeysKnown`, it has to learn the keys of
-   * the nodes that it dials.
+   * the nodes that it dials. `parts`: those of its own node, which all dial each other.
    */
-  peeringOf(node: string, dials: readonly string[] | undefined, areKeysKnown: boolean, idlesFirst = false): Peering {
+  peeringOf(
+    node: string,
+    dials: readonly string[] | undefined,
+    areKeysKnown: boolean,
+    idlesFirst = false,
+    parts: readonly string[] = [],
+  ): Peering {
     const network = this;
-    const listed = new AllBut(this.#links, node);
-    const dialled = dials === undefined ? listed : new Set(dials);
+    const withParts = (others: Names): Names =>
+      parts.length <= 1
+        ? others
+        : new Set([...(this.#known.has(node) ? others : []), ...parts.filter((part) => part !== node)]);
+    const listed = withParts(new AllBut(this.#known, node));
+    const dialled = dials === undefined ? listed : withParts(new Set(dials));
     const isGiven = (other: string): boolean => listed.has(other) && (areKeysKnown || !dialled.has(other));
     return {
       // In a test it may come from the data of a node that starts later.
@@ -446,10 +460,10 @@ export class SimulatedNetwork {
  * million names in a world of ten thousand nodes.
  */
 class AllBut implements Names {
-  readonly #all: ReadonlyMap<string, unknown>;
+  readonly #all: ReadonlySet<string>;
   readonly #but: string;
 
-  constructor(all: ReadonlyMap<string, unknown>, but: string) {
+  constructor(all: ReadonlySet<string>, but: string) {
     this.#all = all;
     this.#but = but;
   }
@@ -459,6 +473,6 @@ class AllBut implements Names {
   }
 
   *[Symbol.iterator](): Iterator<string> {
-    for (const name of this.#all.keys()) if (name !== this.#but) yield name;
+    for (const name of this.#all) if (name !== this.#but) yield name;
   }
 }

@@ -3,6 +3,7 @@
  * their ports are simulated. The process may die before any operation that the world could notice. What outlives it is
  * in simulated-machine.ts.
  */
+import type { NodePart } from "../../base/part.ts";
 import { Driver } from "../../driver/driver.ts";
 import { MachineClock } from "../../driver/machine-clock.ts";
 import { findLog, recover, type FoundLog } from "../../driver/node-log.ts";
@@ -40,6 +41,8 @@ export interface LogSizes {
 export interface SimulatedNode {
   readonly name: string;
   readonly app: AppDefinition;
+  /** Undefined for a node in one piece. */
+  readonly part?: NodePart | undefined;
   readonly timeline: Timeline;
   readonly network: SimulatedNetwork;
   readonly peering: Peering;
@@ -83,6 +86,8 @@ export interface ProcessPorts extends SimulatedNode {
 export interface Tampering {
   /** Whether this effect ends the process each time it runs. */
   isDeadly?(effect: string, args: readonly unknown[]): boolean;
+  /** The version of the app with which a process starts. */
+  deployed?(name: string, app: AppDefinition): AppDefinition;
   /** Called before the kernel has recovered or was born. */
   kernel?(kernel: Kernel): void;
   /** Called before the first effect is performed. */
@@ -91,6 +96,8 @@ export interface Tampering {
 
 /** The longest time for which a process that stops waits for its last turns. */
 const stopMs = 2_000;
+/** Before that, a part waits so long for the requests that it has taken or passed on. */
+const leaveMs = 1_000;
 /** The time until the next round of the event loop. The network and the disk may act in between. */
 const roundMs = 0.005;
 
@@ -199,17 +206,22 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     };
   }
 
-  /** Only with a replicated log. Resolves when everything is durable and another process may begin. */
+  /** Resolves when everything is durable and another process may begin. */
   async stop(): Promise<void> {
     const { kernel, driver, scheduler } = this;
+    const { passed } = driver!;
+    driver!.leave();
     kernel.stop();
+    const leavesAtMs = scheduler.nowMs() + leaveMs;
+    while (passed !== undefined && passed.size + kernel.waitingRequests > 0 && scheduler.nowMs() < leavesAtMs)
+      await new Promise<void>((resolve) => scheduler.pause(2, resolve));
     driver!.end();
     const untilMs = scheduler.nowMs() + stopMs;
     while (kernel.durable < kernel.executed && scheduler.nowMs() < untilMs)
       await new Promise<void>((resolve) => scheduler.pause(2, resolve));
     driver!.stop();
     await new Promise<void>((resolve) => driver!.log!.close(resolve));
-    await this.#log!.release();
+    await this.#log?.release();
   }
 
   /** Throws SimulatedCrash, or any error that a start can throw. */
@@ -287,7 +299,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   }
 
   #makeKernel(restoredAs: string | undefined): Kernel {
-    const { name, app, peering, limits, audit, listener, clock, timeline, newIncarnation } = this.#ports;
+    const { name, app, part, peering, limits, audit, listener, clock, timeline, newIncarnation } = this.#ports;
     let tap: KernelTap | undefined;
     const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
     const kernel = new Kernel({
@@ -301,6 +313,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       random: () => tap?.random() ?? draw(),
       durable: this.#ports.hasDisk,
       crashNote: this.#ports.crashNote,
+      ...(part === undefined ? {} : { part }),
       ...(restoredAs === undefined ? {} : { restoredAs }),
     });
     tap = new KernelTap({ kernel, listener, wallMs: () => clock.wallMs(), random: draw });

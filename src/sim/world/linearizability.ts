@@ -207,7 +207,7 @@ export function unexplained(calls: readonly TimedCall[], model: SequentialModel)
   for (const call of calls) {
     if (!Object.hasOwn(model.calls, call.method) || (call.outcome !== undefined && hasDoneNothing(call.outcome)))
       continue;
-    const part = partOf(model, call);
+    const part = partOfCall(model, call);
     const known = parts.get(part);
     if (known === undefined) parts.set(part, [call]);
     else known.push(call);
@@ -219,7 +219,7 @@ export function unexplained(calls: readonly TimedCall[], model: SequentialModel)
   return undefined;
 }
 
-export function partOf({ part }: SequentialModel, { args }: ModelCall): string {
+export function partOfCall({ part }: SequentialModel, { args }: ModelCall): string {
   return part === undefined ? "" : JSON.stringify(part(...args));
 }
 
@@ -228,7 +228,7 @@ export function withParts(model: SequentialModel): SequentialModel<Map<string, u
   const calls = Object.entries(model.calls).map(([method, call]) => [
     method,
     (parts: Map<string, unknown>, ...args: unknown[]) => {
-      const part = partOf(model, { method, args });
+      const part = partOfCall(model, { method, args });
       if (!parts.has(part)) parts.set(part, model.start());
       return call(parts.get(part), ...args);
     },

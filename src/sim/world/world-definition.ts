@@ -3,11 +3,13 @@
  * properties that must hold. Checks the declaration, and runs no node.
  */
 import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
+import { demandPartCount, indexOfPart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { AppDefinition, type App } from "../../service/app.ts";
 import type { MethodName } from "../../service/messages.ts";
 import type { SequentialModel } from "./linearizability.ts";
+import { type DeclaredNode, type Member, mistakeInParts } from "./members.ts";
 import { invalidWorld, namedProperty, namedReader, runDeclared } from "./world-mistakes.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 
@@ -44,7 +46,7 @@ export type Calls<T> = {
 };
 
 /**
- * A node of a world that does not dial all others.
+ * A node of a world that does not dial all others, or runs in several parts.
  * @example
  * world({ nodes: { bank, branch: { app: bank, dials: ["bank"] } } });
  */
@@ -55,10 +57,18 @@ export interface NodeDeclaration {
    * The nodes that this one dials; default: all others. If neither of two nodes dials the other, they never connect.
    */
   readonly dials?: readonly string[] | undefined;
+  /**
+   * For an app with keyed services: in how many parts the node runs, a power of two up to 64. Default 1. Clients and properties see one node. Faults hit
+   * single parts, and traces name them: `carts`, `carts.1` and so on.
+   * @example
+   * world({ nodes: { carts: { app: app({ version: 1 }).keyed((customer) => new Cart(customer)), parts: 2 } } });
+   */
+  readonly parts?: number | undefined;
 }
 
 /**
- * A message on its way between two nodes: one turn has sent it, and no turn has consumed it yet.
+ * A message on its way between two nodes: one turn has sent it, and no turn has consumed it yet. Between two parts of a node, `from` and `to` are both
+ * that node, except in requests from and to other nodes.
  * @group Supporting types
  */
 export interface MessageView {
@@ -290,7 +300,7 @@ export interface WorldOptions {
    * For the model checker: groups of nodes, or of clients, that differ only in their names. States that are the same after
    * exchanging them count as one. Nodes that each have their own client are exchanged together with it. If the program turns out
    * to treat the members differently, the verdict says where, and is not "holds". Used only if all properties are `always` or
-   * `sometimes`, and no backup is restored.
+   * `sometimes`, no backup is restored, and no node has parts.
    */
   readonly symmetric?: readonly (readonly string[])[] | undefined;
   /**
@@ -307,8 +317,8 @@ export const declaredAt = new WeakMap<object, Error>();
  * @group Supporting types
  */
 export class WorldDefinition {
-  /** `dials` is undefined if the node dials all others. */
-  readonly nodes: ReadonlyMap<string, { readonly app: AppDefinition; readonly dials: readonly string[] | undefined }>;
+  /** `dials` is undefined if the node dials all others, and `parts` if it is in one piece. */
+  readonly nodes: ReadonlyMap<string, DeclaredNode>;
   /** Empty for a client whose calls depend on answers. */
   readonly clients: ReadonlyMap<string, readonly ClientCall[]>;
   /** The clients whose calls depend on answers. */
@@ -326,22 +336,25 @@ export class WorldDefinition {
 
   constructor(options: WorldOptions) {
     const names = Object.keys(options.nodes);
-    const entries = Object.entries(options.nodes).map(
-      ([name, node]): [string, { app: AppDefinition; dials: readonly string[] | undefined }] => {
-        if (!isName(name)) throw invalidWorld(`${JSON.stringify(name)} is not a name for a node`);
-        const { app, dials } =
-          node instanceof AppDefinition
-            ? { app: node }
-            : (node as unknown as { app: AppDefinition; dials?: readonly string[] });
-        if (!(app instanceof AppDefinition)) throw invalidWorld(`node ${name} has no app`);
-        for (const peer of dials ?? [])
-          if (!names.includes(peer) || peer === name)
-            throw invalidWorld(`node ${name} dials ${JSON.stringify(peer)}, which is no other node of this world`);
-        return [name, { app, dials }];
-      },
-    );
+    const entries = Object.entries(options.nodes).map(([name, node]): [string, DeclaredNode] => {
+      if (!isName(name)) throw invalidWorld(`${JSON.stringify(name)} is not a name for a node`);
+      const {
+        app,
+        dials,
+        parts = 1,
+      } = node instanceof AppDefinition ? { app: node } : (node as unknown as DeclaredNode);
+      if (!(app instanceof AppDefinition)) throw invalidWorld(`node ${name} has no app`);
+      for (const peer of dials ?? [])
+        if (!names.includes(peer) || peer === name)
+          throw invalidWorld(`node ${name} dials ${JSON.stringify(peer)}, which is no other node of this world`);
+      if (parts === 1) return [name, { app, dials }];
+      demandPartCount(parts, `\`parts\` of node ${name}`);
+      return [name, { app, dials, parts }];
+    });
     if (entries.length === 0) throw invalidWorld("it has no nodes");
     this.nodes = new Map(entries);
+    const mistake = mistakeInParts(this.nodes);
+    if (mistake !== undefined) throw invalidWorld(mistake.what, { remedy: mistake.remedy });
     const clients = Object.entries(options.clients ?? {});
     this.clients = new Map(clients.map(([client, calls]) => [client, typeof calls === "function" ? [] : calls]));
     this.programs = new Map(
@@ -408,11 +421,22 @@ export class WorldDefinition {
   }
 }
 
-export function messageView(from: string, to: string, payload: Uint8Array): MessageView {
+/** A request that a part passes on is shown as it was sent at first. */
+export function messageView({ node: from, part }: Member, peer: string, payload: Uint8Array): MessageView {
   const read = readPayload(payload);
-  if (read.kind === "request")
-    return { from, to, kind: "request", service: read.service, method: read.method, args: read.args };
-  return read.kind === "outcome" ? { from, to, kind: "outcome", outcome: read.outcome } : { from, to, kind: "failure" };
+  const to = indexOfPart(part, peer) === undefined ? peer : from;
+  if (read.kind === "outcome") return { from, to, kind: "outcome", outcome: read.outcome };
+  if (read.kind === "failure") return { from, to, kind: "failure" };
+  const { service, method, args, sender } = read;
+  const address = (service.includes("/") ? service : `${to}/${service}`) as Address;
+  return {
+    from: sender?.name ?? from,
+    to: nodeOfAddress(address),
+    kind: "request",
+    service: serviceOfAddress(address),
+    method,
+    args,
+  };
 }
 
 /**

@@ -1,0 +1,282 @@
+/**
+ * One node of a system under test, or one of its parts: a simulated machine with the real kernel, heap and log, the test's
+ * fakes of effects, and the HTTP interface. node-under-test.ts joins the parts.
+ */
+import { messageOf } from "../base/error.ts";
+import type { Outcome } from "../base/rejection.ts";
+import { MachineClock } from "../driver/machine-clock.ts";
+import { findLog, recover } from "../driver/node-log.ts";
+import type { Peering } from "../kernel/contract/kernel-options.ts";
+import { Kernel } from "../kernel/kernel.ts";
+import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
+import { deadLetterReports, type DeadLetterReport } from "../node/operators/dead-letters.ts";
+import { LazyHttp } from "../node/running/lazy-http.ts";
+import type { SubmittedRequest } from "../node/http/http-edge.ts";
+import type { AppDefinition } from "../service/app.ts";
+import type { Consumed } from "../sim/machines/kernel-tap.ts";
+import { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
+import type { SimulatedNetwork } from "../sim/machines/simulated-network.ts";
+import { dataPath, type SimulatedProcess } from "../sim/machines/simulated-process.ts";
+import type { Timeline } from "../sim/time/timeline.ts";
+import type { Member } from "../sim/world/members.ts";
+import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
+import { handlerOf } from "../turn/running/turn-input.ts";
+import { Routes } from "../turn/running/routes.ts";
+import { readPayload } from "../turn/state/payload.ts";
+import { FakedEffects, type NodeFakes } from "./faked-effects.ts";
+import type { LivelockWatch } from "./livelock-watch.ts";
+import { OutsideCalls } from "./outside-calls.ts";
+import type { Progress } from "./progress.ts";
+import type { SentMessages } from "./sent-messages.ts";
+import type { ThrownErrors } from "./thrown-errors.ts";
+import { RuleBroken } from "./watched-world.ts";
+import { withTraps } from "../sim/time/turn-traps.ts";
+
+export interface PartSettings {
+  readonly member: Member;
+  readonly fakes: NodeFakes;
+  readonly peering: Peering;
+  readonly startedAt: number;
+  /** For requests over HTTP, which may be for any part. */
+  submit(request: SubmittedRequest): Promise<Outcome<unknown>>;
+}
+
+export interface SystemPorts {
+  readonly timeline: Timeline;
+  readonly network: SimulatedNetwork;
+  readonly progress: Progress;
+  readonly sent: SentMessages;
+  isFakeBusy(): boolean;
+  readonly thrown: ThrownErrors;
+  readonly livelocks: LivelockWatch;
+  /** The world, if the test runs one. */
+  readonly world: WorldDefinition | undefined;
+  /** A turn has ended. */
+  settled(): void;
+}
+
+/**
+ * How long work takes, in ms. It is so little that a system can do a great deal within one millisecond, and still
+ * enough for an order: a disk is faster than the network.
+ */
+export const moment = { sync: 2e-7, round: 1e-7, way: 2e-6 } as const;
+const log = { segmentBytes: 64 * 1024, firstSegmentBytes: 16 * 1024, sliceBytes: 64 * 1024 };
+
+export class PartUnderTest {
+  readonly machine: SimulatedMachine;
+  readonly calls: OutsideCalls;
+  readonly effects: FakedEffects;
+  readonly name: string;
+  /** The name of the whole node. */
+  readonly node: string;
+  /** `part 3 of carts`, or the name of a node in one piece. */
+  readonly inWords: string;
+  readonly #settings: PartSettings;
+  /** As the test gave it, with its real effects. */
+  #given: AppDefinition;
+  #app: AppDefinition;
+  /** Why the last start failed. */
+  #startError: { readonly error: unknown } | undefined;
+  #isStarting = false;
+  /** The start that follows a crash. */
+  #restart: { cancelled: boolean } | undefined;
+  readonly #system: SystemPorts;
+  readonly #edges = new WeakMap<SimulatedProcess, LazyHttp>();
+  /** Dead letters that the test has asked for. */
+  readonly #known = new Set<number>();
+
+  constructor(settings: PartSettings, system: SystemPorts) {
+    const { member, fakes, peering, startedAt } = settings;
+    const { name, node, app, part } = member;
+    this.name = name;
+    this.node = node;
+    this.inWords = part === undefined ? node : `part ${part.index} of ${node}`;
+    this.#settings = settings;
+    this.#system = system;
+    const { timeline, network, progress, sent, world } = system;
+    this.effects = new FakedEffects(fakes, {
+      node,
+      timeline,
+      nowMs: () => startedAt + progress.nowMs,
+      wake: () => progress.wake(),
+      yield: () => progress.yield(),
+      fail: (error) => progress.fail(error),
+      outcomesOf: world && ((effect, args) => world.outcomesOf(effect, args)),
+    });
+    this.#given = app;
+    this.#app = this.effects.appWithFakes(app);
+    const self = this;
+    this.machine = new SimulatedMachine({
+      name,
+      part,
+      // Read at each start.
+      get app() {
+        return self.#app;
+      },
+      timeline,
+      network,
+      // Whole milliseconds, because a system is idle between them.
+      clockSetting: () => ({ rate: 1, offsetMs: 0, epochMs: startedAt, isWhole: true }),
+      syncLeastMs: moment.sync,
+      syncMostMs: 2 * moment.sync,
+      peering,
+      // One turn in each step, so that a test can stop between any two. What fails is tried again at once.
+      limits: { turnsPerStep: 1, retryDelaysMs: [0], redialDelayMs: 0 },
+      audit: "full",
+      hasDisk: true,
+      isLogRead: true,
+      log,
+      snapshots: defaultSnapshotPolicy,
+      roundMs: moment.round,
+      // The clocks of this machine are right, and it is never suspended.
+      longestAlarmMs: Infinity,
+      listener: (machine) => ({
+        started: (kernel) => void (machine.kernel = kernel),
+        recovered: (lastTurn) => sent.cut(name, lastTurn),
+        begins: (input, { kind }, { turnNumber }) => {
+          sent.begins(member, turnNumber, input);
+          const handler = handlerOf(input, machine.kernel!.state);
+          const livelock = system.livelocks.begins(node, handler, kind === "call", progress.nowMs);
+          if (livelock !== undefined) progress.fail(livelock);
+        },
+        ran: ({ clock, consumed, outputs }) => {
+          if (!this.#passesOn(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.state);
+        },
+        acknowledged() {},
+        failed: (input, error) => {
+          system.thrown.add(error);
+          if (world === undefined) return;
+          const handler = handlerOf(input, machine.kernel!.state);
+          progress.fail(new RuleBroken(noHandlerThrows, `${node}: ${handler}: ${messageOf(error)}`, error));
+        },
+        settled: () => system.settled(),
+      }),
+      runEffect: (process, key, effect, args, givenKey) => this.effects.run(process, key, effect, args, givenKey),
+      abandonEffect: (process, key) => this.effects.abandon(process, key),
+      ended: (process) => {
+        this.calls.lost(process);
+        this.effects.ended(process);
+      },
+      violated: (_, what, error = new Error(what)) => {
+        if (this.#isStarting) this.#startError = { error };
+        else progress.fail(error);
+      },
+      onNote() {},
+    });
+    this.calls = new OutsideCalls(this.machine, timeline);
+  }
+
+  #passesOn(consumed: Consumed): boolean {
+    const { part } = this.#settings.member;
+    if (part === undefined || consumed.kind !== "message") return false;
+    const payload = readPayload(consumed.payload);
+    return payload.kind === "request" && new Routes(part, this.#app).onwardAddress(payload.service) !== undefined;
+  }
+
+  /** Errors: those of startNode. */
+  start(): void {
+    this.#isStarting = true;
+    this.#startError = undefined;
+    try {
+      withTraps(() => this.machine.start());
+    } finally {
+      this.#isStarting = false;
+      if (this.#startError !== undefined || this.machine.process?.isDead === true) this.machine.kill();
+    }
+    const failed = this.#startError as { readonly error: unknown } | undefined;
+    if (failed !== undefined) throw failed.error;
+  }
+
+  crash(downMs: number): void {
+    if (this.machine.process === undefined) return;
+    this.machine.kill();
+    if (this.#restart !== undefined) this.#restart.cancelled = true;
+    this.#restart = this.#system.timeline.after(downMs, undefined, () => this.machine.start());
+  }
+
+  /** Writes the last record, as a clean stop does. No turn runs any more. */
+  end(): void {
+    withTraps(() => this.machine.process?.driver?.end());
+  }
+
+  /** The app that runs now, as the test gave it. */
+  get app(): AppDefinition {
+    return this.#given;
+  }
+
+  /** Loads a copy of the data with another app, and changes nothing. Errors: those of a start. */
+  rehearse(app: AppDefinition): void {
+    const { machine, name } = this;
+    const found = findLog(
+      machine.backup(),
+      { path: dataPath, name, salt: () => 0 },
+      { ...log, onDurable() {}, onFailed() {} },
+    );
+    const { crashNote, restoredAs, ...options } = machine.kernel!.options;
+    const kernel = new Kernel({ ...options, app: app.outside(this.#app.effects), random: () => 0.5 });
+    withTraps(() => recover(kernel, found, new MachineClock(machine.clock).now()));
+  }
+
+  /** Errors: those of a start; then the node goes on with its old app. */
+  replaceApp(app: AppDefinition): void {
+    const before = this.#given;
+    this.machine.kill();
+    this.#take(app);
+    try {
+      this.start();
+    } catch (error) {
+      this.#take(before);
+      this.start();
+      throw error;
+    }
+  }
+
+  #take(app: AppDefinition): void {
+    this.#given = app;
+    this.#app = this.effects.appWithFakes(app);
+  }
+
+  /** Only while it has a process. */
+  async fetch(request: Request): Promise<Response> {
+    const process = this.machine.process!;
+    let edge = this.#edges.get(process);
+    if (edge === undefined) this.#edges.set(process, (edge = this.#edgeOf(process)));
+    return (await edge.load()).fetch(request);
+  }
+
+  #edgeOf(process: SimulatedProcess): LazyHttp {
+    const { kernel } = process;
+    return new LazyHttp({
+      app: this.#app,
+      kernel,
+      submit: (request, answered) => void this.#settings.submit(request).then(answered),
+      notReady: () => process.driver?.heldBack,
+      figures: () => ({ unanswered: process.driver!.unanswered, isHeldBack: process.driver!.heldBack !== undefined }),
+      onRefused() {},
+    });
+  }
+
+  get #letters(): readonly DeadLetterReport[] {
+    const { kernel } = this.machine;
+    return kernel === undefined ? [] : deadLetterReports(kernel, { command: "dead ls" }, Infinity).letters;
+  }
+
+  /** From now on the test knows of them. */
+  deadLetters(): readonly DeadLetterReport[] {
+    const letters = this.#letters;
+    for (const { id } of letters) this.#known.add(id);
+    return letters;
+  }
+
+  /**
+   * The dead letters that the test does not know of, and what was thrown. `hasLost`: the test has restored a node, so some
+   * messages are lost.
+   */
+  forgotten(hasLost: boolean): { readonly text: string; readonly cause: unknown }[] {
+    const { thrown } = this.#system;
+    return this.#letters
+      .filter(({ id, error }) => !this.#known.has(id) && !(hasLost && error.includes("MK_PEER_LOST")))
+      .map(({ what, error }) => ({ text: `${this.node}: ${what}: ${error}`, cause: thrown.in(error) }))
+      .filter(({ cause }) => cause === undefined || !thrown.isTold(cause));
+  }
+}
