@@ -30,9 +30,9 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
           </ul>
         )}
       </section>
-      <Plots samples={samples} />
       {parts !== undefined && <PartList parts={parts} />}
       {machines !== undefined && <MachineList machines={machines} />}
+      <Plots samples={samples} />
       <Handlers samples={samples} />
       <dl class="facts">
         <dt>App</dt>

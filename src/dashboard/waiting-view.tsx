@@ -8,6 +8,7 @@ import { letterText } from "../observe/words/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
+import { viewed } from "./ask.ts";
 import { ActionButton, Button, Table, Trouble } from "./parts.tsx";
 import { useAnswer, type Asked } from "./use-answer.ts";
 import { shown, spanText, timeText } from "./words.ts";
@@ -15,6 +16,11 @@ import { Value } from "./value.tsx";
 
 const everyMs = 5_000;
 const longestLetter = 200;
+
+/** As commands take it. */
+function idInPart(id: number): string {
+  return viewed.part === undefined ? String(id) : `${viewed.part}/${id}`;
+}
 
 /** For each effect in the list, and each that is paused: a button that pauses or resumes all of its name. */
 function PauseButtons({
@@ -197,7 +203,7 @@ function SuspendedCalls() {
           {calls.map(({ id, what, since, waitsFor, functions }) => (
             <tr key={id}>
               <th scope="row" class="id">
-                {id}
+                {idInPart(id)}
               </th>
               <td class="what">
                 <code>{what === "" ? "a call that nobody awaits" : shown(what)}</code>
@@ -253,7 +259,7 @@ export function EffectsView() {
           {effects.map(({ id, what, service, state, paused: isPaused, since, tries, nextTry, error, stack = [] }) => (
             <tr key={id}>
               <th scope="row" class="id">
-                {id}
+                {idInPart(id)}
               </th>
               <td class="what">
                 <code>{shown(what)}</code>
@@ -302,7 +308,7 @@ export function DeadView() {
           {letters.map(({ id, at, what, args, error, stack = [], attempts, caller, peer, canRetry, input }) => (
             <tr key={id}>
               <th scope="row" class="id">
-                {id}
+                {idInPart(id)}
               </th>
               <td class="what">
                 <code>{shown(letterText({ what, args }, longestLetter))}</code>
@@ -341,7 +347,7 @@ export function TimersView() {
           {timers.map(({ id, what, dueAt, periodMs, name, cron, timeZone }) => (
             <tr key={id}>
               <th scope="row" class="id">
-                {id}
+                {idInPart(id)}
               </th>
               <td class="what">
                 <code>{shown(what)}</code>

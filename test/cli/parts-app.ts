@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { after } from "node:test";
 import { partOf } from "#maceken/index.js";
+import { until } from "../lib/until.ts";
 import { call, Folder, Started } from "./harness.ts";
 
 const cartsApp = `import { app, effect, Service, type Messages } from "maceken";
@@ -95,6 +96,13 @@ export class Carts extends Folder {
 
   async metrics(part: number): Promise<string> {
     return (await fetch(`${this.admin[part]}/metrics`)).text();
+  }
+
+  /** On a busy machine a part may be too late for one page. */
+  async metricsOfAll(part: number): Promise<string> {
+    let text = "";
+    await until("all parts answer", async () => !/^maceken_part_up.* 0$/m.test((text = await this.metrics(part))));
+    return text;
   }
 
   async dashboard(part: number, question: object): Promise<any> {

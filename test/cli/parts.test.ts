@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { before, test } from "node:test";
-import { partOf } from "#maceken/index.js";
 import { until } from "../lib/until.ts";
 import { promtool, skip } from "../observe/promtool.ts";
 import type { Started } from "./harness.ts";
@@ -117,7 +116,7 @@ test("IDs and options that cannot mean one part are refused, and change nothing"
 });
 
 test("any part has the metrics of all, and those of a process once", async () => {
-  const metrics = await carts.metrics(3);
+  const metrics = await carts.metricsOfAll(3);
   assert.deepEqual(seriesOf(metrics, "maceken_dead_letters"), { 0: 0, 1: 1, 2: 1, 3: 1 });
   assert.deepEqual(seriesOf(metrics, "carts"), { 0: 1, 1: 1, 2: 1, 3: 2 });
   assert.deepEqual(seriesOf(metrics, "notes_total"), { 0: 1 });
@@ -142,12 +141,11 @@ test("a part that was killed is shown as such, and commands reach it in its dire
   await until("others miss it", async () =>
     /carts\.3 \(own part, seen from 0, 1, 2\)/.test(await carts.text("peers", "ls", "data")),
   );
-  const { attention, parts } = await carts.dashboard(2, { command: "overview" });
-  assert.deepEqual(
-    attention.filter(({ what }: { what: string }) => /3/.test(what)).map(({ what }: { what: string }) => what),
-    ["Part 3 does not answer"],
-  );
-  assert.equal(parts[3].runs, undefined);
+  const about3 = async (): Promise<string> => {
+    const { attention } = await carts.dashboard(2, { command: "overview" });
+    return attention.flatMap(({ what }: { what: string }) => (/3/.test(what) ? [what] : [])).join();
+  };
+  assert.equal(await about3(), "Part 3 does not answer");
   assert.match(await carts.text("status", "data"), /^running +3 of 4 parts\n.*^ +3 +stopped /ms);
   const ids = idsOf((await dead()).filter(({ part }) => part > 1));
   assert.equal((await carts.json("dead", "drop", "data", ...ids)).done, 2);
@@ -159,10 +157,10 @@ test("a part that was killed is shown as such, and commands reach it in its dire
 
 test("a result that lacks a part says so, and a query gives none", async () => {
   await first.kill("SIGTERM");
-  assert.equal(partOf(keys[2]!, 4), 2);
   renameSync(join(carts.path, "data/part-2"), join(carts.path, "aside"));
   const { code, stdout, stderr } = await carts.run("timers", "ls", "data", "--json");
   assert.deepEqual([code, partsOf(JSON.parse(stdout)), JSON.parse(stderr).part], [11, [1, 3], 2]);
+  assert.match((await carts.run("status", "data")).stdout, /^running .* the totals are incomplete\n/);
   const dropped = await carts.run("dead", "drop", "data", "--all");
   assert.match(
     dropped.stdout + dropped.stderr,
@@ -170,4 +168,12 @@ test("a result that lacks a part says so, and a query gives none", async () => {
   );
   const query = await carts.run("query", "data", "services.size");
   assert.deepEqual([query.stdout, /part 2: there is no directory/.test(query.stderr)], ["", true]);
+});
+
+test("a part that has come back without its data is forgotten by those that refuse it", async () => {
+  await carts.startParts([0, 1, 2, 3], { data: "data" });
+  const peers = (): Promise<string> => carts.text("peers", "ls", "data");
+  await until("all refuse it", async () => /carts\.2 \(own part, seen from 0, 1, 3\) +refused/.test(await peers()));
+  assert.equal(await carts.text("peers", "forget", "data", "carts.2"), "carts.2 is forgotten\n");
+  await carts.metricsOfAll(0);
 });

@@ -20,7 +20,9 @@ interface Figures {
   readonly heldBack?: string | null;
   readonly pid?: number;
   readonly uptimeMs?: number;
-  readonly address?: object;
+  readonly address?: { listen?: unknown };
+  key?: string;
+  incarnation?: string;
 }
 
 interface PartStatus extends Figures {
@@ -72,6 +74,9 @@ export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promis
     answered.map(({ answer }) => answer),
     { name: () => name, version: leastValue, uptimeMs: leastValue, pid: firstValue, address: firstValue },
   );
+  // Other nodes know the node by these of part 0.
+  if (answered[0]!.part !== 0) for (const field of ["key", "incarnation"] as const) delete totals[field];
+  if (!parts[0]!.running) delete totals.address?.listen;
   return { totals, parts, ...(machines === undefined ? {} : { machines }) };
 }
 
@@ -100,6 +105,9 @@ export function runningText({ parts }: PartsStatus): string {
   const count = parts.filter(({ running }) => running).length;
   const unasked = parts.filter(({ holder }) => holder !== undefined).length;
   if (count === parts.length) return `yes, all ${count} parts`;
+  const unknown = parts.filter(({ problem }) => problem !== undefined).length;
+  if (unknown > 0)
+    return `${count + unasked} of ${parts.length} parts; nothing is known of ${unknown}, so the totals are incomplete`;
   if (count + unasked === 0) return `no, none of ${parts.length} parts`;
   const rest =
     unasked === 0 ? "" : `; ${unasked} of them cannot be asked from here, so their figures are from their logs`;

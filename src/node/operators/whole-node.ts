@@ -32,6 +32,7 @@ const orderMs = 10_000;
 /** A question about the past reads a whole log. */
 const questionMs = 60_000;
 const machinesEveryMs = 5_000;
+const mostNotices = 12;
 
 type Share = PartShare | MaceKenError;
 
@@ -248,5 +249,16 @@ function attentionOfParts(
       };
       add({ ...first, parts: [...(first.parts ?? []), part] });
     }
-  return [...all.values()].sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
+  const sorted = [...all.values()].sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
+  return sorted.length <= mostNotices ? sorted : shortened(sorted);
+}
+
+/** Notices name keys, so one cause may give hundreds. Those that differ in their remedy have other causes, and come first. */
+function shortened(all: readonly Attention[]): Attention[] {
+  const firsts = all.filter((notice) => notice === all.find(({ remedy }) => remedy === notice.remedy));
+  const kept = new Set([...new Set([...firsts, ...all])].slice(0, mostNotices));
+  const rest = all.filter((notice) => !kept.has(notice));
+  const some = rest.slice(0, 5).map(({ what }) => what);
+  const why = `${some.join("; ")}${rest.length > some.length ? "; …" : ""}`;
+  return [...all.filter((notice) => kept.has(notice)), { level: rest[0]!.level, what: `${rest.length} more`, why }];
 }
