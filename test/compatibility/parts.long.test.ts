@@ -1,0 +1,82 @@
+/**
+ * Goal: to a node of each release, a node in parts is one peer with one key and address, and no release opens the data of a part. Method: real
+ * processes, SIGKILL, and numbers that each end checks.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+import { partOf } from "maceken";
+import { releases, unpackData } from "../fixtures/releases.ts";
+import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import { eventually, Installation, type RunningNode } from "./installation.ts";
+
+const newest = new Installation("newest", "0.1.0");
+writeFiles(newest.directory, {
+  "lines.ts": `import { app } from "maceken";
+import { Line } from "./line.ts";
+export default app({ version: 1 }).keyed(() => new Line());
+`,
+});
+const data = temporaryDirectory("parts");
+after(() => removeDirectory(data));
+
+for (const release of releases()) {
+  const older = new Installation(release, "0.1.0");
+
+  test(`${release.version} exchanges numbers with a key in another part than the first, while both parts are killed`, async () => {
+    const parts = 4;
+    const index = partOf("line", parts);
+    assert.notEqual(index, 0);
+    const [here, there] = await freePorts(2);
+    const peering = (own: number, peer: string, port: number): string[] => [
+      "--listen",
+      `127.0.0.1:${own}`,
+      "--peer",
+      `${peer}=127.0.0.1:${port}`,
+    ];
+    const folder = (name: string): string => join(data, `${release.version}-${name}`);
+    const old = await older.node("line.ts", "old", folder("old"), ...peering(here!, "lines", there!));
+    const options = ["--parts", String(parts), ...peering(there!, "old", here!)];
+    const lines = await newest.node("lines.ts", "lines", folder("lines"), ...options);
+    const most = 1_000;
+    await old.post("line/begin", ["lines", most]);
+    await lines.post("line/begin", ["old", most]);
+    const stateOf = (node: RunningNode) =>
+      node.post("line/state", []).then(
+        ({ body }) => body,
+        () => ({}),
+      );
+    const pids = lines.ready["pids"] as number[];
+    for (const [killed, taken] of [
+      [index, 100],
+      [0, 400],
+    ] as const) {
+      await eventually("numbers arrive", async () => {
+        const state = await stateOf(old);
+        return state.taken >= taken || state;
+      });
+      process.kill(pids[killed]!, "SIGKILL");
+    }
+    const all = { sent: most, taken: most, answered: most, wrong: [] };
+    for (const node of [old, lines])
+      await eventually("all arrive", async () => {
+        const state = await stateOf(node);
+        return isDeepStrictEqual(state, all) || state;
+      });
+    await Promise.all([old.kill(), lines.process.kill("SIGTERM")]);
+  });
+
+  test(`${release.version} refuses the data of a node in parts`, async () => {
+    for (const [folder, name, code] of [
+      ["top", "boxes", "MK_DIRECTORY_FOREIGN"],
+      ["part-0", "boxes", "MK_DIRECTORY_FORMAT"],
+      ["part-1", "boxes.1", "MK_DIRECTORY_FORMAT"],
+    ] as const) {
+      const kept = join(repository, "test/fixtures/records-3", folder);
+      const copy = unpackData(kept, join(data, `${release.version}-${folder}`));
+      assert.match((await older.run("line.ts", name, copy).ended).stderr, new RegExp(code));
+    }
+  });
+}
