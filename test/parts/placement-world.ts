@@ -155,7 +155,8 @@ export class PlacementWorld {
       start(index, false);
     }
     for (const index of steps.force) start(index, true);
-    for (const index of [...steps.stop, ...steps.give.map((part) => part.index)]) {
+    const last = steps.parts.filter(({ index, target }) => own.isLeaving && !target && own.owns.includes(index));
+    for (const index of [...steps.stop, ...[...steps.give, ...last].map((part) => part.index)]) {
       Object.assign(processes.get(index)!, { state: "stopping", dueMs: this.#nowMs + this.#between(0, 300) });
       this.counts.stops++;
     }

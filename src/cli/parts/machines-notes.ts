@@ -19,7 +19,7 @@ export class MachineNotes {
   note(view: View, steps: Steps): void {
     this.#noteMachines(view, steps);
     for (const { index, target } of steps.give)
-      if (target !== undefined) this.#info(`part ${index} of ${this.#name} moves to ${nameOfProcess(target.id)}`);
+      this.#info(`part ${index} of ${this.#name} moves to ${nameOfProcess(target!.id)}`);
     if (!view.own.isLeaving) this.#noteStranded(view, steps);
   }
 

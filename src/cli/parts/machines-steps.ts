@@ -90,7 +90,7 @@ export class Stepper {
       const isRescued = owner === undefined && standby !== undefined && standby.version < target!.version;
       if (own.owns.includes(index)) {
         const isDue = isCalm || own.isLeaving || own.version < (target?.version ?? 0);
-        if (target === undefined ? own.isLeaving : isDue && canTake(part, others)) ready.push(part);
+        if (isDue && canTake(part, others)) ready.push(part);
       } else if (nearness(own, part) === 0) {
         // Two processes that start together would race for the part.
         const mayFollow = isRescued ? isSilent || nearness(target!, part) === 0 : owner !== undefined || isOrphan;

@@ -18,7 +18,7 @@ const beatMs = 500;
 const busyBeatMs = 150;
 /** How long a machine that leaves waits for others to load its parts. Supervisors kill after 30 s, and its processes still have to stop. */
 const handOverMs = 20_000;
-/** If its row stays, the others take the machine for lost. */
+/** How long a machine that leaves waits for the database. If its row stays, the others take it for lost. */
 const lastWordMs = 2_000;
 
 export interface PlacingOptions extends Deployment {
@@ -26,8 +26,10 @@ export interface PlacingOptions extends Deployment {
 }
 
 export interface Placing {
-  /** Hands this machine's parts over if there is another one, and resolves when all its processes have ended. */
-  leave(): Promise<void>;
+  /** Gives this machine's parts to others, as far as there are any that can have them. Its remaining processes go on. */
+  handOver(): Promise<void>;
+  /** Call it when all processes have ended. */
+  close(): Promise<void>;
 }
 
 /** Resolves when this machine has joined. Errors: those of `admit`, MK_DATABASE_UNAVAILABLE; then it has started nothing. */
@@ -65,13 +67,14 @@ class OwnMachine implements Placing {
   #takesBack: boolean;
   #isLeaving = false;
   #isOver = false;
-  #isAlone = true;
+  #hasSuccessor = false;
   #isBusy = false;
   #hasChanged = false;
   #trouble = "";
-  #running = Promise.resolve();
-  #left: Promise<void> | undefined;
+  /** Undefined if it has not joined. */
+  #running: Promise<void> | undefined;
   #wake: () => void = () => {};
+  #stepped: () => void = () => {};
 
   constructor(options: PlacingOptions, table: MachinesTable, takesBack: boolean) {
     this.#options = options;
@@ -88,26 +91,28 @@ class OwnMachine implements Placing {
     this.#running = this.#run();
   }
 
-  leave(): Promise<void> {
-    return (this.#left ??= this.#leave());
-  }
-
-  async #leave(): Promise<void> {
-    const { name, processes, onNote } = this.#options;
+  async handOver(): Promise<void> {
+    if (this.#running === undefined) return;
+    const { name, onNote } = this.#options;
     this.#isLeaving = true;
     this.#changed();
     const untilMs = performance.now() + handOverMs;
-    const owned = (): number[] => this.#having("owning");
-    while (!this.#isAlone && owned().length > 0 && performance.now() < untilMs) await delay(busyBeatMs);
-    if (!this.#isAlone && owned().length > 0)
-      onNote({
-        level: "warn",
-        message: `no other machine is ready after ${handOverMs / 1000} s, so these parts of ${name} stop without a successor: ${owned().join(", ")}`,
-      });
-    await Promise.all(this.#indexes.map((index) => processes.stop(index)));
+    const left = (): number[] => (this.#hasSuccessor ? this.#having("owning") : []);
+    // A machine may have joined a moment ago.
+    await Promise.race([
+      new Promise<void>((resolve) => (this.#stepped = resolve)),
+      delay(lastWordMs, undefined, { ref: false }),
+    ]);
+    while (left().length > 0 && performance.now() < untilMs) await delay(busyBeatMs);
+    if (left().length === 0) return;
+    const message = `these parts of ${name} could not be handed over in ${handOverMs / 1000} s, and stop now: ${left().join(", ")}`;
+    onNote({ level: "warn", message });
+  }
+
+  async close(): Promise<void> {
     this.#isOver = true;
     this.#changed();
-    const removed = this.#running.then(() => this.#table.remove(this.#table.id)).catch(() => {});
+    const removed = this.#running?.then(() => this.#table.remove(this.#table.id)).catch(() => {});
     await Promise.race([removed, delay(lastWordMs, undefined, { ref: false })]);
     this.#table.close();
   }
@@ -148,10 +153,11 @@ class OwnMachine implements Placing {
     await table.beat(this.#state());
     const askedMs = performance.now();
     const published = await table.read();
-    await this.#noteVersions(published);
-    const isOwned = (index: number): boolean =>
-      published.machines.some(({ owns, isLost }) => !isLost && owns.includes(index));
-    const signs = await table.signsOf(this.#indexes.filter((index) => !isOwned(index)));
+    const ownerless = this.#indexes.filter(
+      (index) => !published.machines.some(({ owns, isLost }) => !isLost && owns.includes(index)),
+    );
+    await this.#noteVersions(published, ownerless);
+    const signs = await table.signsOf(ownerless);
     this.#trouble = "";
     const nowMs = performance.now();
     // The answer may have been on its way for long.
@@ -161,11 +167,16 @@ class OwnMachine implements Placing {
     if (steps === undefined) return;
     this.#notes.note(view, steps);
     this.#take(steps);
+    this.#stepped();
     if (this.#stepper.isSteady(nowMs)) await table.forget(published);
   }
 
-  async #noteVersions({ machines, versions }: Published): Promise<void> {
-    const { version } = this.#options;
+  async #noteVersions({ machines, versions }: Published, ownerless: readonly number[]): Promise<void> {
+    const { version, processes } = this.#options;
+    // A machine may have died between the upgrade of a part and its next beat.
+    const outdated = processes.takeOutdated().filter((index) => ownerless.includes(index));
+    const newer = Math.max(version + 1, ...machines.map((each) => each.version));
+    if (outdated.length > 0) await this.#table.noteVersion(outdated, newer, false);
     // --take-back counts once: it must not undo a later deployment.
     this.#takesBack &&=
       [...versions.values()].some((each) => each > version) &&
@@ -177,7 +188,9 @@ class OwnMachine implements Placing {
 
   #take({ parts, machines, start, stop, give, force }: Steps): void {
     const { processes } = this.#options;
-    this.#isAlone = machines.every(({ id, isLeaving }) => isLeaving || id === this.#table.id);
+    const isSuccessor = ({ id, version, isLeaving }: MachineState): boolean =>
+      id !== this.#table.id && !isLeaving && version >= this.#options.version;
+    this.#hasSuccessor = machines.some(isSuccessor);
     this.#isBusy = parts.some(({ owner, target }) => owner !== target);
     for (const index of [...stop, ...give.map((part) => part.index)]) void processes.stop(index);
     for (const index of start) processes.start(index, { takeBack: this.#takesBack });

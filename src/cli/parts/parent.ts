@@ -14,6 +14,7 @@ import { printError } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
 import type { DirectoryParent } from "./directory-parent.ts";
+import type { Placing } from "./machines.ts";
 import { type ChildEnd, tryApp } from "./part-child.ts";
 import { errorOfRefusal, type RunOrder } from "./part-messages.ts";
 import { type HowToStart, PartChildren } from "./part-processes.ts";
@@ -69,7 +70,7 @@ class Parent {
   #end: (code: number) => void = () => {};
   #isRefused = false;
   #here: DirectoryParent | undefined;
-  #placed: Promise<{ leave(): Promise<void> }> | undefined;
+  #placed: Promise<Placing> | undefined;
 
   constructor(options: ParentOptions) {
     const { input, entry } = options;
@@ -231,10 +232,13 @@ class Parent {
 
   async #stop(): Promise<void> {
     // Other machines take the parts while this one still answers.
-    await (await this.#placed?.catch(() => undefined))?.leave();
+    this.#children.isLeaving = true;
+    const placed = await this.#placed?.catch(() => undefined);
+    await placed?.handOver();
     this.#ports.close();
     await this.#children.closeHttp();
     await this.#children.stopAll();
+    await placed?.close();
     await this.#here?.close(this.#isRefused);
   }
 }

@@ -26,6 +26,8 @@ export interface PartProcesses {
   /** Cleanly. Resolves when the process has ended. */
   stop(index: number): Promise<void>;
   onChange(listener: () => void): void;
+  /** The parts whose start was refused since the last call, because their data have a higher version. */
+  takeOutdated(): number[];
 }
 
 export interface PartChildrenOptions {
@@ -72,6 +74,9 @@ export class PartChildren implements PartProcesses {
   readonly count: number;
   /** While it is set, any part that refuses its start has failed. */
   isStrict = true;
+  /** While it is set, the parent decides when a process stops that has got a signal. */
+  isLeaving = false;
+  readonly #outdated = new Set<number>();
   readonly #options: PartChildrenOptions;
   readonly #slots: readonly Slot[];
   readonly #listeners: (() => void)[] = [];
@@ -161,6 +166,12 @@ export class PartChildren implements PartProcesses {
     this.#listeners.push(listener);
   }
 
+  takeOutdated(): number[] {
+    const parts = [...this.#outdated];
+    this.#outdated.clear();
+    return parts;
+  }
+
   /** Resolves when `holds` does, which is asked now and after each change. */
   until(holds: () => boolean): Promise<void> {
     return new Promise((resolve) => {
@@ -210,7 +221,10 @@ export class PartChildren implements PartProcesses {
         return run.closed?.();
       case "signalled":
         // A terminal or a supervisor signals all processes at once, and then the parent stops them in order.
-        return void setTimeout(() => slot.run === run && !this.#isClosed && void this.restart(index), leastPauseMs);
+        return void setTimeout(
+          () => slot.run === run && !this.#isClosed && !this.isLeaving && void this.restart(index),
+          leastPauseMs,
+        );
       case "following":
         this.#hasWorked = true;
         if (run.state === "starting" || run.state === "following")
@@ -245,6 +259,7 @@ export class PartChildren implements PartProcesses {
       this.#isClosed = true;
       return this.#options.failed(index, end);
     }
+    if (isOutdated) this.#outdated.add(index);
     const what = refusal === undefined ? how : `did not start: ${refusal.message}`;
     const when = slot.pauseMs < 1000 ? "" : ` in ${Math.round(slot.pauseMs / 1000)} s`;
     this.#options.onNote({
