@@ -158,6 +158,7 @@ export class World {
         timeline,
         network: this.network,
         machines: this.machines,
+        partsWith: (name) => this.#partsOf(this.#members.get(name)!.node),
         timeGoesBack: () => void (this.#isBackInTime = true),
       },
       plan,
@@ -233,6 +234,10 @@ export class World {
     });
   }
 
+  #partsOf(node: string): SimulatedMachine[] {
+    return namesOfParts(this.#definition.nodes, node).map((name) => this.machines.get(name)!);
+  }
+
   #makeClient(name: string, id: string, calls: readonly ClientCall[]): SimulatedClient {
     const { horizonMs } = this.#options.settings;
     const { nodes, programs } = this.#definition;
@@ -242,7 +247,7 @@ export class World {
         timeline: this.timeline,
         id,
         name,
-        parts: (node) => namesOfParts(nodes, node).map((part) => this.machines.get(part)!),
+        parts: (node) => this.#partsOf(node),
         owner: ({ node, service }) =>
           this.machines.get(memberWith(nodes, node, nodes.get(node)!.app.nameOf(service) ?? service))!,
         // Spreads the calls over the phase with faults. No call begins after it: the second phase is for pending work.

@@ -8,10 +8,12 @@ import { lockOwner } from "../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { listLogFiles } from "../log/disk/file-names.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
+import { readDirectory } from "../observe/log/read-directory.ts";
 import { partDirectory, readParts } from "../places/parts-directory.ts";
 import { MemoryDisk } from "../sim/machines/memory-disk.ts";
 import { dataPath } from "../sim/machines/simulated-process.ts";
 import { restoredDisk } from "../sim/machines/simulated-machine.ts";
+import { demandOneMoment } from "../sim/world/members.ts";
 
 export interface ProductionData {
   readonly disk: MemoryDisk;
@@ -34,6 +36,11 @@ export async function productionData(
     const name = nameOfPart(node, index);
     data.set(name, await readData(stored === 1 ? path : partDirectory(path, index), `${name}-restored`));
   }
+  if (stored > 1)
+    demandOneMoment(
+      node,
+      Array.from({ length: stored }, (_, index) => readDirectory(partDirectory(path, index)).kernel),
+    );
   if (parts === undefined || parts === stored) return data;
   const divide = parts > stored ? `, or divide a backup first: \`maceken restore BACKUP TARGET --parts ${parts}\`` : "";
   throw new MaceKenError("MK_PARTS_DIFFER", partsDiffer(path, stored, parts).message, {

@@ -130,9 +130,7 @@ function stepsOfFault(fault: PlannedFault, member: Member, number: number): Step
     case "lost disk":
       return undefined;
     default:
-      if (!("ageMs" in fault)) return [];
-      // A test restores all parts together.
-      return part === undefined ? stepsOfRestore(fault, number) : undefined;
+      return "ageMs" in fault ? stepsOfRestore({ ...fault, node }, number) : [];
   }
 }
 

@@ -10,6 +10,7 @@ import { partOf, startNode } from "maceken";
 import { check, world } from "maceken/check";
 import { simulate } from "maceken/sim";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
+import { repeatingTest } from "#maceken/testing/repeating-test.js";
 import { type Ended, Folder } from "../cli/harness.ts";
 
 const names = Array.from({ length: 50 }, (_, at) => `k${at}`);
@@ -28,7 +29,8 @@ class Voter extends Service {
   thought = volatile(() => "");
   voted = false;
   vote(): void { this.voted = true; ref<Box>("votes/box").put(this.turn.self.service); }
-  think(): void { this.thought = "yes"; }
+  hasThought = false;
+  think(): void { this.thought = "yes"; this.hasThought = true; }
   recall(): string { return this.thought; }
 }
 class Box extends Service {
@@ -57,9 +59,17 @@ export const forgetful = (name: string) => world({
   clients: { x: [call<Voter>(\`votes/\${name}\`).vote(), call<Voter>(\`votes/\${name}\`).think(), call<Voter>(\`votes/\${name}\`).recall()] },
   properties: [always("it remembers", (view) => view.answers("x")[2]?.value !== "")],
 });
+export const amnesic = (name: string) => world({
+  nodes: { votes: { app: votes, parts: 2 } },
+  clients: { x: [call<Voter>(\`votes/\${name}\`).think(), call<Voter>(\`votes/\${name}\`).vote()] },
+  properties: [always("who has voted knows why", (view) => {
+    const voter = view.service<Voter>(\`votes/\${name}\`);
+    return voter?.voted !== true || !voter.hasThought || voter.thought === "yes";
+  })],
+});
 export default inOrder(2, "${far}", "${near}");`,
 );
-const { inOrder, forgetful, votes } = await import(pathToFileURL(join(folder.path, "votes.ts")).href);
+const { inOrder, forgetful, amnesic, votes } = await import(pathToFileURL(join(folder.path, "votes.ts")).href);
 
 function assertEnds({ code, stdout, stderr }: Ended, expected: number, text: RegExp): void {
   assert.equal(code, expected, stdout + stderr);
@@ -93,6 +103,13 @@ test("keys that are all in one part are a gap", async () => {
   assert.match(gaps[0]!.what, /no two parts of votes/);
 });
 
+test("a restore of a node in parts is a gap", async () => {
+  const { nodes, clients } = inOrder(2, far, near);
+  const plain = world({ nodes: Object.fromEntries(nodes), clients: Object.fromEntries(clients) });
+  const { verdict, gaps } = await check(plain, { faults: ["restored backup", "lost disk"] });
+  assert.deepEqual([verdict, ...gaps.map(({ kind }) => kind)], ["holds with gaps", "backup"]);
+});
+
 test("a part may move between any two turns", async () => {
   const { violation } = await check(forgetful(far));
   assert.ok(violation!.trace.some(({ node, what }) => node === "votes.1" && what === "restarts or moves"));
@@ -102,6 +119,17 @@ test("a counterexample names the parts, and replays", async () => {
   const checked = await folder.run("check", "votes.ts", "--html", "votes.html");
   assertEnds(checked, exitCode.violated, /the votes are in order[^]*votes\.1/);
   assertEnds(await folder.run("replay", "votes.trace.json"), exitCode.ok, /every step did what was recorded/);
+});
+
+test("a failed simulation is repeated by a test that crashes or moves one part", async () => {
+  for (const [kind, line] of [
+    ["move", /await system\.move\("votes", "key\d+"\)/],
+    ["crash", /system\.crash\("votes", { key: "key\d+", downMs/],
+  ] as const) {
+    const definition = amnesic(far);
+    const { violation } = await simulate(definition, { faults: [kind], faultyMs: 3_000, seeds: 100 });
+    assert.match(await repeatingTest(definition, violation!, "votes.ts", { faults: [kind] }), line);
+  }
 });
 
 test("a search begins with the data of all parts", async () => {

@@ -34,6 +34,14 @@ export interface DeployedRun {
 }
 
 const bursts = 30;
+/** Connections pause, and messages wait in files. */
+const tight = {
+  inboxMemoryBytes: 200,
+  inboxSpareBytes: 50,
+  outboxMemoryBytes: 200,
+  outboxSpareBytes: 50,
+  maxWaitingRequests: 4,
+};
 const next = cartsOf(2) as unknown as AppDefinition;
 
 export async function deployedRun(
@@ -44,7 +52,8 @@ export async function deployedRun(
   const choices = new SeededChoices(seed);
   const count = oneOf(choices, [2, 4], "parts");
   const parts = Array.from({ length: count }, (_, index) => nameOfPart("carts", index));
-  const settings = drawSettings(choices, 3_000);
+  const drawn = drawSettings(choices, oneOf(choices, [300, 3_000], "horizon"));
+  const settings = { ...drawn, limits: { ...drawn.limits, ...oneOf(choices, [{}, tight], "limits") } };
   const { horizonMs } = settings;
   const deployedAtMs = between(choices, 0, horizonMs, "deployment");
   const moves = parts.map(
@@ -59,7 +68,7 @@ export async function deployedRun(
     choices,
     settings,
     plan: [...drawPlan(choices, { nodes: [...parts, "shop"], parts, kinds, horizonMs, most: 10 }), ...moves],
-    faultyUntilMs: 2 * horizonMs,
+    faultyUntilMs: horizonMs + 3_000,
     settleMs: 130_000,
     // It knows neither these requests nor two versions.
     checksReference: false,

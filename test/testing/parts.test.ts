@@ -3,6 +3,7 @@
  * a named service and another node; then what only parts have, and mistakes.
  */
 import assert from "node:assert/strict";
+import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { app, partOf, ref, Service, startNode, type Messages } from "maceken";
@@ -270,6 +271,22 @@ describe("only with parts", () => {
     await assert.rejects(startSystem({ carts }, { from: { carts: data }, parts: { carts: 4 } }), {
       code: "MK_PARTS_DIFFER",
       remedy: /parts: { carts: 2 }.*restore BACKUP TARGET --parts 4/,
+    });
+  });
+
+  test("data whose parts end at different moments are refused", async () => {
+    const [data, older] = [join(folder, "uneven"), join(folder, "older")];
+    for (const item of ["apples", "pears"]) {
+      const node = await startNode({ app: carts, name: "carts", data, parts: 2 });
+      await node.client(near).give(far, item);
+      await node.stop();
+      if (item === "apples") cpSync(data, older, { recursive: true });
+    }
+    rmSync(join(data, "part-0"), { recursive: true });
+    cpSync(join(older, "part-0"), join(data, "part-0"), { recursive: true });
+    await assert.rejects(startSystem({ carts }, { from: { carts: data } }), {
+      code: "MK_PARTS_DIFFER",
+      remedy: /maceken restore BACKUP DIR/,
     });
   });
 

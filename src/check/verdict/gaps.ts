@@ -28,6 +28,7 @@ export type GapKind =
   | "effect"
   | "absent"
   | "parts"
+  | "backup"
   | "restore"
   | "quiet"
   | "circles";
@@ -125,6 +126,10 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
   parts: {
     what: (nodes) => `orders between keys in different parts: no two parts of ${nodes} had a key`,
     remedy: "Use keys for which partOf(key, parts) differs.",
+  },
+  backup: {
+    what: (nodes) => `nodes in parts were never restored from a backup: ${nodes}`,
+    remedy: "Use `maceken simulate` with the fault `restored backup`.",
   },
   restore: {
     what: () => "restores: this.turn.restoredAt never changed",

@@ -9,7 +9,7 @@
  */
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
-import { type Member, membersOf } from "../../sim/world/members.ts";
+import { demandOneMoment, type Member, membersOf, namesOfParts } from "../../sim/world/members.ts";
 import { handlersOf } from "../../sim/world/handlers.ts";
 import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
@@ -143,6 +143,12 @@ export class AppModel implements Model {
         throw invalidWorld(`--from has the data of only some parts of ${node}`, {
           remedy: "Name the directory that has all parts, and give the node as many `parts` in the world.",
         });
+    for (const [node, { parts }] of definition.nodes)
+      if (parts !== undefined && from.has(node))
+        demandOneMoment(
+          node,
+          namesOfParts(definition.nodes, node).map((name) => from.get(name)!.kernel),
+        );
     const hasBackup = faults.includes("restored backup");
     const linear = properties.filter(({ kind }) => kind === "linearizable");
     this.layout = new StateLayout(names.length, definition.clients.size, linear.length, hasBackup, bounded.length);
@@ -165,6 +171,8 @@ export class AppModel implements Model {
     const isSymmetric = swaps.length > 0;
 
     const notes = (this.notes = new SearchNotes());
+    for (const { node, part } of this.members.values())
+      if (hasBackup && part !== undefined) notes.gap("backup", node, undefined);
     this.messages = new MessageTable();
     const chance = new Chance(notes, refined.chance === true);
     const turn = (this.#turn = new CheckedTurn(notes, chance));

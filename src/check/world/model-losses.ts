@@ -54,6 +54,8 @@ export class ModelLosses {
     if (!layout.hasBackup) return;
     if (backup === 0)
       for (const node of nodes) {
+        // Parts are only restored together, and a state has room for the backup of one.
+        if (node.states.ports.part !== undefined) continue;
         const taken = 1 + node.number + state[node.number]! * nodes.length;
         yield { node, birth: undefined, backup: taken, words: "is backed up" };
       }

@@ -13,6 +13,8 @@ export interface InjectionPorts {
   readonly timeline: Timeline;
   readonly network: SimulatedNetwork;
   readonly machines: ReadonlyMap<string, SimulatedMachine>;
+  /** The machines of all parts of the node that has this one. */
+  partsWith?(name: string): readonly SimulatedMachine[];
   /**
    * Called when a node loses data or goes back to older data. From then on message numbers may repeat, and checks that
    * rely on them stop.
@@ -132,11 +134,12 @@ export class FaultInjection {
         });
       }
       case "restored backup": {
-        const backup = machine!.backup();
+        const parts = this.#ports.partsWith?.(fault.node) ?? [machine!];
+        const backups = parts.map((part) => part.backup());
         return this.#for(fault.ageMs, () => {
           if (machine!.hasDeparted || this.#isHealed) return;
           timeGoesBack();
-          machine!.restore(backup);
+          for (const [index, part] of parts.entries()) part.restore(backups[index]!);
         });
       }
       case "lost disk":

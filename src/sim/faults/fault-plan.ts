@@ -16,6 +16,7 @@ interface Instants {
 
 /**
  * A fault at an exact time, for the option `schedule` of `simulate`. In a node with parts it hits one part: `carts` is the first, `carts.1` the next.
+ * Only a "restored backup" takes all parts back together.
  * @example
  * await simulate(shop, { faults: [], schedule: [{ kind: "crash", node: "bank", atMs: 100, downMs: 2_000 }] });
  */

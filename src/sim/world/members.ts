@@ -2,7 +2,9 @@
  * The members of a world: its nodes in one piece, and each part of the others. Simulator, model checker and tests run
  * members, and show nodes.
  */
+import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
 import type { AppDefinition } from "../../service/app.ts";
 
 /** A node as a world or a test declares it. */
@@ -65,4 +67,20 @@ export function mistakeInParts(nodes: Nodes): { readonly what: string; readonly 
 /** The names of the parts that other nodes do not know. */
 export function innerParts(members: ReadonlyMap<string, Member>): string[] {
   return [...members.values()].filter(({ name, node }) => name !== node).map(({ name }) => name);
+}
+
+/**
+ * `kernels`: the stored parts of one node. A backup of a node at work copies them one after the other, so one may be ahead of
+ * another. Errors: MK_PARTS_DIFFER.
+ */
+export function demandOneMoment(node: string, kernels: readonly Kernel[]): void {
+  const isAhead = (one: Kernel, other: Kernel): boolean => {
+    const ours = one.channels.get(other.options.name);
+    const theirs = other.channels.get(one.options.name);
+    return ours !== undefined && (ours.executed > (theirs?.sent ?? 0) || ours.acknowledged > (theirs?.executed ?? 0));
+  };
+  if (kernels.some((one) => kernels.some((other) => isAhead(one, other))))
+    throw new MaceKenError("MK_PARTS_DIFFER", `the data of the parts of ${node} end at different moments`, {
+      remedy: "Run `maceken restore BACKUP DIR`, which finds a moment that all parts have, and use DIR.",
+    });
 }
