@@ -1,0 +1,64 @@
+/**
+ * Goal: `maceken run --parts` looks like one node: one port, one ready line, one error. Method: real processes with two parts. Crashes and
+ * deployments are in run-parts.long.test.ts.
+ */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
+import { call, Folder, withoutSlowTurns } from "./harness.ts";
+import { about, countersApp, keysOf, runArguments, startParts } from "./run-parts.ts";
+
+const folder = new Folder();
+folder.write("counters.ts", countersApp());
+
+test("a node in parts has the key that was made for it, one port and one lock, and stops with all its processes", async () => {
+  const key = (await folder.ask("key", "data")).stdout.trim();
+  const { parent, url, ready } = await startParts(folder, "data", 2);
+  assert.deepEqual([ready["key"], ready["new"], ready["parts"], ready["pid"]], [key, true, 2, parent.child.pid]);
+  assert.equal((await folder.ask("key", "data")).stdout.trim(), key);
+  const keys = keysOf(2);
+  assert.deepEqual(await Promise.all(keys.map(async (each) => (await about(url, each)).pid)), ready.pids);
+  assert.deepEqual(await call(url, `/${keys[0]}/pass`, keys[1]), { status: 200, body: 1 });
+
+  const second = await folder.run(...runArguments("data", 2));
+  assert.equal(second.code, exitCode.directoryLocked);
+  assert.match(second.stderr, new RegExp(`^MK_DIRECTORY_LOCKED: .* in use by process ${parent.child.pid}\n`));
+  const other = await folder.run(...runArguments("data", 4));
+  assert.match(other.stderr, /^MK_PARTS_DIFFER: .* is in 2 parts, not in 4 parts\n[^\n]*\n$/);
+
+  const { code, stdout, stderr } = await parent.kill("SIGTERM");
+  assert.deepEqual([code, stdout.split("\n").length, withoutSlowTurns(stderr)], [exitCode.ok, 2, ""]);
+  for (const pid of ready.pids) assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
+});
+
+test("a mistake is printed once, and leaves no node", async () => {
+  folder.write("broken.ts", "throw new Error('no');");
+  for (const [app, expected] of [
+    ["broken.ts", /^MK_FILE_FAILED: broken\.ts:1:\d+: Error: no\n {2}remedy: .*\n$/],
+    ["bank.ts", /^MK_\w+: .*key.*\n {2}remedy: .*\n$/],
+  ] as const) {
+    const { code, stderr } = await folder.run("run", app, "--name", "a", "--data", "new", "--parts", "4");
+    assert.match(stderr, expected);
+    assert.notEqual(code, exitCode.ok);
+    const path = join(folder.path, "new");
+    assert.deepEqual(existsSync(path) ? readdirSync(path) : [], []);
+  }
+});
+
+test("options that cannot work with parts are refused with the reason", async () => {
+  const log = ["run", "counters.ts", "--name", "a", "--log", "postgres://127.0.0.1:1/none", "--parts", "2"];
+  for (const [args, expected] of [
+    [runArguments("none", 3), /--parts is 1, 2, 4, .* not 3/],
+    [runArguments("none", 2, "--standby-reads"), /only the keys of its own part/],
+    [[...log, "--drain-frames"], /cannot tell when all parts are done/],
+    [[...log, "--wait"], /follows parts for as long as it runs/],
+    [["dev", "counters.ts", "--parts", "carts=2"], /there is no node carts/],
+  ] as const) {
+    const { code, stderr } = await folder.ask(...args);
+    assert.match(stderr, expected);
+    assert.equal(code, exitCode.usage);
+  }
+  assert.ok(!existsSync(join(folder.path, "none")));
+});
