@@ -1,6 +1,6 @@
 /**
  * `npm run bench:page`: docs/benchmarks/results.md and the plots of other systems, from the results that are committed beside them:
- * suite.json, sweeps.json and peers.json. Measures nothing.
+ * suite.json, sweeps.json, parts.json and peers.json. Measures nothing.
  */
 import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -17,7 +17,7 @@ campaignOptions({
     "Writes docs/benchmarks/results.md and its plots from the results that are committed beside it. Measures nothing.",
   options: {},
   again:
-    "New results come from `npm run bench -- --save FILE`, `npm run bench:plots` and `npm run bench:peers -- --save FILE`.",
+    "New results come from `npm run bench -- --save FILE`, `npm run bench:plots`, `npm run bench:parts` and `npm run bench:peers -- --save FILE`.",
 });
 
 const committed = readCommitted();

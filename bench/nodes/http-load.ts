@@ -20,6 +20,10 @@ class HttpConnection {
     return !this.#socket.destroyed;
   }
 
+  get localPort(): number {
+    return this.#socket.localPort!;
+  }
+
   constructor(socket: Socket) {
     this.#socket = socket;
     socket.on("data", (data: Buffer) => this.#received(data));
@@ -64,6 +68,7 @@ class HttpConnection {
 
 let lastKey = 0;
 let lastPort = 0;
+let load: Load | undefined;
 let open: HttpConnection[] = [];
 
 /** They stay open for the next time: opening them is not what is measured. A server closes those that rest for long. */
@@ -76,12 +81,13 @@ async function connected(port: number, count: number): Promise<readonly HttpConn
 }
 
 obey({
-  /** `{key}` in path and body stands for one of so many names. */
+  /** `{key}` in path and body stands for one of so many names, or for one of the `names` of the connection. */
   async drive({
     port,
     path,
     body = "[1]",
     keys = 1,
+    names,
     connections,
     ...extent
   }: {
@@ -89,12 +95,18 @@ obey({
     path: string;
     body?: string;
     keys?: number;
+    names?: readonly (readonly string[])[];
     connections: number;
   } & Extent): Promise<LoadResult> {
     const lanes = await connected(port, connections);
-    return new Load((lane) => {
-      const name = `key${++lastKey % keys}`;
+    load = new Load((lane) => {
+      const own = names?.[lane];
+      const name = own === undefined ? `key${++lastKey % keys}` : own[++lastKey % own.length]!;
       return lanes[lane]!.post(path.replace("{key}", name), `${process.pid}-${lastKey}`, body.replace("{key}", name));
-    }).run(connections, extent);
+    });
+    return load.run(connections, extent);
   },
+  halt: () => load?.halt(),
+  /** Of the connections, in their order. */
+  ports: () => open.map(({ localPort }) => localPort),
 });
