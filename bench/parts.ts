@@ -31,13 +31,13 @@ const options = campaignOptions({
   about: "Measures a keyed node in 1, 2 and 4 parts, in about three minutes. `npm run bench:page` then writes the page of results.",
   options: {
     runs: { default: 3, help: "how often each node is started and measured", value: "N" },
-    ms: { default: 2_000, help: "how long each load is measured, after a warm-up of nearly that length", value: "N" },
+    ms: { default: 1_500, help: "how long each load is measured, after a warm-up that is half as long again", value: "N" },
     data: { default: ".maceken-bench", help: "a directory on the disk to measure", value: "DIR" },
     save: { default: "docs/benchmarks/parts.json", help: "where the results go", value: "FILE" },
   },
   again: "Figures of a busy machine are too low, and more so with more parts.",
 });
-const warmUpMs = 0.75 * options.ms;
+const warmUpMs = 1.5 * options.ms;
 
 class PartsNode {
   readonly #parent: ChildProcess;

@@ -1,5 +1,5 @@
 /** docs/benchmarks/results.md as text, from the results that are committed beside it. Draws and measures nothing. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { flushesOf, ratesOf, type PeerResults } from "../peers/results.ts";
 import { isKept } from "./figure.ts";
 import type { Machine } from "./machine.ts";
@@ -13,13 +13,14 @@ export const compared = { counter: "64 clients", messages: "100 in flight" } as 
 export interface Committed {
   readonly suite: Results;
   readonly peers: PeerResults;
-  readonly parts: PartsResults;
+  readonly parts: PartsResults | undefined;
   readonly sweeps: Readonly<Record<string, { readonly at: string; readonly machine: Machine; readonly axis: string }>>;
 }
 
 export function readCommitted(): Committed {
   const read = (name: string): unknown => JSON.parse(readFileSync(new URL(name, benchmarks), "utf8"));
-  return { suite: read("suite.json"), peers: read("peers.json"), sweeps: read("sweeps.json"), parts: read("parts.json") } as Committed;
+  const parts = existsSync(new URL("parts.json", benchmarks)) ? read("parts.json") : undefined;
+  return { suite: read("suite.json"), peers: read("peers.json"), sweeps: read("sweeps.json"), parts } as Committed;
 }
 
 export function resultsPage({ suite, peers, sweeps, parts }: Committed): string {
@@ -58,16 +59,22 @@ export function resultsPage({ suite, peers, sweeps, parts }: Committed): string 
     "Two nodes send durable messages back and forth.",
     ...drawn,
     `Machine: ${where(Object.values(sweeps)[0]!.machine)}. Data: [sweeps.json](sweeps.json)`,
-    "## A node in parts",
-    `\`maceken run --parts\` with 1,024 keys: 1,024 messages under way, or 512 connections to the one port. The processor time is that of all the node's processes, the parent included; the HTTP client shares the cores with them. Ratios are to one part, and the limit for that of the processor time is ${mostCost}.`,
-    markdown(partsTable(parts)),
-    `Measured on ${parts.at.slice(0, 10)} with \`npm run bench:parts\`: median of ${parts.rows[0]!.runs.length} runs of ${parts.measureMs / 1_000} s. Machine: ${where(parts.machine)}. Data: [parts.json](parts.json)`,
+    ...(parts === undefined ? [] : partsSection(parts, where(parts.machine))),
     "## The suite",
     `Measured on ${suite.at.slice(0, 10)}: ${describeRun(suite)}. Data: [suite.json](suite.json)`,
     "The *floor* of a figure is the best that it could be, such as the disk or the network alone; a ratio of 1 is the floor itself. The *limit* is what the project has set itself.",
     markdown([["figure", "median", "range", "ratio to its floor", "limit", "note"], ...figures]),
     ...suite.failed.map(({ name, error }) => `${name} could not be measured: ${error}`),
   ].join("\n\n")}\n`;
+}
+
+function partsSection(parts: PartsResults, machine: string): string[] {
+  return [
+    "## A node in parts",
+    `\`maceken run --parts\` with 1,024 keys: 1,024 messages under way, or 512 connections to the one port. The processor time is that of all the node's processes, the parent included; the HTTP client shares the cores with them. Ratios are to one part, and the limit for that of the processor time is ${mostCost}.`,
+    markdown(partsTable(parts)),
+    `Measured on ${parts.at.slice(0, 10)} with \`npm run bench:parts\`: median of ${parts.rows[0]!.runs.length} runs of ${parts.measureMs / 1_000} s. Machine: ${machine}. Data: [parts.json](parts.json)`,
+  ];
 }
 
 function markdown([head, ...rows]: readonly (readonly string[])[]): string {

@@ -27,7 +27,7 @@ function restarted(url: string, key: string, pid: number): Promise<void> {
 }
 
 const refusesIn = (key: string): string =>
-  `upgraded() { if (this.turn.self.endsWith("/${key}")) throw new Error("not this one"); }`;
+  `upgraded() { if (this.turn.self.service === "${key}") throw new Error("not this one"); }`;
 
 test("parts that are stopped one after another start again, and no request fails", async () => {
   const { parent, url, ready } = await startParts(folderWith(), "data", 2);
