@@ -6,6 +6,7 @@
 import { resolve } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { indexOfPart, type NodePart } from "../../base/part.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
@@ -15,6 +16,7 @@ import { KernelLoader } from "../../kernel/kernel-loader.ts";
 import type { UpgradeFacts } from "../../kernel/start/upgrade-facts.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { namedServices } from "../../turn/birth-and-restart.ts";
 import { MessagesOfPeers, type RefusedMessages } from "./messages-of-peers.ts";
 import { type PendingReport, pendingOf } from "../../observe/state/pending.ts";
 import { turnsInWords, type TurnsRead } from "../../observe/log/read-turns.ts";
@@ -81,12 +83,13 @@ export interface UpgradeTrial {
 }
 
 /** `takesBack`: the app may be older than the data. Throws only if the directory cannot be read. Errors in the app are part of the result. */
-export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean): UpgradeTrial {
+export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean, part?: NodePart): UpgradeTrial {
   const disk = new NodeDisk();
   const { directory, manifest } = demandDirectory(disk, path);
   demandSound(disk, directory, manifest, path);
   const kernel = new Kernel({
     name: manifest.name,
+    part,
     app,
     peering: noPeers,
     random: Math.random,
@@ -106,6 +109,12 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
     },
   });
   loadInto(loader, disk, resolve(directory), manifest.salt);
+  const stored = loader.state.part;
+  // Only the state says which part a directory has.
+  if (part === undefined && stored !== undefined) {
+    const node = stored.index === 0 ? manifest.name : manifest.name.slice(0, manifest.name.lastIndexOf("."));
+    return tryUpgrade(path, app, takesBack, { node, ...stored });
+  }
   const objects = loader.objectCount;
   const turn = kernel.executed;
   let effects: readonly KernelEffect[] = [];
@@ -137,7 +146,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
   const { turnNumber } = upgrade;
   const firstTurn = record && findTurn(inWords(turn + 1, { turn: turn + 1, record }), turn + 1);
   const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(inWords(turnNumber), turnNumber) : undefined;
-  const names = [...app.factories.keys()];
+  const names = namedServices(kernel.state, app);
   return {
     node: manifest.name,
     turn,
@@ -160,7 +169,9 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean)
     ...(isWayBack && { changedBefore: turnBefore && changesByService(turnBefore) }),
     ...(takenBack !== undefined && facts.fromVersion < app.version && { upgradedBefore: takenBack }),
     waiting: waiting!,
-    peers: Array.from(kernel.channels.all(), ({ peer }) => peer),
+    peers: Array.from(kernel.channels.all(), ({ peer }) => peer).filter(
+      (peer) => indexOfPart(part, peer) === undefined,
+    ),
     refused: error === null ? messages.refusedBy(kernel.state, (index) => kernel.channels.at(index)!.peer) : [],
     notes: effects.flatMap((effect) => (effect.kind === "note" ? [effect.note] : [])),
   };

@@ -172,8 +172,11 @@ async function tryAll({ input, directories }: TrialOrder): Promise<number> {
   const fromVersions: number[] = [];
   for (const [index, directory] of directories.entries()) {
     if (!existsSync(directory) || readManifest(new NodeDisk(), directory)?.born !== true) continue;
+    // Otherwise the state is loaded once more, to find out which part it is.
+    const count = directories.length;
+    const part = count > 1 ? { node: input.values["name"]!, index, count } : undefined;
     const { error, fromVersion } = await whileRunning(directory, () =>
-      tryUpgrade(directory, app, input.flags["take-back"] === true),
+      tryUpgrade(directory, app, input.flags["take-back"] === true, part),
     );
     if (error !== null) throw errorOfRefusal(refusalOfError(error), index === 0 ? undefined : index);
     fromVersions.push(fromVersion);
