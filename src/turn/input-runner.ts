@@ -131,7 +131,10 @@ export class InputRunner {
         ? new MaceKenError("MK_HELD_BACK", `${what} waits for an exclusive call`)
         : guarded(request);
     if (dispatched.kind === "drop") return undefined;
-    if (dispatched.kind === "defer" || (request.origin.kind === "node" && this.#late.has(what))) {
+    if (
+      dispatched.kind === "defer" ||
+      (this.#late.size > 0 && request.origin.kind === "node" && !isOwn(request) && this.#late.has(what))
+    ) {
       assert(!wasDeferred, "a deferred message is tried when its guard holds");
       if (turn.state.deferred.size >= this.#ports.maxDeferred)
         return new MaceKenError("MK_DEFER_FULL", `${turn.state.deferred.size} messages are deferred`);
@@ -149,7 +152,7 @@ export class InputRunner {
       throw new MaceKenError("MK_READ_ONLY", `${what} is declared readOnly, and changed its service`);
     if ("rejection" in result) return result.rejection;
     if (result.value instanceof DurablePromise) {
-      if (this.#ports.drains === true && request.origin.kind !== "local") return this.#putOff(request);
+      if (this.#ports.drains === true && !isOwn(request)) return this.#putOff(request);
       const call = this.#suspend(turn, result.value, request.origin, what, request.args);
       if (!(call instanceof SuspendedCall)) return call;
       lockGroup(turn, classOfService(service), request.service, request.method, call);
@@ -335,4 +338,9 @@ export class InputRunner {
     } else refuseThenable(result.value, `${name}.${method}`);
     return undefined;
   }
+}
+
+/** Whether the node has sent the request to itself, also from one part to another. */
+function isOwn({ origin, sender }: RequestMessage): boolean {
+  return origin.kind === "local" || sender.kind === "self";
 }

@@ -156,6 +156,23 @@ test("messages of a newer version wait until the other part has followed", async
   await until("the newer message arrives", async () => (await newer.client(there).list()).length === 1);
 });
 
+test("while parts drain, a suspended call still gets the async answer of another part", async (t) => {
+  const { data, keep } = scratch(t);
+  const common = { app: carts(), name: "carts", data };
+  const [here, there] = [keyIn(0, 2), keyIn(1, 2)];
+  const alone = await startNode({ ...common, part: "0/2" });
+  alone
+    .client(here)
+    .ask(`carts/${there}`, "ask", `carts/${here}`, "add", "done")
+    .catch(() => {});
+  await alone.client(here).list();
+  await alone.stop();
+  const node = keep(await startNode({ ...common, parts: 2, drainFrames: true }));
+  await until("the call has ended", () => nodeInternals(node).kernel.state.suspended!.size === 0);
+  assert.deepEqual(await node.client(here).list(), ["done"]);
+  await assert.rejects(node.client(there).ask(`carts/${here}`, "list"), { code: "MK_HELD_BACK" });
+});
+
 test("a start with other parts than the data have is refused, and so are options that make no sense", async (t) => {
   const { data } = scratch(t);
   const [divided, whole, unused] = ["divided", "whole", "unused"].map((each) => join(data, each));
