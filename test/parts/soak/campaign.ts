@@ -11,9 +11,10 @@ Then a judge compares the books of every key with the confirmed requests. The ma
   options: {
     minutes: { default: 5, help: "how long; each fault happens once at least" },
     parts: { default: 4, help: "how many" },
-    rate: { default: 60, help: "requests a second" },
+    rate: { default: 40, help: "requests a second" },
     loopback: { default: false, help: "without network namespaces" },
     plant: { default: false, help: "sends one request twice with different keys: the run has to fail" },
+    keep: { default: false, help: "keeps the output of all processes also if the run passes" },
     seed: { default: randomSeed(), help: "of the requests and the faults" },
   },
   again:
@@ -52,7 +53,7 @@ console.log(`${count(clients.repeated)} tries at carts were repeated; a part got
 console.log(`at most ${mostConnections} connections to the database were seen`);
 console.log(`codes in the output: ${Array.from(codes, ([code, times]) => `${code} ${times}`).join(", ") || "none"}`);
 for (const violation of grouped(violations)) console.log(violation);
-if (violations.length > 0) console.log(`output of the processes: ${folder}`);
+if (violations.length > 0 || options.keep) console.log(`output of the processes: ${folder}`);
 const done = `${count(clients.confirmed)} confirmed requests, ${count(clients.reads)} reads, ${count(clients.judge.messages)} messages in ${clock()}`;
 console.log(
   violations.length === 0

@@ -97,7 +97,7 @@ export class Clients {
     for (let at = Math.floor(Math.random() * 2), tries = 0; performance.now() < untilMs && !this.#isClosed; at++) {
       const machine = this.#machines[at % this.#machines.length]!;
       // The machines are tried in turn, with a pause after each round.
-      if (++tries > 2 && tries % 2 === 1) await delay(100);
+      if (++tries > 2 && tries % 2 === 1) await delay(Math.min(tries * 30, 400));
       if (machine.address === undefined) continue;
       const { status, text } = await this.#try(machine, node, `/${service}/${method}`, body, key);
       if (status === 200) return JSON.parse(text);

@@ -32,6 +32,8 @@ export interface SoakOptions {
   readonly loopback: boolean;
   /** Doubles a request, which the judge has to find. */
   readonly plant: boolean;
+  /** Keeps the output of the processes also if nothing is wrong. */
+  readonly keep?: boolean;
   /** Ends the faults early. The judge still decides. */
   readonly signal?: AbortSignal;
   onEvent(text: string): void;
@@ -141,7 +143,8 @@ class Soak implements SoakResult {
       this.clients.close();
       await Promise.all(this.#machines.map((machine) => machine.lose()));
     }
-    if (this.violations.length === 0) rmSync(this.folder, { recursive: true, force: true });
+    if (this.violations.length === 0 && this.#options.keep !== true)
+      rmSync(this.folder, { recursive: true, force: true });
     return this;
   }
 
@@ -261,7 +264,7 @@ class Soak implements SoakResult {
     for (const untilMs = performance.now() + settleMs; performance.now() < untilMs && !this.#hasFailed; ) {
       const found = await find();
       if (found !== undefined) return found;
-      await delay(500);
+      await delay(1_000);
     }
     return undefined;
   }
