@@ -69,7 +69,8 @@ export class Clients {
       this.waits.set(step, (this.waits.get(step) ?? 0) + 1);
       this.onWaited(beganMs, waitedMs);
       this.confirmed++;
-      if (answer !== JSON.stringify(due)) this.#site.onViolation(`${from} has answered ${answer}, not [${due}]`);
+      if (answer !== JSON.stringify(due))
+        this.#site.onViolation(`${from} has answered ${answer}, not ${JSON.stringify(due)}`);
       if (this.plants) {
         this.plants = false;
         await this.#ask(from, "pay", body, "planted");

@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, mkdirSync, rmSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
@@ -146,7 +146,12 @@ export class Machine {
 }
 
 function childrenOf(pid: number): number[] {
-  return (spawnSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }).stdout.match(/\d+/g) ?? []).map(Number);
+  const path = `/proc/${pid}/task/${pid}/children`;
+  // Not all kernels have this file, and pgrep takes a hundred times as long.
+  const list = existsSync(path)
+    ? readFileSync(path, "utf8")
+    : spawnSync("pgrep", ["-P", String(pid)], { encoding: "utf8" }).stdout;
+  return (list.match(/\d+/g) ?? []).map(Number);
 }
 
 export function kill(pid: number): void {
