@@ -2,8 +2,8 @@
  * Runs of parts-world.ts with what a declared world cannot have: an upgrade part by part, and bursts of requests with an
  * Idempotency-Key, without one, and only to read, which arrive at any part.
  */
-import { MaceKenError } from "maceken";
-import { maskedFaults } from "maceken/sim";
+import { MaceKenError } from "#maceken/index.js";
+import { maskedFaults } from "#maceken/sim/sim.js";
 import { nameOfPart, partOf } from "#maceken/base/part.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { AppDefinition } from "#maceken/service/app.js";

@@ -2,8 +2,8 @@
  * A node in parts whose keys and named service talk to each other and to another node, in both directions. Each sender numbers its
  * messages to each receiver, so a receiver notices one that is lost, doubled or out of order.
  */
-import { type Address, app, ref, Service, type Messages } from "maceken";
-import { always, call, eventuallyAlways, world, type WorldDefinition, type WorldView } from "maceken/sim";
+import { type Address, app, ref, Service, type Messages } from "#maceken/index.js";
+import { always, call, eventuallyAlways, world, type WorldDefinition, type WorldView } from "#maceken/sim/sim.js";
 
 export const keys = ["ann", "ben", "cy", "dee", "eve"];
 const addresses: readonly Address[] = [...keys.map((key) => `carts/${key}` as const), "carts/list", "shop/desk"];
@@ -21,7 +21,7 @@ export class Talker extends Service {
     this.version = version;
   }
 
-  override upgraded(): void {
+  upgraded(): void {
     this.version++;
   }
 

@@ -52,10 +52,10 @@ class Cart extends Service<typeof effects> {
   private rot(): void {
     throw new Error(`${this.turn.self.service} is rotten`);
   }
-  override restarted(): void {
+  restarted(): void {
     this.restarts++;
   }
-  override upgraded(): void {
+  upgraded(): void {
     if (this.items.includes("poison")) throw new Error("cannot be upgraded");
     this.upgrades++;
   }
