@@ -225,6 +225,7 @@ export class StandInRecord extends ClassRecord {
   /** Nobody has loaded the program, which probably has the class. */
   isUnloaded = false;
   readonly #privates = new Map<string, ClassRecord>();
+  readonly #kept = new Map<string, WeakMap<object, readonly unknown[]>>();
 
   /** `kind`: the kind of its instances, such as "map" if the class extends Map. */
   constructor(name: string, candidates: readonly string[], kind: string, isConstant = false) {
@@ -237,22 +238,30 @@ export class StandInRecord extends ClassRecord {
   }
 
   addPrivates(className: string, names: readonly string[]): void {
-    const before = this.#privates.get(className)?.info?.privates;
-    const known = before?.names ?? [];
+    const known = this.#privates.get(className)?.info?.privates?.names ?? [];
     if (names.every((name) => known.includes(name))) return;
     const all = [...new Set([...known, ...names])];
-    const kept = new WeakMap<object, readonly unknown[]>();
+    // New names come last, so the values that objects have keep their places.
+    const kept = this.#kept.get(className) ?? new WeakMap<object, readonly unknown[]>();
+    this.#kept.set(className, kept);
     this.#privates.set(
       className,
       new ClassRecord(this.type, className, {
         privates: {
           names: all,
-          has: (object) => kept.has(object) || before?.has(object) === true,
-          get: (object) => (kept.get(object) ?? before?.get(object) ?? []).slice(),
+          has: (object) => kept.has(object),
+          get: (object) => (kept.get(object) ?? []).slice(),
           set: (object, values) => void kept.set(object, values),
         },
       }),
     );
+  }
+
+  /** The values of these private fields. The log may have had the class with others too. */
+  privateValues(object: object, className: string, names: readonly string[]): unknown[] {
+    const known = this.#privates.get(className)?.info?.privates;
+    const values = this.#kept.get(className)?.get(object);
+    return names.map((name) => values?.[known!.names.indexOf(name)]);
   }
 
   override get chain(): readonly ClassRecord[] {

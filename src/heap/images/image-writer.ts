@@ -12,6 +12,7 @@ import type { Writer } from "../../codec/writer.ts";
 import type { Collection } from "../changes/collection-changes.ts";
 import type { DirtyList } from "../changes/dirty-list.ts";
 import { operation } from "../changes/keyed-changes.ts";
+import { StandInRecord } from "../classes/class-registry.ts";
 import type { EncodedValues } from "../classes/encoded-values.ts";
 import { idOf } from "../objects/mark.ts";
 import type { Properties } from "../objects/own-properties.ts";
@@ -142,10 +143,11 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   }
 
   /** The functions that a static constant holds belong to the program, which has them when the constant is loaded. */
-  #writeStatic(object: Properties, { keys, record }: Shape): void {
+  #writeStatic(object: Properties, shape: Shape): void {
     const writeField = (value: unknown): void => this.writeSlot(typeof value === "function" ? undefined : value);
-    for (const key of keys) writeField(object[key]);
-    for (const { info } of record!.withPrivates) for (const value of info!.privates!.get(object)) writeField(value);
+    for (const key of shape.keys) writeField(object[key]);
+    if (shape.record instanceof StandInRecord) privatesOfStandIn(object, shape).forEach(writeField);
+    else for (const { info } of shape.record!.withPrivates) info!.privates!.get(object).forEach(writeField);
   }
 
   /** Writes the content proper of a built-in or dictionary, such as the entries of a Map. */
@@ -215,8 +217,11 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     }
     for (; i < keys.length; i++) this.writeSlot(object[keys[i]!]);
     if (!shape.hasPrivates) return isSame;
-    for (const { info } of shape.record!.withPrivates)
-      for (const value of info!.privates!.get(object)) this.writeSlot(value);
+    if (shape.record instanceof StandInRecord)
+      for (const value of privatesOfStandIn(object, shape)) this.writeSlot(value);
+    else
+      for (const { info } of shape.record!.withPrivates)
+        for (const value of info!.privates!.get(object)) this.writeSlot(value);
     return isSame;
   }
 
@@ -253,4 +258,11 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     }
     writer.patchU32(countAt, count);
   }
+}
+
+/** A stand-in has the private fields of all shapes of its class. An image has only those of its own shape. */
+function privatesOfStandIn(object: object, { record, classes }: Shape): unknown[] {
+  return classes.flatMap(({ className, privates }) =>
+    (record as StandInRecord).privateValues(object, className, privates),
+  );
 }
