@@ -71,6 +71,12 @@ export function isSameIncarnation(a: ArchiveLine, b: ArchiveLine): boolean {
   return a.node === b.node && a.incarnation === b.incarnation;
 }
 
+/** `carts` for `carts.3`, if the archive has `carts` and `carts.1`. Names alone cannot tell parts from nodes that are only called so. */
+export function wholeNodeOf(name: string, names: readonly string[]): string {
+  const node = /^(.+)\.[1-9]\d?$/.exec(name)?.[1];
+  return node !== undefined && names.includes(node) && names.includes(`${node}.1`) ? node : name;
+}
+
 /** A turn, a time, or the last turn. */
 export type Wanted = { readonly turn: number } | { readonly ms: number } | undefined;
 

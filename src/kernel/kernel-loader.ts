@@ -51,9 +51,12 @@ export class KernelLoader {
   #snapshotTurn = 0;
   /** For each channel in the snapshot: records up to this turn are in it. */
   readonly #channelTurns = new Map<Channel, number>();
+  readonly #skipsHeap: boolean;
 
-  constructor(kernel: Kernel) {
+  /** `skipsHeap`: loads only the channels, and cannot be finished. */
+  constructor(kernel: Kernel, { skipsHeap = false } = {}) {
     this.#kernel = kernel;
+    this.#skipsHeap = skipsHeap;
     this.#heap = new HeapLoader(kernel.heap);
   }
 
@@ -92,6 +95,7 @@ export class KernelLoader {
     const reader = new Reader(bytes);
     if (this.#next === "beginning") this.#readBeginning(reader);
     else if (this.#next === "channels") this.#readChannels(reader);
+    else if (this.#skipsHeap) return;
     else this.#heap.snapshotChunk(reader);
     reader.expectEnd();
   }
@@ -156,8 +160,10 @@ export class KernelLoader {
       this.#applyChannels(head);
       const patchBytes = patch.remaining;
       // A record that contains only an event of the process has no patch.
-      if (!patch.done) this.#heap.patch(patch, head.turn);
-      patch.expectEnd();
+      if (!patch.done && !this.#skipsHeap) {
+        this.#heap.patch(patch, head.turn);
+        patch.expectEnd();
+      }
       const grown = (this.#heap.root as NodeState | undefined)?.grown;
       if (grown !== this.#grown) {
         this.#grown = grown;

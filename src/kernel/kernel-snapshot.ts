@@ -28,12 +28,13 @@ export class KernelSnapshot {
   readonly #channels: Iterator<Channel>;
   #channel: IteratorResult<Channel> | undefined;
 
-  constructor(kernel: Kernel) {
+  /** `channels`: those that it has. */
+  constructor(kernel: Kernel, channels = kernel.channels.all()) {
     this.#kernel = kernel;
     this.#heap = new HeapSnapshot(kernel.heap);
     this.atTurn = kernel.executed;
     kernel.recorder.snapshotBegins();
-    this.#channels = kernel.channels.all()[Symbol.iterator]();
+    this.#channels = channels[Symbol.iterator]();
   }
 
   get done(): boolean {

@@ -44,13 +44,14 @@ export class StoppedKernel {
     queue.addSystem({ ...input, run });
     // Nothing else was put into the queue. An operation may continue in further turns.
     for (let next = queue.next(); next !== undefined; next = queue.next()) {
-      this.#run(next.input as SystemInput);
+      this.run(next.input as SystemInput);
       queue.consumed(next, false);
       queue.done(next);
     }
   }
 
-  #run(input: SystemInput): void {
+  /** Runs one system turn. */
+  run(input: SystemInput): void {
     const kernel = this.#kernel;
     const { recorder, executor, clock, ledger } = kernel;
     recorder.begin(input);

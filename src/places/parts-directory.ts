@@ -18,10 +18,10 @@ import {
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { demandPartCount, partsDiffer } from "../base/part.ts";
-import { partsName, readManifest } from "../log/disk/data-directory.ts";
+import { partsName, readManifest, unfinished } from "../log/disk/data-directory.ts";
 import { lockDirectory } from "../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
-import { manifestName } from "../log/disk/manifest.ts";
+import { manifestName, unfinishedName } from "../log/disk/manifest.ts";
 import { identityName } from "../transport/identity-node.ts";
 
 export interface StoredParts {
@@ -106,6 +106,7 @@ function make(directory: string, name: string, count: number): StoredParts {
   const temporary = `${path}.${Math.random().toString(36).slice(2)}.tmp`;
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
+    if (existsSync(join(directory, unfinishedName))) throw unfinished(directory);
     const stranger = readdirSync(directory).find((each) => !beginnings.test(each));
     if (stranger !== undefined)
       throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${directory} has no node, but other files, such as ${stranger}`, {

@@ -80,6 +80,20 @@ export async function storeParts(session: DatabaseSession, name: string, count: 
   await session.query(store, [name, count], answerMs);
 }
 
+/** For a restore, which has removed the logs of all parts: stores another number. Errors: MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE. */
+export async function replacePartsInDatabase(log: string, name: string, count: number): Promise<void> {
+  const url = parseLogUrl(log);
+  await withSession(url, 0, async (session) => {
+    try {
+      if (count === 1) return void (await rowsIfThere(session, "DELETE FROM maceken_parts WHERE node = $1", [name]));
+      await makeTable(session, "maceken_parts", partsTable);
+      await storeParts(session, name, count);
+    } catch (error) {
+      throw hintTableError(error, url, "maceken_parts");
+    }
+  });
+}
+
 function namesOf(name: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => nameOfPart(name, index));
 }

@@ -17,7 +17,9 @@ import { checkExclusive } from "./running/exclusive.ts";
 import type { LostWork } from "./failures/lost-work.ts";
 import { resumeElsewhere, type ResumedFrame } from "./failures/outdated-frames.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
-import type { NodeState } from "./state/node-state.ts";
+import { messageInput } from "./running/turn-input.ts";
+import type { NodeState, RestoredWith } from "./state/node-state.ts";
+import { readPayload } from "./state/payload.ts";
 import { allServices } from "./state/service-table.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
@@ -68,6 +70,7 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   const { incarnation } = state;
   work.adoptIncarnation();
   if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
+  if (state.restoredWith?.lastId === Infinity) takeArrivals(turn, state.restoredWith);
   for (const { park } of work.lost) park(turn);
   if (state.returned !== undefined) delete touch(state).returned;
   let stayed = [...state.services];
@@ -99,6 +102,17 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   // Services that were created in this turn have not been restarted. Those of keys learn it when they are next used.
   for (const [name, service] of stayed)
     asPartOf("MK_START_FAILED", `restarted() of ${name}`, () => callHook(service, "restarted"));
+}
+
+/** In the first turn of a restored part: only now can the values in these messages be decoded. */
+function takeArrivals(turn: ActiveTurn, { id, arrivals }: RestoredWith): void {
+  for (const { payload, origin } of arrivals) {
+    // All parts look alike to a service, so the part's own name can stand for the sender's.
+    const input = messageInput(turn.ports.nodeName, readPayload(payload), undefined, undefined, turn.ports.part);
+    if (input.kind === "request") turn.addLocal({ request: { ...input.request, origin: origin! } });
+    else if (input.kind === "outcome") turn.addLocal({ call: input.call, outcome: input.outcome });
+  }
+  touch(turn.state).restoredWith = { id, arrivals: [], lastId: turn.nextId() };
 }
 
 /** Adds to an error which part of the start failed. MaceKen's own errors keep their code. */

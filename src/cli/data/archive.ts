@@ -1,7 +1,7 @@
 /** `maceken archive`: what can be restored from an archive. Changes nothing. */
 import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
-import { gapsBetween, type Stretch, stretchesIn } from "../../archive/stretches.ts";
+import { gapsBetween, isSameIncarnation, type Stretch, stretchesIn, wholeNodeOf } from "../../archive/stretches.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
@@ -13,6 +13,7 @@ export const command: CommandSpec = {
   description: [
     "`maceken restore ARCHIVE DIR --at TURN|TIME` restores the state after any of these turns, or at any time in between.",
     "A restored node has another incarnation, whose turns are listed separately.",
+    "So are those of each part of a node. All parts are restored together, to a time.",
   ].join("\n"),
   arguments: [{ name: "ARCHIVE", help: "what the node was given with --archive: a directory, or s3://BUCKET/PREFIX" }],
   options: {
@@ -28,6 +29,7 @@ async function run(input: CommandInput): Promise<number> {
   const stretches = await stretchesIn(store);
   const gaps = gapsBetween(stretches);
   const problems = input.flags["verify"] === true ? await checkArchive(store, stretches) : [];
+  const parts = nodesInParts(stretches);
   if (input.flags["json"] === true)
     await printJson({
       archive: store.shown,
@@ -43,11 +45,14 @@ async function run(input: CommandInput): Promise<number> {
         after: { turn: after.turn, at: timeOf(after.ms) },
         before: { turn: before.turn, at: timeOf(before.ms) },
       })),
+      parts,
       problems: problems.map(({ code, message, remedy }) => ({ code, message, remedy })),
     });
   else {
     if (stretches.length === 0) await print(`there is nothing to restore in ${store.shown}\n`);
     else await print(table(["NODE", "INCARNATION", "FROM TURN", "TO TURN", "FROM", "TO", "LOG"], stretches.map(row)));
+    for (const { name, parts: count, from, to } of parts)
+      await print(`${name} has ${count} parts: they can be restored together to a time from ${from} to ${to}\n`);
     for (const { node, after, before } of gaps)
       await print(
         `gap: turns ${after.turn + 1} to ${before.turn - 1} of ${node} are missing, ${timeOf(after.ms)} to ${timeOf(before.ms)}\n`,
@@ -55,6 +60,22 @@ async function run(input: CommandInput): Promise<number> {
     for (const problem of problems) printError(problem, false);
   }
   return problems.length === 0 ? exitCode.ok : exitCodeOf(problems[0]);
+}
+
+/** For the latest incarnations: from when the archive has all parts, and when it has the last turn of any. */
+function nodesInParts(stretches: readonly Stretch[]): { name: string; parts: number; from: string; to: string }[] {
+  const names = [...new Set(stretches.map(({ node }) => node))];
+  const firstOfLatest = (name: string): Stretch => {
+    const latest = stretches.findLast(({ node }) => node === name)!;
+    return stretches.find((each) => isSameIncarnation(each, latest))!;
+  };
+  return names.flatMap((name) => {
+    const parts = names.filter((each) => wholeNodeOf(each, names) === name);
+    if (parts.length < 2) return [];
+    const from = Math.max(...parts.map((part) => firstOfLatest(part).from.ms));
+    const to = Math.max(...stretches.filter(({ node }) => parts.includes(node)).map((each) => each.to.ms));
+    return [{ name, parts: parts.length, from: timeOf(from), to: timeOf(to) }];
+  });
 }
 
 function row(stretch: Stretch): (string | number)[] {

@@ -7,14 +7,24 @@ import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
 import { fetchAnswers, fetchMoment } from "../../archive/fetch-moment.ts";
 import type { ObjectStore } from "../../archive/object-store.ts";
-import { isSameIncarnation, type Stretch, stretchesIn, stretchWith, type Wanted } from "../../archive/stretches.ts";
+import {
+  isSameIncarnation,
+  type Stretch,
+  stretchesIn,
+  stretchWith,
+  type Wanted,
+  wholeNodeOf,
+} from "../../archive/stretches.ts";
+import { nameOfPart } from "../../base/part.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { inPart } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
+import { findCut } from "./parts-cut.ts";
 
 /** How far the node and a peer had come with each other. */
 export interface PeerMarks {
@@ -50,37 +60,78 @@ export async function isArchive(place: string, input: CommandInput): Promise<boo
   return (await stretchesIn(openStore(place))).length > 0;
 }
 
-/** `target`: the directory beside which there is room; undefined if none is written. */
+/** `action` gets one moment, or one for each part of a node in parts. `target`: the directory beside which there is room; undefined if none is written. */
 export async function withArchived<T>(
   command: CommandSpec,
   input: CommandInput,
   place: string,
   target: string | undefined,
-  action: (moment: ArchivedMoment) => Promise<T>,
+  action: (moments: readonly ArchivedMoment[]) => Promise<T>,
 ): Promise<T> {
   const store = openStore(place);
-  const stretches = nodeIn(command, await stretchesIn(store), input.values["name"]);
+  const all = await stretchesIn(store);
+  const name = nodeIn(command, all, input.values["name"]);
   const wanted = wantedOf(command, input.values["at"]);
-  const stretch = stretchWith(stretches, wanted, store.shown);
+  const ofPart = (index: number): Stretch[] => all.filter(({ node }) => node === nameOfPart(name, index));
+  // Refused before anything is written.
+  stretchWith(ofPart(0), wanted, store.shown);
   const parent = target === undefined ? tmpdir() : dirname(target);
   mkdirSync(parent, { recursive: true });
   // Only its owner may read it: it has the node's key.
-  const directory = mkdtempSync(join(parent, "maceken-restore-"));
+  const below = mkdtempSync(join(parent, "maceken-restore-"));
+  const fetchPart = (index: number, isEarly: boolean): Promise<ArchivedMoment> =>
+    fetchOne(store, ofPart(index), wanted, join(below, `part-${index}`), isEarly, index === 0);
   try {
-    const newest = stretches.findLast((each) => isSameIncarnation(each, stretch))!;
-    const disk = new NodeDisk();
-    const fetched = await fetchMoment(store, stretch, wanted, disk, directory);
-    const peers = newest.to.turn === fetched.turn ? undefined : await lastMarks(store, newest, parent);
-    return await action({
-      directory,
-      last: newest.to,
-      peers: peers ?? new Map(),
-      complete: ({ state }) =>
-        fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory),
-    });
+    const moments = [await fetchPart(0, false)];
+    const count = ofPart(1).length === 0 ? 1 : (readDirectory(moments[0]!.directory).kernel.state.part?.count ?? 1);
+    if (count === 1) return await action(moments);
+    if (wanted !== undefined && "turn" in wanted)
+      throw usage(command, `each part of ${name} counts its own turns: give --at a time, as \`maceken log\` shows it`);
+    const fetchFrom = async (first: number, isEarly: boolean): Promise<void> => {
+      for (let index = first; index < count; index++)
+        moments[index] = await fetchPart(index, isEarly).catch((error: unknown) => {
+          throw inPart(index, error);
+        });
+    };
+    await fetchFrom(1, false);
+    // A part may have to go back behind its snapshot.
+    if (
+      !findCut(
+        name,
+        moments.map(({ directory }) => directory),
+      ).fits
+    )
+      await fetchFrom(0, true);
+    return await action(moments);
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    rmSync(below, { recursive: true, force: true });
   }
+}
+
+/** `isEarly`: begins with the snapshot before the nearest one, if there is one. `hasPeers`: whether other nodes talk with it. */
+async function fetchOne(
+  store: ObjectStore,
+  stretches: readonly Stretch[],
+  wanted: Wanted,
+  directory: string,
+  isEarly: boolean,
+  hasPeers: boolean,
+): Promise<ArchivedMoment> {
+  const stretch = stretchWith(stretches, wanted, store.shown);
+  const newest = stretches.findLast((each) => isSameIncarnation(each, stretch))!;
+  const before = stretch.snapshots.filter(({ ms }) => wanted === undefined || !("ms" in wanted) || ms <= wanted.ms);
+  const snapshots = isEarly && before.length > 1 ? before.slice(0, -1) : before;
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(directory);
+  const disk = new NodeDisk();
+  const fetched = await fetchMoment(store, { ...stretch, snapshots }, wanted, disk, directory);
+  const isLast = newest.to.turn === fetched.turn;
+  return {
+    directory,
+    last: newest.to,
+    peers: isLast || !hasPeers ? new Map() : await lastMarks(store, newest, dirname(directory)),
+    complete: ({ state }) => fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory),
+  };
 }
 
 async function lastMarks(store: ObjectStore, stretch: Stretch, parent: string): Promise<Map<string, PeerMarks>> {
@@ -93,13 +144,15 @@ async function lastMarks(store: ObjectStore, stretch: Stretch, parent: string): 
   }
 }
 
-function nodeIn(command: CommandSpec, stretches: readonly Stretch[], name: string | undefined): readonly Stretch[] {
-  const names = [...new Set(stretches.map(({ node }) => node))];
+/** The name of the node that is meant; empty if the archive has none. */
+function nodeIn(command: CommandSpec, stretches: readonly Stretch[], name: string | undefined): string {
+  const all = [...new Set(stretches.map(({ node }) => node))];
+  const names = all.filter((each) => wholeNodeOf(each, all) === each);
   if (name === undefined && names.length > 1)
     throw usage(command, `the archive has several nodes: choose one of ${names.join(", ")} with --name`);
-  if (name !== undefined && !names.includes(name))
+  if (name !== undefined && !all.includes(name))
     throw usage(command, `the archive has no node ${name}, only ${names.join(", ") || "nothing"}`);
-  return name === undefined ? stretches : stretches.filter(({ node }) => node === name);
+  return name ?? names[0] ?? "";
 }
 
 function wantedOf(command: CommandSpec, at: string | undefined): Wanted {

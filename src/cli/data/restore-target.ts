@@ -21,6 +21,7 @@ import {
 } from "../../log/reading/copy-directory.ts";
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
+import { readParts } from "../../places/parts-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandInput } from "../command/command.ts";
 import { withTarget } from "../command/target-directory.ts";
@@ -33,28 +34,27 @@ export interface TargetReport {
   readonly replaced?: string;
 }
 
-/** `also`: the files of the node's key. Errors: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, and those of a database. */
-export async function writeTarget(
-  input: CommandInput,
-  from: string,
-  { backup: _, ...manifest }: Manifest,
-  also: readonly string[],
-): Promise<TargetReport> {
-  const restoredAs = newIncarnation();
+/** A log that is ready to be copied to its place. */
+export interface ReadyLog {
+  readonly directory: string;
+  readonly manifest: Manifest;
+  /** The files of its key. */
+  readonly also: readonly string[];
+}
+
+/** Errors: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, and those of a database. */
+export async function writeTarget(input: CommandInput, log: ReadyLog): Promise<TargetReport> {
   return withTarget(
     input,
     async ({ directory: to, shown, disk }) => {
       ensureDirectory(disk, to);
       const lock = await lockDirectory(to);
       try {
-        const replaced = planFor(input, manifest.name, disk, to, shown);
+        const replaced = planFor(input, log.manifest.name, disk, to, shown);
         return withLogErrors(() => {
           if (replaced !== undefined) keepReplaced(to, replaced);
-          markUnfinished(disk, to);
-          clearUnfinished(disk, to, [identityName, crashNoteName]);
-          const made = (): Manifest => ({ ...manifest, born: true, restoredAs });
-          const { bytes } = copyDirectory(disk, { from, to, salt: manifest.salt, also, manifest: made });
-          return { directory: shown, bytes, incarnation: restoredAs, ...(replaced === undefined ? {} : { replaced }) };
+          clearTarget(disk, to);
+          return { directory: shown, ...fillTarget(disk, to, log), ...(replaced === undefined ? {} : { replaced }) };
         });
       } finally {
         await lock.release();
@@ -62,6 +62,31 @@ export async function writeTarget(
     },
     { acceptsLoss: true },
   );
+}
+
+/** Leaves an unfinished copy without a log. Throws DiskErrors. */
+export function clearTarget(disk: Disk, directory: string): void {
+  markUnfinished(disk, directory);
+  clearUnfinished(disk, directory, [identityName, crashNoteName]);
+}
+
+/** Throws DiskErrors. */
+export function fillTarget(
+  disk: Disk,
+  to: string,
+  log: ReadyLog,
+): { readonly bytes: number; readonly incarnation: string } {
+  const { backup: _, ...manifest } = log.manifest;
+  const restoredAs = newIncarnation();
+  const made = (): Manifest => ({ ...manifest, born: true, restoredAs });
+  const { bytes } = copyDirectory(disk, {
+    from: log.directory,
+    to,
+    salt: manifest.salt,
+    also: log.also,
+    manifest: made,
+  });
+  return { bytes, incarnation: restoredAs };
 }
 
 /** Changes nothing. Errors: those of `writeTarget`. */
@@ -91,20 +116,27 @@ function planFor(input: CommandInput, name: string, disk: Disk, target: string, 
   if (found.length === 0 || isUnfinished(disk, target)) return undefined;
   const isOwn = isDirectoryOf(disk, target, name);
   if (isOwn && input.values["keep-old"] !== undefined) return placeOfReplaced(input, name, disk);
-  throw new MaceKenError(
+  throw notEmpty(shown, found, isOwn ? name : undefined);
+}
+
+/** `owner`: the node, if these are its data. */
+export function notEmpty(shown: string, found: readonly string[], owner: string | undefined): MaceKenError {
+  return new MaceKenError(
     "MK_DIRECTORY_NOT_EMPTY",
     `${shown} is not empty: it contains ${found.slice(0, 3).join(", ")}${found.length > 3 ? ", …" : ""}`,
-    isOwn ? { remedy: `To replace these data of ${name}, add --keep-old PATH: they are saved there first.` } : {},
+    owner === undefined
+      ? {}
+      : { remedy: `To replace these data of ${owner}, add --keep-old PATH: they are saved there first.` },
   );
 }
 
 /** By the names of a log's files. A key alone counts, because peers may have been given it. */
-function hasNode(files: readonly string[]): boolean {
+export function hasNode(files: readonly string[]): boolean {
   const isInterrupted = files.includes(unfinishedName) && !files.includes(manifestName);
   return !isInterrupted && files.some((file) => isLogFile(file) || file === manifestName || file === identityName);
 }
 
-function isDirectoryOf(disk: Disk, directory: string, name: string): boolean {
+export function isDirectoryOf(disk: Disk, directory: string, name: string): boolean {
   try {
     const manifest = readManifest(disk, directory);
     return manifest?.name === name && manifest.backup === undefined;
@@ -114,19 +146,23 @@ function isDirectoryOf(disk: Disk, directory: string, name: string): boolean {
   }
 }
 
-function placeOfReplaced({ values, arguments: given }: CommandInput, name: string, disk: Disk): string {
+export function placeOfReplaced({ values, arguments: given }: CommandInput, name: string, disk: Disk): string {
   const place = resolve(values["keep-old"] ?? `${name}-old-${new Date().toISOString().replace(/[-:.]/g, "")}`);
   const remedy = "Give --keep-old a directory that does not exist yet, outside of DIR, where this user may write.";
   if (values["log"] === undefined && place.startsWith(resolve(given["DIR"]!) + sep))
     throw new MaceKenError("MK_USAGE", `${place} is within the directory that is replaced`, { remedy });
-  if (existsSync(place) && !withLogErrors(() => disk.kind(place) === "directory" && isUnfinished(disk, place)))
+  if (existsSync(place) && !withLogErrors(() => isInterrupted(disk, place)))
     throw new MaceKenError("MK_DIRECTORY_NOT_EMPTY", `${place} already exists`, { remedy });
   demandWritable(disk, place, remedy);
   return place;
 }
 
+function isInterrupted(disk: Disk, place: string): boolean {
+  return disk.kind(place) === "directory" && isUnfinished(disk, place) && readParts(place) === undefined;
+}
+
 /** The directory, or the nearest one above it in which it would be created. */
-function demandWritable(disk: Disk, path: string, remedy?: string): void {
+export function demandWritable(disk: Disk, path: string, remedy?: string): void {
   let nearest = path;
   while (!existsSync(nearest) && nearest !== dirname(nearest)) nearest = dirname(nearest);
   try {
@@ -141,7 +177,7 @@ function demandWritable(disk: Disk, path: string, remedy?: string): void {
   }
 }
 
-function keepReplaced(from: string, to: string): void {
+export function keepReplaced(from: string, to: string): void {
   const disk = new NodeDisk();
   copyAsItIs(disk, { from, to, also: [identityName], wallMs: Date.now() });
   disk.syncDirectoryNow(dirname(to));

@@ -3,24 +3,28 @@
  * Everything is read and checked before anything is written. The manifest is written last, so an interrupted restore is
  * never mistaken for the directory of a node.
  */
-import { resolve } from "node:path";
-import type { Kernel } from "../../kernel/kernel.ts";
-import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { existsSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { demandPartCount } from "../../base/part.ts";
+import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory, writeManifest, readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { damaged, withLogErrors } from "../../log/disk/log-error.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
-import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import { partDirectory, readParts } from "../../places/parts-directory.ts";
 import { identityName, openIdentity } from "../../transport/identity-node.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { partsAt } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
 import { demandDirectory, readDirectory } from "../../observe/log/read-directory.ts";
 import { usage } from "../command/parse.ts";
-import { tryTarget, writeTarget, type TargetReport } from "./restore-target.ts";
+import { demandWhole, wrongPart, report, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
+import { type ReadyLog, tryTarget, writeTarget, type TargetReport } from "./restore-target.ts";
 
 export const command: CommandSpec = {
   name: "restore",
@@ -31,6 +35,7 @@ export const command: CommandSpec = {
     "DIR must be empty or not exist. With --keep-old or --log it may have the data of this node, if no process runs it.",
     "Everything that the node did later is lost. Its peers notice this at the next contact: calls between them and the node",
     "that have no answer yet fail with MK_PEER_LOST. Never start the old directory again: peers refuse it from then on.",
+    "All parts of a node are restored together, to one time. With --parts, the node gets more of them; never fewer.",
     "After a database was restored to an earlier time, --log alone, without BACKUP and DIR, does the same for all nodes in it.",
   ].join("\n"),
   arguments: [
@@ -44,6 +49,11 @@ export const command: CommandSpec = {
       help: 'from an archive: the state after this turn, or at this time, such as "2026-12-01 14:00"; default the last turn',
     },
     name: { type: "string", value: "NAME", help: "the node, if the archive has several" },
+    parts: {
+      type: "string",
+      value: "COUNT",
+      help: "divide a keyed node into 2, 4, 8, 16, 32 or 64 parts; default as many as it has",
+    },
     "keep-old": {
       type: "string",
       value: "PATH",
@@ -66,20 +76,34 @@ async function run(input: CommandInput): Promise<number> {
   const isDry = input.flags["dry-run"] === true;
   if (input.values["keep-old"] !== undefined && directory === undefined)
     throw usage(command, "--keep-old needs BACKUP and DIR");
+  const count = countOf(input.values["parts"]);
+  if (count !== undefined && backup === undefined) throw usage(command, "--parts needs BACKUP");
   if (backup === undefined && log !== undefined && !isDry) return renewed(log, input.flags["json"] === true);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
+  const parts =
+    input.values["at"] === undefined && !backup.includes("://") ? await partsAt(backup, undefined) : undefined;
   const { isArchive, withArchived } = await import("./archived-moment.ts");
-  if (!(await isArchive(backup, input))) {
+  if (parts !== undefined || !(await isArchive(backup, input))) {
     if (input.values["name"] !== undefined) throw usage(command, "--name is for archives: a backup has one node");
-    return restore(input, { directory: backup });
+    const sources = (parts?.places ?? [backup]).map((each) => ({ directory: each }));
+    return restore(input, sources, count);
   }
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   const beside = isDry || log !== undefined ? undefined : resolve(directory!);
-  return withArchived(command, input, backup, beside, (archived) =>
-    restore(input, { directory: archived.directory, archived }),
+  return withArchived(command, input, backup, beside, (moments) =>
+    restore(
+      input,
+      moments.map((archived) => ({ directory: archived.directory, archived })),
+      count,
+    ),
   );
+}
+
+/** Errors: MK_USAGE. */
+function countOf(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : demandPartCount(/^\d+$/.test(text) ? Number(text) : text, "--parts");
 }
 
 interface Source {
@@ -125,42 +149,83 @@ async function renewAll(log: string): Promise<string[]> {
   return names;
 }
 
-async function restore(input: CommandInput, { directory: path, archived }: Source): Promise<number> {
-  const { directory, manifest } = demandDirectory(new NodeDisk(), path);
+/** `found`: one log, or that of each part. `count`: the parts that the node is to have, if they were given. */
+async function restore(input: CommandInput, found: readonly Source[], count = found.length): Promise<number> {
+  const sources = found.map(({ directory, archived }) => ({ ...demandDirectory(new NodeDisk(), directory), archived }));
+  const { directory, manifest } = sources[0]!;
   const target = input.arguments["DIR"] ?? (input.values["log"] === undefined ? undefined : manifest.name);
   if (input.values["log"] !== undefined && target !== manifest.name)
     throw usage(command, `this is a backup of ${manifest.name}: with --log, DIR must be that name`);
-  // Nobody may write to the source while it is read.
-  const source = manifest.backup === undefined ? await lockDirectory(directory) : undefined;
+  if (target !== undefined && input.values["log"] === undefined) demandNoPart(resolve(target));
+  const locks: DirectoryLock[] = [];
   try {
+    // Nobody may write to the source while it is read.
+    for (const each of sources) if (each.manifest.backup === undefined) locks.push(await lockDirectory(each.directory));
     const { installRuntime } = await import("../../async/install.ts");
     installRuntime();
-    const { kernel } = readDirectory(directory);
     const also = await demandIdentity(directory, manifest);
-    const { backup } = manifest;
-    if (backup !== undefined && kernel.executed !== backup.turn)
-      throw damaged("log", 0, `it ends with turn ${kernel.executed}, but the backup was made at turn ${backup.turn}`);
-    await archived?.complete(kernel);
-    const isDry = input.flags["dry-run"] === true;
-    const restored: Restored = {
-      name: manifest.name,
-      turn: kernel.executed,
-      at: backup === undefined ? null : new Date(backup.wallMs).toISOString(),
-      ...(archived && {
-        lostTurns: archived.last.turn - kernel.executed,
-        until: new Date(archived.last.ms).toISOString(),
-      }),
-      peers: whatIsLost(kernel, archived),
-      ...(target === undefined
-        ? {}
-        : await (isDry ? tryTarget(input, manifest) : writeTarget(input, directory, manifest, also))),
-    };
+    const aimed = { ...input, arguments: target === undefined ? {} : { DIR: target } };
+    const restored =
+      count === 1 && sources.length === 1
+        ? await restoreWhole(aimed, sources[0]!, also)
+        : await (await import("./restore-parts.ts")).restoreParts(aimed, sources, count, target !== undefined);
     if (input.flags["json"] === true) await printJson(restored);
     else await print(report(restored));
   } finally {
-    await source?.release();
+    for (const lock of locks) await lock.release();
   }
   return exitCode.ok;
+}
+
+/** Errors: MK_PARTS_DIFFER. */
+function demandNoPart(directory: string): void {
+  const whole = readParts(dirname(directory));
+  if (whole !== undefined)
+    throw new MaceKenError(
+      "MK_PARTS_DIFFER",
+      `${directory} is within the directory of ${whole.name}, a node in parts`,
+      {
+        remedy: `All parts are restored together: name ${dirname(directory)}, with --keep-old PATH.`,
+      },
+    );
+}
+
+async function restoreWhole(input: CommandInput, source: RestoreSource, also: readonly string[]): Promise<Restored> {
+  const { directory, manifest, archived } = source;
+  const { kernel } = readDirectory(directory);
+  if (kernel.state.part !== undefined) throw wrongPart(source, kernel.state.part, true);
+  demandWhole(manifest, kernel.executed);
+  await archived?.complete(kernel);
+  const { backup } = manifest;
+  return {
+    name: manifest.name,
+    turn: kernel.executed,
+    at: backup === undefined ? null : new Date(backup.wallMs).toISOString(),
+    ...(archived && {
+      lostTurns: archived.last.turn - kernel.executed,
+      until: new Date(archived.last.ms).toISOString(),
+    }),
+    peers: whatIsLost(kernel, archived),
+    ...(await putWhole(input, { directory, manifest, also })),
+  };
+}
+
+async function putWhole(input: CommandInput, log: ReadyLog): Promise<TargetReport> {
+  const target = input.arguments["DIR"];
+  if (target === undefined) return {};
+  const isDry = input.flags["dry-run"] === true;
+  if (!(await hasParts(target, input.values["log"])))
+    return isDry ? tryTarget(input, log.manifest) : writeTarget(input, log);
+  // The way back from parts, to a backup from before the node had them.
+  const { replaced, write } = await (await import("./parts-target.ts")).openPartsTarget(input, log.manifest.name, 1);
+  if (isDry) return replaced === undefined ? {} : { replaced };
+  const { written, ...rest } = await write([log]);
+  return { ...rest, ...written[0] };
+}
+
+/** Also true for a directory with what an interrupted restore has left of them. */
+async function hasParts(target: string, log: string | undefined): Promise<boolean> {
+  return (log === undefined && existsSync(partDirectory(target, 0))) || (await partsAt(target, log)) !== undefined;
 }
 
 /**
@@ -171,76 +236,4 @@ async function demandIdentity(directory: string, { meta }: Manifest): Promise<re
   if (meta.length === 0) return [];
   await openIdentity(directory, String.fromCharCode(...meta));
   return [identityName];
-}
-
-interface LostWithPeer {
-  readonly name: string;
-  /** Calls to this peer that have no outcome yet. */
-  readonly calls: number;
-  /** Messages that the peer has not acknowledged, as far as the backup knows. */
-  readonly messages: number;
-  /** Messages to and from the peer after the restored turn, as far as the archive shows. */
-  readonly since?: { readonly sent: number; readonly received: number };
-}
-
-function whatIsLost(kernel: Kernel, archived: ArchivedMoment | undefined): LostWithPeer[] {
-  const { state, channels } = kernel;
-  const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
-    const later = archived?.peers.get(peer);
-    // If the channel has begun anew since, its numbers have too.
-    const isSame = later?.incarnation === incarnation && later.sent >= sent && later.received >= executed;
-    return {
-      name: peer,
-      calls: [...state.calls.values()].filter(({ node, outcome }) => node === peer && outcome === null).length,
-      messages: outbox.length,
-      ...(later && {
-        since: { sent: later.sent - (isSame ? sent : 0), received: later.received - (isSame ? executed : 0) },
-      }),
-    };
-  });
-  const met = [...(archived?.peers ?? [])].filter(([peer]) => channels.get(peer) === undefined);
-  return [
-    ...peers,
-    ...met.map(([name, { sent, received }]) => ({ name, calls: 0, messages: 0, since: { sent, received } })),
-  ];
-}
-
-interface Restored extends TargetReport {
-  readonly name: string;
-  readonly turn: number;
-  readonly at: string | null;
-  /** What the archive has behind this turn. */
-  readonly lostTurns?: number;
-  readonly until?: string;
-  readonly peers: readonly LostWithPeer[];
-}
-
-function report({ name, turn, at, directory, bytes, lostTurns = 0, until, peers, replaced }: Restored): string {
-  const place = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
-  const turns = lostTurns === 1 ? "1 more turn" : `${lostTurns} more turns`;
-  const lines = [
-    `${name} as of turn ${turn}${at === null ? "" : `, ${at}`}${place}`,
-    `Everything that ${name} did after that turn is lost${lostTurns === 0 ? "" : `: the archive has ${turns}, until ${until}`}.`,
-  ];
-  if (peers.length > 0)
-    lines.push(
-      "These peers notice it at the next contact. Calls without an answer fail with MK_PEER_LOST on both sides:",
-    );
-  for (const { name: peer, calls, messages, since } of peers) {
-    const later =
-      since === undefined ? "" : `; messages after that turn: ${since.sent} sent, ${since.received} received`;
-    lines.push(
-      `  ${peer}: calls without an answer: ${calls}; messages that may not have arrived and become dead letters: ${messages}${later}`,
-    );
-  }
-  if (replaced !== undefined)
-    lines.push(
-      `The data that ${directory === undefined ? "are there would be" : "were there are"} kept as a backup, with the node's private key, in ${replaced}`,
-    );
-  if (directory !== undefined)
-    lines.push(
-      "Never start the old directory again, nor a second copy restored from this backup: two nodes would have the same key.",
-      "Before you let clients in, compare with what has happened since, and see that no number is given twice: node_modules/maceken/docs/guide/restore-a-system.md",
-    );
-  return `${lines.join("\n")}\n`;
 }

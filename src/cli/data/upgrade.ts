@@ -1,7 +1,9 @@
 /** `maceken upgrade --dry-run`: shows how another version of an app would change a node's data, without changing them. */
 import { resolve } from "node:path";
+import type { NodePart } from "../../base/part.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import type { NodeInParts } from "../command/each-part.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
@@ -35,33 +37,43 @@ export const command: CommandSpec = {
   },
   example: "maceken upgrade --dry-run ./bank-data bank.ts",
   run,
+  runParts: run,
 };
 
-async function run(input: CommandInput): Promise<number> {
+async function run(input: CommandInput, node?: NodeInParts): Promise<number> {
   if (input.flags["dry-run"] !== true)
     throw usage(command, "add --dry-run to try the new version; to upgrade, start it with `maceken run`");
   const directory = input.arguments["DIR"]!;
   const { tryUpgrade } = await import("./try-upgrade.ts");
   const app = await loadApp(input.arguments["APP"]!);
   await (await import("../../node/running/retired-modules.ts")).loadRetired(app);
-  const trial = await whileRunning(directory, () => tryUpgrade(directory, app, input.flags["take-back"] === true));
+  const tryIn = (path: string, part?: NodePart): Promise<UpgradeTrial> =>
+    whileRunning(path, () => tryUpgrade(path, app, input.flags["take-back"] === true, part));
+  const parts = node && (await (await import("./upgrade-parts.ts")).tryParts(node, tryIn));
+  const trial = parts?.whole ?? (await tryIn(directory));
   const { error } = trial;
   if (input.flags["json"] === true) {
-    const told = error && errorAsJson(error);
-    await printJson({ directory: resolve(directory), starts: error === null, ...trial, error: told });
+    const asJson = (one: UpgradeTrial): object => ({
+      starts: one.error === null,
+      ...one,
+      error: one.error && errorAsJson(one.error),
+    });
+    const shown = node?.log === undefined ? resolve(directory) : directory;
+    await printJson({ directory: shown, ...asJson(trial), ...(parts && { parts: parts.each.map(asJson) }) });
   } else {
-    await print(report(trial, directory));
+    await print(report(trial, directory, parts?.each.length));
     if (error !== null) printError(error, false);
   }
   return error === null ? exitCode.ok : exitCodeOf(error);
 }
 
-function report(trial: UpgradeTrial, directory: string): string {
+function report(trial: UpgradeTrial, directory: string, parts: number | undefined): string {
   const { node, turn, fromVersion, toVersion, objects, services, changedBefore, recordBytes, peers, error } = trial;
   const isWayBack = fromVersion > toVersion;
   const versions =
     fromVersion === toVersion ? `version ${toVersion}, as the data` : `version ${fromVersion} -> ${toVersion}`;
-  const lines = [`${node} in ${directory}: ${versions}, turn ${turn}, ${objects.toLocaleString("en")} objects`];
+  const extent = parts === undefined ? `turn ${turn}` : `${parts} parts`;
+  const lines = [`${node} in ${directory}: ${versions}, ${extent}, ${objects.toLocaleString("en")} objects`];
   const section = (title: string, rows: readonly string[]): void =>
     rows.forEach((row, i) => void lines.push(`  ${(i === 0 ? title : "").padEnd(14)}${row}`));
   section("services", [
@@ -102,7 +114,8 @@ function report(trial: UpgradeTrial, directory: string): string {
       trial.messages.map(({ to, count }) => `${count} to ${to}`),
     );
     if (fromVersion < toVersion) section("way back", wayBack(trial));
-    section("record", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in turn ${turn + 1}`]);
+    const where = parts === undefined ? `turn ${turn + 1}` : "all parts together";
+    section("record", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in ${where}`]);
   }
   const starts = isWayBack ? "It would start with --take-back." : "It would start.";
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");

@@ -6,6 +6,7 @@
  * this is done, the channel is marked as ending, and a recovery continues the work (K6). protocol/handshake.ts decides
  * when a channel restarts; introductions.ts asks it.
  */
+import { type NodePart, otherParts } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { endingIncarnation, type Channel } from "../../protocol/channel.ts";
 import type { TurnExecutor } from "../../turn/executor.ts";
@@ -20,7 +21,7 @@ export interface RestartPorts {
   readonly queue: Pick<TurnQueue, "addSystem" | "beginAnew">;
   readonly executor: Pick<TurnExecutor, "loseMessages" | "losePeer" | "replies">;
   readonly peers: { closePeer(peer: string): void; wake(peer: string): void };
-  readonly options: { newIncarnation(): string };
+  readonly options: { newIncarnation(): string; readonly part?: NodePart | undefined };
   readonly state: NodeState;
   readonly executed: number;
   note(note: Note): void;
@@ -36,7 +37,7 @@ const letterBytesPerTurn = 1024 * 1024;
  * The incarnation by which a peer knows this node: the node's own, or a new one since this node has forgotten the peer.
  */
 export function incarnationTowards(state: NodeState, peer: string): string {
-  return state.histories?.get(peer)?.incarnation || state.incarnation;
+  return state.histories?.get(peer)?.incarnation || state.towardsParts?.get(peer) || state.incarnation;
 }
 
 export function endedIncarnations(state: NodeState, peer: string): readonly string[] {
@@ -102,15 +103,24 @@ export class ChannelRestarts {
     });
   }
 
-  /** Called in the first turn after a restore: restarts all channels. Once that is durable, this does nothing. */
+  /**
+   * Called in the first turn after a restore: restarts all channels. Once that is durable, this does nothing. The parts of a node are
+   * always set back together, so their channels with each other go on.
+   */
   restoredAs(drawn: string): void {
-    const { channels, executed, state } = this.#kernel;
+    const { channels, executed, state, options } = this.#kernel;
     if (uniquePartOf(state.incarnation) === uniquePartOf(drawn)) return;
     const towardsPeers = Array.from(state.histories?.values() ?? [], (history) => history.incarnation);
     const incarnation = laterThan(drawn, [state.incarnation, ...towardsPeers]);
+    const parts = options.part === undefined ? [] : otherParts(options.part);
+    if (parts.length > 0)
+      touch(state).towardsParts = new Map(parts.map((part) => [part, incarnationTowards(state, part)]));
     touch(state).incarnation = incarnation;
-    const lost = this.#lost(channels.all());
-    for (const channel of channels.all()) {
+    // Only part 0 has other peers.
+    if ((options.part?.index ?? 0) > 0) return;
+    const restarted = [...channels.all()].filter(({ peer }) => !parts.includes(peer));
+    const lost = this.#lost(restarted);
+    for (const channel of restarted) {
       touch(getOrCreateHistory(state, channel.peer)).incarnation = "";
       this.#begin(channel, "");
     }

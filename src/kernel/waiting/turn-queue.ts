@@ -86,7 +86,7 @@ export class TurnQueue {
     local: makeLane("local", true, {
       isEmpty: () => this.#localIds.length === 0,
       peek: () => this.#peekLocal(),
-      take: () => void this.#localIds.shift(),
+      take: () => this.#shiftLocal(),
     }),
     timer: makeLane("timers", true, {
       isEmpty: () => this.#timers.dueAt > this.#ports.now(),
@@ -142,11 +142,23 @@ export class TurnQueue {
   #addLocal(ids: readonly number[]): void {
     const state = this.#ports.state();
     for (const id of ids) {
-      const peer = keptFor(state.local.get(id)!);
+      const peer = this.#isInherited(id) ? undefined : keptFor(state.local.get(id)!);
       if (peer === undefined) this.#localIds.push(id);
       else this.#lanes.wake(this.#aside.add({ kind: "local", id }, peer));
     }
     if (this.#localIds.length > 0) this.#lanes.wake(this.#laneOf.local);
+  }
+
+  /**
+   * Whether a restore has put this message of the node to itself into the part. Its sender may now be in any other part, so the
+   * channels wait until it has run (K4).
+   */
+  #isInherited(id: number | undefined): boolean {
+    return id !== undefined && id <= (this.#ports.state().restoredWith?.lastId ?? 0);
+  }
+
+  #shiftLocal(): void {
+    if (this.#isInherited(this.#localIds.shift()) && !this.#isInherited(this.#localIds.peek())) this.wakeChannels();
   }
 
   addRequest(request: ExternalRequest): void {
@@ -266,7 +278,7 @@ export class TurnQueue {
 
   #readInbox(channel: Channel): TurnInput | undefined {
     const bytes = channel.inbox.peek();
-    if (bytes === undefined) return undefined;
+    if (bytes === undefined || this.#isInherited(this.#localIds.peek())) return undefined;
     try {
       const payload = readPayload(bytes);
       if (payload.kind === "request" && !this.#ports.takesRequests()) return undefined;
@@ -312,7 +324,7 @@ export class TurnQueue {
         if (aside === undefined) return input;
         this.#lanes.wake(this.#aside.add(input, aside.name));
       }
-      this.#localIds.shift();
+      this.#shiftLocal();
     }
     return undefined;
   }

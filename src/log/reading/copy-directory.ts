@@ -97,7 +97,7 @@ export function markUnfinished(disk: Disk, directory: string): void {
   disk.syncDirectoryNow(directory);
 }
 
-function markFinished(disk: Disk, directory: string): void {
+export function markFinished(disk: Disk, directory: string): void {
   disk.unlink(pathIn(directory, unfinishedName));
   disk.syncDirectoryNow(directory);
 }
@@ -138,7 +138,8 @@ function copySegment(disk: Disk, from: string, to: string, name: string, use: nu
   return length;
 }
 
-function copyFile(disk: Disk, from: string, to: string): number {
+/** Durable on return, but for its name. Returns its size. */
+export function copyFile(disk: Disk, from: string, to: string): number {
   return withFile(disk, from, "read", (file) => {
     const size = disk.size(file);
     writeWholeFile(disk, to, pieces());

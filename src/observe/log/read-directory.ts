@@ -5,6 +5,7 @@
  */
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
+import type { NodePart } from "../../base/part.ts";
 import { delay } from "../../base/timers-node.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
@@ -93,10 +94,15 @@ export function readDirectory(path: string, upTo = Infinity): DirectoryState {
   return { kernel, nowMs: loader.nowMs, unknownClasses };
 }
 
-/** For the state of a node that does not run. */
-export function kernelWithoutApp({ name, meta }: Manifest, newIncarnation: () => string = () => ""): Kernel {
+/** For the state of a node that does not run. With `part`, it writes the format of parts. */
+export function kernelWithoutApp(
+  { name, meta }: Manifest,
+  newIncarnation: () => string = () => "",
+  part?: NodePart,
+): Kernel {
   return new Kernel({
     name,
+    part,
     app: new AppDefinition({ version: 1 }),
     peering: { ...noPeers, key: String.fromCharCode(...meta) },
     random: () => 0,

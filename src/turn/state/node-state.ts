@@ -37,6 +37,10 @@ export class NodeState {
   declare keyed?: Map<string, object>;
   /** Which part of the node this is. Absent in a node in one piece. */
   declare part?: { readonly index: number; readonly count: number };
+  /** In a part that a restore has made (dividing.ts). */
+  declare restoredWith?: RestoredWith;
+  /** In a part, after a restore: the incarnations by which the other parts go on knowing it. */
+  declare towardsParts?: ReadonlyMap<string, string>;
   readonly timers = new Map<number, TimerState>();
   /**
    * Calls whose outcome something waits for: a continuation, a forward or an `await`. Stored replies are found in the
@@ -79,6 +83,21 @@ export class NodeState {
     this.version = version;
     this.incarnation = incarnation;
   }
+}
+
+export interface RestoredWith {
+  /** The same in all parts that were restored together. */
+  readonly id: string;
+  /** The first turn makes messages of the node to itself of them. */
+  readonly arrivals: readonly Arrival[];
+  /** Messages to itself up to this number are older than any message of another part. Infinity before that turn. */
+  readonly lastId: number;
+}
+
+/** A message that was under way between parts at the time of a backup. `origin`: of a request. */
+export interface Arrival {
+  readonly payload: Uint8Array;
+  readonly origin?: Origin;
 }
 
 /** What a node keeps of the machine's clocks (kernel/time/kernel-clock.ts), written at each start and whenever node time is set. */

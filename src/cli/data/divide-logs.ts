@@ -1,0 +1,227 @@
+/**
+ * Makes the logs of new parts out of the log of a keyed node, or the logs of its old parts (turn/dividing.ts). Each new log is one
+ * snapshot with only the part's own keys, so no part ever loads or stores the whole node. Has one old state in memory at a time, and
+ * loads no program. Writes only into the directory that it is given.
+ */
+import { join } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { indexOfPart, nameOfPart } from "../../base/part.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { KernelLoader } from "../../kernel/kernel-loader.ts";
+import { KernelSnapshot } from "../../kernel/kernel-snapshot.ts";
+import { incarnationTowards } from "../../kernel/peers/channel-restarts.ts";
+import { StoppedKernel } from "../../kernel/stopped-kernel.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { answersName, blockName } from "../../log/disk/file-names.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
+import { copyFile } from "../../log/reading/copy-directory.ts";
+import { demandAnswerFiles } from "../../log/writing/answer-files.ts";
+import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
+import { readBlock } from "../../log/writing/outbox-blocks.ts";
+import { newIncarnation } from "../../node/process/random-name.ts";
+import { kernelWithoutApp, loadInto } from "../../observe/log/read-directory.ts";
+import type { Channel } from "../../protocol/channel.ts";
+import { laterThan } from "../../protocol/incarnation.ts";
+import { identityName } from "../../transport/identity-node.ts";
+import { Division } from "../../turn/dividing.ts";
+import { activeTurn } from "../../turn/running/active-turn.ts";
+import { type DivisionPlan, WorkOwners } from "../../turn/work-owners.ts";
+import { wrongPart, type RestoreSource } from "./restore-report.ts";
+import type { ReadyLog } from "./restore-target.ts";
+
+/** The log of an old part, or of a node in one piece. */
+export interface OldLog extends RestoreSource {
+  /** The last turn that counts. */
+  readonly turn: number;
+}
+
+export interface DivisionFacts {
+  /** By new part. */
+  readonly keys: number[];
+  /** Messages between old parts: those that are still delivered, and those that are not handled exactly once. */
+  underWay: number;
+  lost: number;
+  doubled: number;
+  /** Objects that keys of several parts share. */
+  copied: number;
+}
+
+/** One end of the channel between two old parts. */
+interface ChannelEnd extends Pick<Channel, "sent" | "executed" | "acknowledged"> {
+  /** The incarnations of this end, and of the other as this end knows it. */
+  readonly self: string;
+  readonly known: string;
+  readonly outbox: readonly Uint8Array[];
+}
+
+interface Loaded {
+  readonly log: OldLog;
+  readonly kernel: Kernel;
+  readonly loader: KernelLoader;
+  readonly owners: WorkOwners;
+}
+
+export class LogDivider {
+  readonly facts: DivisionFacts;
+  readonly #disk = new NodeDisk();
+  readonly #logs: readonly OldLog[];
+  readonly #named = new Set<string>();
+  readonly #plan: DivisionPlan;
+  readonly #division: Division;
+  #loaded: Loaded | undefined;
+
+  constructor(logs: readonly OldLog[], count: number) {
+    this.#logs = logs;
+    this.#plan = { node: logs[0]!.manifest.name, before: logs.length, count, named: this.#named };
+    this.#division = new Division(this.#plan, newIncarnation());
+    this.facts = { keys: Array<number>(count).fill(0), underWay: 0, lost: 0, doubled: 0, copied: 0 };
+  }
+
+  /** Reads all logs, and writes nothing. `look` sees each state. Errors: MK_USAGE, MK_PARTS_DIFFER, and those of reading a log. */
+  async read(look: (kernel: Kernel, index: number) => void): Promise<void> {
+    const { node, before } = this.#plan;
+    const ends: (ChannelEnd | undefined)[][] = [];
+    let restoredWith: string | undefined;
+    for (const [index, log] of this.#logs.entries()) {
+      const { kernel, owners } = this.#load(index);
+      const { state, channels } = kernel;
+      if (index === 0) restoredWith = state.restoredWith?.id;
+      else if (state.restoredWith?.id !== restoredWith)
+        throw new MaceKenError(
+          "MK_PARTS_DIFFER",
+          `${node} was restored between the times of part 0 and part ${index}`,
+          {
+            remedy: "Take all parts from one backup. From an archive, take a time at which all parts were running.",
+          },
+        );
+      await log.archived?.complete(kernel);
+      demandAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
+      look(kernel, index);
+      this.#division.learn(state, owners);
+      for (const name of state.keyed!.keys()) this.facts.keys[owners.ofName(name)]!++;
+      this.facts.copied += owners.copied;
+      ends.push(
+        Array.from({ length: before }, (_, other) => {
+          const channel = before === 1 ? undefined : channels.get(nameOfPart(node, other));
+          return channel && this.#endOf(kernel, channel, log);
+        }),
+      );
+    }
+    for (const [from, own] of ends.entries())
+      for (const [to, end] of own.entries()) this.#pass(from, to, end, ends[to]![from]);
+  }
+
+  #load(index: number): Loaded {
+    const log = this.#logs[index]!;
+    if (this.#loaded?.log === log) return this.#loaded;
+    this.#loaded = undefined;
+    const { node, before, count } = this.#plan;
+    const kernel = kernelWithoutApp(log.manifest, undefined, { node, index, count });
+    const loader = new KernelLoader(kernel);
+    loadInto(loader, this.#disk, log.directory, log.manifest.salt, log.turn);
+    loader.finishForInspection();
+    const { state } = kernel;
+    if (state.keyed === undefined)
+      throw new MaceKenError("MK_USAGE", `the app of ${node} has no keyed services, so there is nothing to divide`, {
+        remedy: "Leave --parts out. Only a node whose app has `keyed` can have parts.",
+      });
+    const { part = { index: 0, count: 1 } } = state;
+    if (part.index !== index || part.count !== before) throw wrongPart(log, part, before === 1);
+    for (const name of state.services.keys()) this.#named.add(name);
+    return (this.#loaded = { log, kernel, loader, owners: new WorkOwners(state, this.#plan) });
+  }
+
+  #endOf({ state }: Kernel, channel: Channel, { directory, manifest }: OldLog): ChannelEnd {
+    const { peer, incarnation, sent, executed, acknowledged, outbox } = channel;
+    const payloads: Uint8Array[] = [];
+    while (payloads.length < outbox.length) {
+      const payload = outbox.payloadOf(acknowledged + payloads.length + 1);
+      if (payload !== undefined) payloads.push(payload.slice());
+      for (const { block } of outbox.takeWanted())
+        outbox.load(block, readBlock(this.#disk, directory, manifest.salt, block));
+    }
+    return {
+      self: incarnationTowards(state, peer),
+      known: incarnation,
+      sent,
+      executed,
+      acknowledged,
+      outbox: payloads,
+    };
+  }
+
+  /** Hands the messages over that `from` has sent to `to`, and that `to` has not consumed. */
+  #pass(from: number, to: number, sender: ChannelEnd | undefined, receiver: ChannelEnd | undefined): void {
+    const { sent = 0, acknowledged = 0, outbox = [] } = sender ?? {};
+    const { facts } = this;
+    if (sender && receiver && (knowsAnother(sender, receiver) || knowsAnother(receiver, sender))) {
+      // The two do not count the same messages.
+      for (const payload of outbox) this.#division.lose(from, nameOfPart(this.#plan.node, to), payload);
+      facts.lost += outbox.length;
+      return;
+    }
+    const consumed = receiver?.executed ?? 0;
+    facts.lost += Math.max(0, acknowledged - consumed);
+    facts.doubled += Math.max(0, consumed - sent);
+    for (const payload of outbox.slice(Math.max(0, consumed - acknowledged))) {
+      this.#division.deliver(from, to, payload);
+      facts.underWay++;
+    }
+  }
+
+  /** Writes the logs of all new parts below this directory, after `read`. They have no manifests yet. */
+  write(below: string): ReadyLog[] {
+    const { before, count } = this.#plan;
+    const written: ReadyLog[] = [];
+    // The last one is still loaded.
+    for (let index = before - 1; index >= 0; index--) {
+      const { log, kernel, loader, owners } = this.#load(index);
+      const { state } = kernel;
+      const { incarnation } = state;
+      const stopped = new StoppedKernel(kernel, loader);
+      const peers = Array.from(kernel.channels.all(), ({ peer }) => peer);
+      const divide = this.#division.divide(state, owners, peers);
+      for (let part = index; part < count; part += before) {
+        stopped.run({
+          kind: "system",
+          what: "become a part",
+          run() {
+            divide(activeTurn("a restore"), part);
+            touch(state).incarnation = laterThan(newIncarnation(), [incarnation]);
+          },
+        });
+        written[part] = withLogErrors(() => this.#store(kernel, log, part, join(below, `part-${part}`)));
+      }
+    }
+    this.#loaded = undefined;
+    return written;
+  }
+
+  #store(kernel: Kernel, { directory: from, manifest }: OldLog, part: number, directory: string): ReadyLog {
+    const { node, before: count } = this.#plan;
+    const isOtherNode = ({ peer }: Channel): boolean =>
+      count === 1 || indexOfPart({ node, index: 0, count }, peer) === undefined;
+    const snapshot = new KernelSnapshot(kernel, part === 0 ? [...kernel.channels.all()].filter(isOtherNode) : []);
+    function* chunks(): Iterable<Uint8Array> {
+      while (!snapshot.done) yield snapshot.slice(chunkBytes);
+    }
+    const { atTurn: turn, blocks } = snapshot;
+    this.#disk.makeDirectory(directory);
+    writeLoneSnapshot(this.#disk, directory, manifest.salt, { turn, chunks: chunks(), blocks });
+    // As if it was given up: the heap must not forget the objects of the other parts.
+    kernel.heap.logged.endSnapshot(undefined, 0);
+    const also = part === 0 && manifest.meta.length > 0 ? [identityName] : [];
+    const files = [...also, ...Array.from(blocks, blockName), ...Array.from(snapshot.answers.needed, answersName)];
+    for (const file of files) copyFile(this.#disk, join(from, file), join(directory, file));
+    // A part without a key makes one at its first start.
+    const meta = part === 0 ? manifest.meta : new Uint8Array(0);
+    return { directory, manifest: { ...manifest, name: nameOfPart(node, part), meta }, also };
+  }
+}
+
+const chunkBytes = 64 * 1024;
+
+function knowsAnother(end: ChannelEnd, other: ChannelEnd): boolean {
+  return end.known !== "" && end.known !== other.self;
+}

@@ -1,0 +1,20 @@
+/** The files in the directory of a node in parts, for the commands that fill such a directory themselves. */
+import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
+import { partsName } from "../../log/disk/data-directory.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
+
+/** Whether an entry of such a directory is there because the node has parts. */
+export function isOfParts(entry: string): boolean {
+  return /^(?:part-\d+|places)$/.test(entry) || entry.startsWith(partsName);
+}
+
+/** Call it when all parts are complete. Durable on return. */
+export function writePartsFile(disk: Disk, directory: string, name: string, parts: number): void {
+  const temporary = pathIn(directory, `${partsName}.copy.tmp`);
+  withLogErrors(() => {
+    if (disk.kind(temporary) !== null) disk.unlink(temporary);
+    writeWholeFile(disk, temporary, [Buffer.from(`${JSON.stringify({ name, parts })}\n`)]);
+    disk.rename(temporary, pathIn(directory, partsName));
+    disk.syncDirectoryNow(directory);
+  });
+}

@@ -1,0 +1,149 @@
+/** What `maceken restore` finds in its source, and how it says so. */
+import { MaceKenError } from "../../base/error.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import { damaged } from "../../log/disk/log-error.ts";
+import type { Manifest } from "../../log/disk/manifest.ts";
+import { readableBytes } from "../../observe/words/readable-bytes.ts";
+import type { ArchivedMoment } from "./archived-moment.ts";
+import type { TargetReport } from "./restore-target.ts";
+
+/** The log of a node in one piece, or of one part. */
+export interface RestoreSource {
+  readonly directory: string;
+  readonly manifest: Manifest;
+  readonly archived?: ArchivedMoment | undefined;
+}
+
+/** Errors: MK_LOG_DAMAGED if a backup has lost its end. */
+export function demandWhole({ backup }: Manifest, lastTurn: number): void {
+  if (backup !== undefined && lastTurn !== backup.turn)
+    throw damaged("log", 0, `it ends with turn ${lastTurn}, but the backup was made at turn ${backup.turn}`);
+}
+
+/** The error for the data of a part that are not where they belong. `isAlone`: they were given as those of a whole node. */
+export function wrongPart(
+  { directory }: { readonly directory: string },
+  { index, count }: { readonly index: number; readonly count: number },
+  isAlone: boolean,
+): MaceKenError {
+  const what = count === 1 ? "a node in one piece" : `part ${index} of a node in ${count} parts`;
+  return new MaceKenError("MK_PARTS_DIFFER", `${directory} has ${isAlone ? "only " : ""}${what}`, {
+    remedy: isAlone
+      ? "Restore all parts together, from the backup of the whole node: one part alone would lose and repeat messages of the others."
+      : "Put the data of each part back where they were.",
+  });
+}
+
+export interface LostWithPeer {
+  readonly name: string;
+  /** Calls to this peer that have no outcome yet. */
+  readonly calls: number;
+  /** Messages that the peer has not acknowledged, as far as the backup knows. */
+  readonly messages: number;
+  /** Messages to and from the peer after the restored turn, as far as the archive shows. */
+  readonly since?: { readonly sent: number; readonly received: number };
+}
+
+export function whatIsLost(kernel: Kernel, archived: ArchivedMoment | undefined): LostWithPeer[] {
+  const { state, channels } = kernel;
+  const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
+    const later = archived?.peers.get(peer);
+    // If the channel has begun anew since, its numbers have too.
+    const isSame = later?.incarnation === incarnation && later.sent >= sent && later.received >= executed;
+    return {
+      name: peer,
+      calls: [...state.calls.values()].filter(({ node, outcome }) => node === peer && outcome === null).length,
+      messages: outbox.length,
+      ...(later && {
+        since: { sent: later.sent - (isSame ? sent : 0), received: later.received - (isSame ? executed : 0) },
+      }),
+    };
+  });
+  const met = [...(archived?.peers ?? [])].filter(([peer]) => channels.get(peer) === undefined);
+  return [
+    ...peers,
+    ...met.map(([name, { sent, received }]) => ({ name, calls: 0, messages: 0, since: { sent, received } })),
+  ];
+}
+
+export interface Restored extends TargetReport {
+  readonly name: string;
+  readonly turn: number;
+  readonly at: string | null;
+  /** What the archive has behind this turn. */
+  readonly lostTurns?: number;
+  readonly until?: string;
+  readonly peers: readonly LostWithPeer[];
+  /** This and the rest only for a node in parts. `turn` is then the sum over the old parts. */
+  readonly parts?: readonly { readonly name: string; readonly turn: number; readonly keys: number }[];
+  readonly before?: OldParts;
+  /** Objects that keys of several parts had in common. */
+  readonly copiedObjects?: number;
+}
+
+interface OldParts {
+  readonly parts: number;
+  /** Whether they fit together, and how many turns at the ends of their logs were given up for that. */
+  readonly fits: boolean;
+  readonly givenUpTurns: number;
+  /** Messages between them: those that are still delivered, and those that are not handled exactly once. */
+  readonly underWay: number;
+  readonly lost: number;
+  readonly doubled: number;
+}
+
+export function report(restored: Restored): string {
+  const { name, turn, at, directory, bytes, lostTurns = 0, until, peers, replaced, parts, before } = restored;
+  const old = parts?.slice(0, before!.parts).map((part) => part.turn) ?? [turn];
+  const [moment, that] =
+    old.length === 1 ? [`turn ${turn}`, "that turn"] : [`its parts' turns ${old.join(", ")}`, "these"];
+  const place = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
+  const turns = lostTurns === 1 ? "1 more turn" : `${lostTurns} more turns`;
+  const lines = [
+    `${name} as of ${moment}${at === null ? "" : `, ${at}`}${place}`,
+    `Everything that ${name} did after ${that} is lost${lostTurns === 0 ? "" : `: the archive has ${turns}, until ${until}`}.`,
+    ...partsInWords(restored),
+  ];
+  if (peers.length > 0)
+    lines.push(
+      "These peers notice it at the next contact. Calls without an answer fail with MK_PEER_LOST on both sides:",
+    );
+  for (const { name: peer, calls, messages, since } of peers) {
+    const later =
+      since === undefined ? "" : `; messages after that turn: ${since.sent} sent, ${since.received} received`;
+    lines.push(
+      `  ${peer}: calls without an answer: ${calls}; messages that may not have arrived and become dead letters: ${messages}${later}`,
+    );
+  }
+  if (replaced !== undefined)
+    lines.push(
+      `The data that ${directory === undefined ? "are there would be" : "were there are"} kept as a backup, with the node's private key, in ${replaced}`,
+    );
+  if (directory !== undefined)
+    lines.push(
+      "Never start the old directory again, nor a second copy restored from this backup: two nodes would have the same key.",
+      "Before you let clients in, compare with what has happened since, and see that no number is given twice: node_modules/maceken/docs/guide/restore-a-system.md",
+    );
+  return `${lines.join("\n")}\n`;
+}
+
+function partsInWords({ name, parts, before, copiedObjects = 0 }: Restored): string[] {
+  if (parts === undefined || before === undefined) return [];
+  const { underWay, lost, doubled, givenUpTurns } = before;
+  const lines = [
+    `Start it with --parts ${parts.length}. Keys in each part: ${parts.map(({ keys }) => keys).join(", ")}.`,
+  ];
+  if (lost + doubled > 0)
+    lines.push(
+      `WARNING: the parts of ${name} do not fit together. Messages between them that are lost: ${lost}; that were handled and may be sent again: ${doubled}.`,
+    );
+  else if (before.parts > 1)
+    lines.push(
+      `No message between the parts is lost or repeated. Still on their way: ${underWay}. Turns given up so that the parts fit together: ${givenUpTurns}.`,
+    );
+  if (copiedObjects > 0)
+    lines.push(
+      `WARNING: keys of different parts share objects (${copiedObjects}). Each part gets a copy, and will not see what the others change.`,
+    );
+  return lines;
+}

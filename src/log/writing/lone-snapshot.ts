@@ -1,0 +1,44 @@
+/**
+ * Writes a snapshot that is a whole log, for a directory in which no node runs. It stands in the place of group 1, so that no reader
+ * of the history takes the groups after it for those after a birth.
+ */
+import { type Disk, pathIn, writeWholeFile } from "../disk/disk.ts";
+import { snapshotName } from "../disk/file-names.ts";
+import {
+  encodeBegin,
+  encodeBlocks,
+  encodeEnd,
+  pieceHeader,
+  type PieceKind,
+  pieceKinds,
+} from "../format/snapshot-format.ts";
+
+export interface LoneSnapshot {
+  readonly turn: number;
+  readonly chunks: Iterable<Uint8Array>;
+  /** The blocks of messages that it needs; complete after the last chunk. */
+  readonly blocks: ReadonlySet<number>;
+}
+
+/** Throws DiskErrors. */
+export function writeLoneSnapshot(disk: Disk, directory: string, salt: number, snapshot: LoneSnapshot): void {
+  const { turn, blocks } = snapshot;
+  const sequence = 1;
+  let index = 0;
+  const piece = (kind: PieceKind, payload: Uint8Array): Uint8Array[] => [
+    pieceHeader(disk, salt, { sequence, index: index++, kind, payloadBytes: payload.length }, payload),
+    payload,
+  ];
+  function* pieces(): Iterable<Uint8Array> {
+    yield* piece(pieceKinds.begin, encodeBegin({ atTurn: turn, group: 2, skip: 0 }));
+    let totalBytes = 0;
+    for (const chunk of snapshot.chunks) {
+      totalBytes += chunk.length;
+      yield* piece(pieceKinds.chunk, chunk);
+    }
+    const chunks = index - 1;
+    if (blocks.size > 0) yield* piece(pieceKinds.blocks, encodeBlocks(blocks));
+    yield* piece(pieceKinds.end, encodeEnd({ chunks, totalBytes, durableGroup: 1, durableTurn: turn }));
+  }
+  writeWholeFile(disk, pathIn(directory, snapshotName(sequence)), pieces());
+}

@@ -1,0 +1,199 @@
+/**
+ * Makes the states of new parts out of the state of a node, or those of its old parts, for a restore. Each new part keeps its own
+ * services and their pending work (work-owners.ts), so nothing runs twice or not at all (K9, K10). Calls between services that are
+ * now in different parts become calls between these parts. Messages that were under way between old parts go straight to the part
+ * that has their service (K3), so the new parts begin without channels to each other. Runs no code of the program.
+ */
+import { type Address, nodeOfAddress } from "../base/address.ts";
+import { MaceKenError } from "../base/error.ts";
+import { indexOfPart, nameOfPart } from "../base/part.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import type { ActiveTurn } from "./running/active-turn.ts";
+import { removeLetter } from "./state/dead-letters.ts";
+import { forgetKey } from "./state/kept-answers.ts";
+import { type Arrival, getOrCreateHistory, type NodeState, type Origin, type ReplyState } from "./state/node-state.ts";
+import { readPayload } from "./state/payload.ts";
+import { type DivisionPlan, heirOf, isLeaving, type WorkOwners } from "./work-owners.ts";
+
+/** The calls that an old part has made, by their numbers. */
+interface Calls {
+  /** Which new part waits for each. */
+  readonly callers: Map<number, number>;
+  /** Which new part will answer it. */
+  readonly servers: Map<number, number>;
+  /** Those whose answer is on its way. */
+  readonly answered: Set<number>;
+}
+
+/** Call `learn` for each old part, then `deliver` or `lose` for each message between them, then `divide`. */
+export class Division {
+  readonly #plan: DivisionPlan;
+  readonly #id: string;
+  readonly #calls: readonly Calls[];
+  /** By new part. */
+  readonly #arrivals: readonly Arrival[][];
+  readonly #lost: readonly { readonly node: string; readonly payload: Uint8Array }[][];
+
+  /** `id`: tells the parts of this restore from those of others. */
+  constructor(plan: DivisionPlan, id: string) {
+    this.#plan = plan;
+    this.#id = id;
+    this.#calls = Array.from({ length: plan.before }, () => ({
+      callers: new Map(),
+      servers: new Map(),
+      answered: new Set(),
+    }));
+    this.#arrivals = Array.from({ length: plan.count }, () => []);
+    this.#lost = Array.from({ length: plan.count }, () => []);
+  }
+
+  learn(state: NodeState, owners: WorkOwners): void {
+    const { callers, answered } = this.#calls[state.part?.index ?? 0]!;
+    for (const [call, reply] of owners.replies) callers.set(call, owners.of(reply));
+    for (const message of state.local.values()) if ("call" in message) answered.add(message.call);
+    for (const [origin, part] of owners.origins) {
+      const from = this.#callerOf(origin, state);
+      if (from !== undefined && origin.kind !== "external") this.#calls[from]!.servers.set(origin.call, part);
+    }
+  }
+
+  /** A message that the old part `from` has sent and `to` has not consumed. Its values stay bytes, because only the program can decode them all. */
+  deliver(from: number, to: number, payload: Uint8Array): void {
+    const message = readPayload(payload);
+    if (message.kind === "outcome") {
+      const { callers, answered } = this.#calls[to]!;
+      const caller = callers.get(message.call);
+      answered.add(message.call);
+      if (caller !== undefined) this.#arrivals[caller]!.push({ payload });
+    } else if (message.kind === "request") {
+      // The other node may have got it after the backup.
+      if (isLeaving(message)) return this.lose(to, nodeOfAddress(message.service as Address), payload);
+      const part = heirOf(message.service, to, this.#plan);
+      this.#calls[from]!.servers.set(message.call, part);
+      this.#arrivals[part]!.push({ payload, origin: this.#originIn(part, from, message.call) });
+    }
+  }
+
+  /** A message for `node` that may have arrived or not. It becomes a dead letter in the part with this number. */
+  lose(part: number, node: string, payload: Uint8Array): void {
+    this.#lost[part]!.push({ node, payload });
+  }
+
+  /** The old part that waits for this answer; undefined if it is for a client or another node, or is no longer expected. */
+  #callerOf(origin: Origin, { part, histories }: NodeState): number | undefined {
+    if (origin.kind !== "node") return origin.kind === "local" ? (part?.index ?? 0) : undefined;
+    return origin.begun === histories?.get(origin.node)?.begun ? this.#oldPart(origin.node) : undefined;
+  }
+
+  #oldPart(name: string): number | undefined {
+    const { node, before: count } = this.#plan;
+    return count === 1 ? undefined : indexOfPart({ node, index: 0, count }, name);
+  }
+
+  /** Where the new part `server` sends the answer to a call of the old part `from`. */
+  #originIn(server: number, from: number | undefined, call: number): Origin {
+    const caller = from === undefined ? undefined : this.#calls[from]!.callers.get(call);
+    if (caller === undefined) return { kind: "local", call: 0 };
+    return caller === server
+      ? { kind: "local", call }
+      : { kind: "node", node: nameOfPart(this.#plan.node, caller), call };
+  }
+
+  /**
+   * Returns a function that makes this state into that of a new part, inside a turn. It may be called for one part after the other: it
+   * replaces the tables, and leaves the program's objects as they are. `peers`: the nodes with which the old part has channels.
+   */
+  divide(state: NodeState, owners: WorkOwners, peers: readonly string[]): (turn: ActiveTurn, part: number) => void {
+    const whole = { ...state } as NodeState;
+    return (turn, part) => {
+      keepOwn(turn, whole, owners, part);
+      const written = touch(state);
+      written.part = { index: part, count: this.#plan.count };
+      delete written.towardsParts;
+      written.restoredWith = { id: this.#id, arrivals: this.#arrivals[part]!, lastId: Infinity };
+      for (const [origin, server] of owners.origins) if (server === part) this.#redirect(origin, part, whole);
+      for (const reply of owners.replies.values())
+        if (owners.of(reply) === part) this.#expect(turn, reply, part, whole);
+      for (const { node, payload } of this.#lost[part]!)
+        turn.addLetter({ kind: "undelivered", node, payload }, "MK_PEER_LOST", 0);
+      if (part === 0) written.histories = pick(whole.histories, (_, peer) => this.#oldPart(peer) === undefined);
+      else {
+        // Other nodes are part 0's, and their calls end with the restore.
+        delete written.histories;
+        for (const peer of peers)
+          if (this.#oldPart(peer) === undefined)
+            touch(getOrCreateHistory(state, peer)).begun = (whole.histories?.get(peer)?.begun ?? 0) + 1;
+      }
+    };
+  }
+
+  /** In place, because a call and its deferred reply must keep the same origin. */
+  #redirect(origin: Origin, part: number, whole: NodeState): void {
+    if (origin.kind === "external" || (origin.kind === "node" && this.#oldPart(origin.node) === undefined)) return;
+    const now = this.#originIn(part, this.#callerOf(origin, whole), origin.call);
+    const written = touch(origin) as { node?: string; begun?: number };
+    delete written.node;
+    delete written.begun;
+    Object.assign(written, now);
+  }
+
+  /** Notes from where the answer will come, or ends the call if none will. */
+  #expect(turn: ActiveTurn, reply: ReplyState, part: number, whole: NodeState): void {
+    const { call, node, what } = reply;
+    // The first turn of part 0 ends its calls to other nodes, as after any restore.
+    if (part === 0 && node !== "" && this.#oldPart(node) === undefined) return;
+    const { servers, answered } = this.#calls[whole.part?.index ?? 0]!;
+    const server = servers.get(call);
+    const next = server === undefined || server === part ? "" : nameOfPart(this.#plan.node, server);
+    if (next !== node) Object.assign(touch(reply), { node: next });
+    if (node === "" || server !== undefined || answered.has(call)) return;
+    const error = new MaceKenError(
+      "MK_PEER_LOST",
+      `this node was restored from a backup before it got an answer to ${what}`,
+    );
+    turn.addLocal({ call, outcome: { ok: false, error } });
+  }
+}
+
+/** Gives the state new tables, with what `whole` has for this part. Sessions of clients and paused effects are for all parts. */
+function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: number): void {
+  const { state } = turn;
+  const isOwn = (work: object): boolean => owners.of(work) === part;
+  const { answers, suspended, holds, refused, letterBytes } = whole;
+  const written = Object.assign(touch(state), {
+    services: pick(whole.services, () => part === 0),
+    keyed: pick(whole.keyed, isOwn),
+    timers: pick(whole.timers, isOwn),
+    calls: pick(whole.calls, isOwn),
+    local: pick(whole.local, (message) => owners.ofMessage(message) === part),
+    deferred: pick(whole.deferred, (request) => owners.ofRequest(request) === part),
+    effects: pick(whole.effects, (effect) => owners.ofEffect(effect) === part),
+    keys: new Map(whole.keys),
+    dead: new Map(whole.dead),
+    letterBytes: letterBytes ?? 0,
+    ...(suspended && { suspended: new Set([...suspended].filter(isOwn)) }),
+    ...(holds && { holds: pick(holds, ({ call }) => isOwn(call)) }),
+    ...(refused && { refused: copyOfCounts(refused) }),
+    ...(answers && { answers: { ...answers, files: copyOfCounts(answers.files) } }),
+  });
+  // It is about records, and refers to objects of any key.
+  delete written.grown;
+  for (const key of whole.keys.keys()) if (owners.ofKey(key) !== part) forgetKey(state, key);
+  for (const [id, letter] of whole.dead) if (owners.ofLetter(letter) !== part) removeLetter(state, id);
+  for (const [id, message] of state.local) {
+    if (!("request" in message) || !isLeaving(message.request)) continue;
+    const { service, method, args, sender } = message.request;
+    state.local.delete(id);
+    turn.addLetter({ kind: "request", service, method, args, sender }, "MK_PEER_LOST", 0);
+  }
+}
+
+function pick<K, V>(table: ReadonlyMap<K, V> | undefined, isWanted: (value: V, key: K) => boolean): Map<K, V> {
+  const picked = new Map<K, V>();
+  for (const [key, value] of table ?? []) if (isWanted(value, key)) picked.set(key, value);
+  return picked;
+}
+
+function copyOfCounts<K, V extends object>(counts: ReadonlyMap<K, V>): Map<K, V> {
+  return new Map(Array.from(counts, ([key, count]) => [key, { ...count }]));
+}

@@ -1,0 +1,254 @@
+/**
+ * Finds out which new part gets each piece of a node's pending work, when a restore divides the node (dividing.ts). Work stays with
+ * the service that it is for, and whatever waits for each other stays together. Every piece gets exactly one part. Needs no code of
+ * the program, and changes nothing.
+ */
+import { DurablePromise, pending } from "../async/durable-promise.ts";
+import { MaceKenError } from "../base/error.ts";
+import { partOfName } from "../base/part.ts";
+import { nameOfKey } from "../base/service-key.ts";
+import { childrenOfObject } from "../heap/heap.ts";
+import { idOf, shapeIn } from "../heap/objects/mark.ts";
+import { isHeldLetter } from "./failures/held-calls.ts";
+import {
+  type DeadLetter,
+  DeferredState,
+  type EffectState,
+  type LocalMessage,
+  type NodeState,
+  type Origin,
+  ReplyState,
+  type RequestMessage,
+  TimerState,
+} from "./state/node-state.ts";
+import { allServices, findService, nameOfService } from "./state/service-table.ts";
+
+export interface DivisionPlan {
+  /** The name of the whole node. */
+  readonly node: string;
+  /** How many parts it had, which is 1 for a node in one piece, and how many it gets. */
+  readonly before: number;
+  readonly count: number;
+  /** The services that have no key. */
+  readonly named: ReadonlySet<string>;
+}
+
+/** The new part for what the old part `index` has for this service. What is for none of its own keys stays in the part with its number. */
+export function heirOf(service: string | undefined, index: number, { before, count, named }: DivisionPlan): number {
+  const part =
+    service === undefined || named.has(service) || isLeaving({ service }) ? index : partOfName(service, count);
+  return part % before === index ? part : index;
+}
+
+/** One Map takes no more than 2^24 entries. */
+const idsInPage = 2 ** 20;
+
+export class WorkOwners {
+  /** The replies for which something waits, by call. */
+  readonly replies = new Map<number, ReplyState>();
+  /** Where the answers go that are still to be given, and which part gives each. */
+  readonly origins = new Map<Origin, number>();
+  /** How many objects that can change are used by services of several parts. Each of these parts gets a copy. */
+  copied = 0;
+  readonly #state: NodeState;
+  readonly #index: number;
+  readonly #plan: DivisionPlan;
+  /** By the ID of an object: its part, or `several`. */
+  readonly #pages = new Map<number, Map<number, number>>();
+
+  /** Errors: MK_USAGE if services of different parts are tied to each other. */
+  constructor(state: NodeState, plan: DivisionPlan) {
+    this.#state = state;
+    this.#index = state.part?.index ?? 0;
+    this.#plan = plan;
+    for (const [name, service] of allServices(state)) this.#set(service, this.ofName(name));
+    for (const [name, service] of allServices(state)) this.#takeAllBelow(service, this.ofName(name), name);
+    this.#placeWork();
+  }
+
+  ofName(name: string | undefined): number {
+    return heirOf(name, this.#index, this.#plan);
+  }
+
+  /** For a timer, a reply, a suspended call or the promise of a held one. */
+  of(work: object): number {
+    return this.#get(work)!;
+  }
+
+  ofRequest(request: RequestMessage): number {
+    return this.ofName(request.service);
+  }
+
+  ofMessage(message: LocalMessage): number {
+    return "request" in message ? this.ofRequest(message.request) : (this.#ofCall(message.call) ?? this.#index);
+  }
+
+  ofEffect({ call, service }: EffectState): number {
+    return this.#ofCall(call) ?? this.ofName(service);
+  }
+
+  /** The part to which a repetition of the request comes. The fingerprint has the service as the client wrote it. */
+  ofKey(key: string): number | undefined {
+    const fingerprint = this.#state.keys.get(key)?.fingerprint;
+    if (fingerprint === undefined) return undefined;
+    const service = serviceIn(fingerprint.slice(0, fingerprint.lastIndexOf(" ")));
+    return this.ofName(this.#plan.named.has(service) ? service : nameOfKey(service));
+  }
+
+  ofLetter({ input }: DeadLetter): number {
+    const { kind, service, what, effect, promise } = input as LetterParts;
+    if (promise !== undefined && isHeldLetter(input)) return this.of(promise);
+    return this.ofName(service ?? effect?.service ?? (kind === "call" ? serviceIn(what!) : undefined));
+  }
+
+  #ofCall(call: number): number | undefined {
+    const reply = this.replies.get(call);
+    return reply && this.of(reply);
+  }
+
+  #ofOrigin(origin: Origin | null): number | undefined {
+    return origin?.kind === "external" && origin.key !== null ? this.ofKey(origin.key) : undefined;
+  }
+
+  // ---- work that no service refers to
+
+  #placeWork(): void {
+    const state = this.#state;
+    for (const call of state.suspended ?? []) {
+      const name = serviceIn(call.what);
+      const known = findService(state, name) === undefined ? this.#ofOrigin(call.origin) : this.ofName(name);
+      this.#place(call, call.what, known, name);
+      if (call.origin !== null) this.origins.set(call.origin, this.of(call));
+    }
+    for (const timer of state.timers.values()) this.#place(timer, `timer ${timer.id}`, this.#get(timer.service));
+    const askers = new Map(Array.from(state.effects.values(), ({ call, service }) => [call, service]));
+    for (const reply of state.calls.values()) {
+      const { service, forward, what, call } = reply;
+      // The answer to `this.turn.send` must not cross parts: only the service itself may call its private methods.
+      const asker = askers.get(call) ?? (what.includes("/") ? undefined : serviceIn(what));
+      this.#place(reply, what, service === null ? this.#ofOrigin(forward) : this.#get(service), asker);
+      if (forward !== null) this.origins.set(forward, this.of(reply));
+    }
+    for (const letter of state.dead.values()) {
+      if (!isHeldLetter(letter.input)) continue;
+      const { promise, origin, what = "" } = letter.input as LetterParts;
+      if (promise !== undefined) this.#place(promise, what, undefined, serviceIn(what));
+      if (origin !== undefined) this.origins.set(origin, this.ofLetter(letter));
+    }
+    for (const request of state.deferred.values()) this.origins.set(request.origin, this.ofRequest(request));
+    for (const message of state.local.values())
+      if ("request" in message && !isLeaving(message.request))
+        this.origins.set(message.request.origin, this.ofMessage(message));
+  }
+
+  /** `known`: the part, if the work itself says it. `name`: the service that decides if the work leads to none. */
+  #place(work: object, what: string, known: number | undefined, name?: string): void {
+    if (this.#get(work) !== undefined) return;
+    const part = known !== undefined && known !== several ? known : (this.#nearest(work) ?? this.ofName(name));
+    this.#take(work, part);
+    this.#takeAllBelow(work, part, what);
+  }
+
+  /** The part of a service that the work refers to, or else of an object that only one part has. */
+  #nearest(work: object): number | undefined {
+    let found: number | undefined;
+    const seen = new Set([work]);
+    for (const object of seen)
+      for (const child of storedChildren(object)) {
+        const part = this.#get(child);
+        if (part === undefined) seen.add(child);
+        else if (nameOfService(this.#state, child) !== undefined) return part;
+        else if (part !== several) found ??= part;
+      }
+    return found;
+  }
+
+  // ---- objects
+
+  #takeAllBelow(root: object, part: number, what: string): void {
+    const left = [root];
+    for (let object = left.pop(); object !== undefined; object = left.pop())
+      for (const child of storedChildren(object)) {
+        const other = this.#get(child);
+        if (other === undefined) {
+          this.#take(child, part);
+          left.push(child);
+        } else if (other !== part) this.#share(child, what);
+      }
+  }
+
+  #take(object: object, part: number): void {
+    this.#set(object, part);
+    if (object instanceof ReplyState && this.#isWaiting(object)) this.replies.set(object.call, object);
+    else if (object instanceof DeferredState && !object.settled) this.origins.set(object.origin, part);
+  }
+
+  #share(root: object, what: string): void {
+    const left = [root];
+    for (let object = left.pop(); object !== undefined; object = left.pop()) {
+      if (this.#get(object) === several) continue;
+      const tie = this.#whyOnlyOnce(object);
+      if (tie !== undefined)
+        throw new MaceKenError("MK_USAGE", `${what} refers to ${tie} that belongs to a key of another part`, {
+          remedy: "Deploy a version in which keys share no services, timers or promises, and divide a backup of that.",
+        });
+      this.#set(object, several);
+      if (!Object.isFrozen(object) && shapeIn(object)!.constant === undefined) this.copied++;
+      for (const child of storedChildren(object)) left.push(child);
+    }
+  }
+
+  /** What the object is, if a copy of it would do something twice or never. */
+  #whyOnlyOnce(object: object): string | undefined {
+    if (nameOfService(this.#state, object) !== undefined) return "a service";
+    if (object instanceof TimerState && this.#state.timers.has(object.id)) return "a timer";
+    if (object instanceof DurablePromise && object.state === pending) return "a promise";
+    if (object instanceof DeferredState && !object.settled) return "a deferred reply";
+    return object instanceof ReplyState && this.#isWaiting(object) ? "a reply" : undefined;
+  }
+
+  #isWaiting(reply: ReplyState): boolean {
+    return this.#state.calls.get(reply.call) === reply || (reply.isOpen && !reply.claimed);
+  }
+
+  #get(object: object): number | undefined {
+    const id = idOf(object);
+    return this.#pages.get(Math.floor(id / idsInPage))?.get(id);
+  }
+
+  #set(object: object, part: number): void {
+    const id = idOf(object);
+    const number = Math.floor(id / idsInPage);
+    let page = this.#pages.get(number);
+    if (page === undefined) this.#pages.set(number, (page = new Map()));
+    page.set(id, part);
+  }
+}
+
+const several = -1;
+
+/** Whether part 0 is to pass the request on to another node. */
+export function isLeaving({ service }: { readonly service: string }): boolean {
+  return service.includes("/");
+}
+
+/** What the kinds of dead letters say about whose they are. */
+interface LetterParts {
+  readonly kind: string;
+  readonly service?: string;
+  readonly what?: string;
+  readonly effect?: EffectState;
+  readonly promise?: DurablePromise;
+  readonly origin?: Origin;
+}
+
+/** `ann` of `ann.add`. Names of services may have dots, names of methods do not. */
+function serviceIn(what: string): string {
+  return what.slice(0, Math.max(0, what.lastIndexOf(".")));
+}
+
+/** Without refs and the constants of the program, which have no IDs. */
+function* storedChildren(object: object): Iterable<object> {
+  for (const [, child] of childrenOfObject(object))
+    if (typeof child === "object" && child !== null && idOf(child) !== 0) yield child;
+}
