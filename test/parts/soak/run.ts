@@ -131,8 +131,8 @@ class Soak implements SoakResult {
       const load = this.clients.run(seed, perSecond).catch(failed);
       const untilMs = performance.now() + minutes * 60_000;
       await Promise.all([
-        this.#inflict(ofMachines, new Random(seed), untilMs, 6_000).catch(failed),
-        this.#inflict(ofProcesses, new Random(~seed), untilMs, 24_000).catch(failed),
+        this.#inflict(ofMachines, new Random(seed), untilMs, 20_000).catch(failed),
+        this.#inflict(ofProcesses, new Random(~seed), untilMs, 40_000).catch(failed),
       ]);
       this.clients.stop();
       await load;
