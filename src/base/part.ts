@@ -27,7 +27,7 @@ export const mostParts = 64;
  * if `parts` is not 1, 2, 4, 8, 16, 32 or 64.
  * @example
  * const backends = ["10.0.0.1:8080", "10.0.0.2:8080"];
- * const backend = backends[partOf("ann@example.org", backends.length)];
+ * const backend = backends[partOf("ann", backends.length)];
  */
 export function partOf(key: string, parts: number): number {
   demandPartCount(parts, "the number of parts");

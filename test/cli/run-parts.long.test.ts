@@ -22,7 +22,11 @@ function folderWith(app = countersApp()): Folder {
 
 /** Resolves when the key's part runs in another process. */
 function restarted(url: string, key: string, pid: number): Promise<void> {
-  const pidNow = (): Promise<number> => about(url, key).then((told) => told.pid ?? pid, () => pid);
+  const pidNow = (): Promise<number> =>
+    about(url, key).then(
+      (told) => told.pid ?? pid,
+      () => pid,
+    );
   return until("another process", async () => (await pidNow()) !== pid);
 }
 
@@ -101,7 +105,10 @@ test("the old parent goes on with all parts if the new one is killed halfway", a
   const folder = folderWith();
   const keys = keysOf(2);
   const old = await startParts(folder, "data", 2);
-  folder.write("counters.ts", `if (process.argv[3] === "1/2") await new Promise(() => console.log("hangs"));\n${countersApp()}`);
+  folder.write(
+    "counters.ts",
+    `if (process.argv[3] === "1/2") await new Promise(() => console.log("hangs"));\n${countersApp()}`,
+  );
   const next = folder.start(runArguments("data", 2, "--http", "0", "--take-over"));
   await next.until(/hangs/);
   const { pid } = await about(old.url, keys[0]!);
@@ -159,7 +166,10 @@ test("--wait waits for the parent before it, and --drain-frames for the calls of
   await parent.until(/naps/, "stderr");
   await parent.kill("SIGTERM");
   const { code, stdout } = await next.ended;
-  assert.match(stdout, /^maceken: counters ready, 2 parts, turn \d+, \d+ ms\nmaceken: no call is suspended any more\n$/);
+  assert.match(
+    stdout,
+    /^maceken: counters ready, 2 parts, turn \d+, \d+ ms\nmaceken: no call is suspended any more\n$/,
+  );
   assert.equal(code, exitCode.ok);
   assert.doesNotMatch((await folder.ask("frames", "data/part-1")).stdout, /nap/);
 });
@@ -167,7 +177,12 @@ test("--wait waits for the parent before it, and --drain-frames for the calls of
 test("the options of Node reach the parts, and the dashboard keeps its rules", async () => {
   const folder = folderWith();
   const [inspector, admin] = await freePorts(2);
-  const withOptions = ["sh", "-c", `node=$1; shift; exec "$node" --max-old-space-size=200 --inspect=${inspector} "$@"`, "-"];
+  const withOptions = [
+    "sh",
+    "-c",
+    `node=$1; shift; exec "$node" --max-old-space-size=200 --inspect=${inspector} "$@"`,
+    "-",
+  ];
   const parent = folder.start(runArguments("data", 2, "--http", "0", "--admin", String(admin)), {}, withOptions);
   const { execArgv } = await about(await parent.url(), "k");
   assert.ok(execArgv.includes("--max-old-space-size=200"));
@@ -200,7 +215,10 @@ test("maceken dev gives parts to keyed apps only, loads them again on a save, an
   folder.write("counters.ts", countersApp(2));
   await dev.until(/(?:counters ready[^]*){2}/);
   assert.equal((await about(url, key!)).version, 2);
-  await until("the kill", async () => (await fetch(url, { method: "DELETE" })).ok && /killed \(SIGKILL\)/.test(dev.stdout));
+  await until(
+    "the kill",
+    async () => (await fetch(url, { method: "DELETE" })).ok && /killed \(SIGKILL\)/.test(dev.stdout),
+  );
   await dev.until(/(?:counters ready[^]*){3}/);
   assert.deepEqual(await call(url, `/${key}/add`, 1), { status: 200, body: 2 });
   assert.equal((await dev.kill("SIGINT")).code, exitCode.ok);

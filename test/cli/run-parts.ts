@@ -62,7 +62,9 @@ export class Adders {
   constructor(url: string, keys: readonly string[]) {
     this.#url = url;
     this.#added = new Map(keys.map((key) => [key, 0]));
-    this.#lanes = keys.flatMap((key) => [this.#agent, this.#agent, false as const].map((agent) => this.#lane(key, agent)));
+    this.#lanes = keys.flatMap((key) =>
+      [this.#agent, this.#agent, false as const].map((agent) => this.#lane(key, agent)),
+    );
   }
 
   async #lane(key: string, agent: Agent | false): Promise<void> {

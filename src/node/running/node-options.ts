@@ -26,12 +26,12 @@ export interface NodeOptions<S> extends ArchiveOptions {
    * For a keyed app whose node is in several parts: which one this process runs. All parts get the same options, find each other through `data` or `log`,
    * and answer requests for any key. Workers of `node:cluster` share the ports `http` and `admin`. The number of parts belongs to the data: another
    * one is refused (MK_PARTS_DIFFER). `maceken run --parts 8` starts all processes by itself.
-   * @example await startNode({ app, name: "carts", part: "3/8", log: "postgres://db1,db2/app", http: "0.0.0.0:8080" });
+   * @example await startNode({ app: carts, name: "carts", part: "3/8", log: "postgres://db1,db2/app", http: "0.0.0.0:8080" });
    */
   readonly part?: Part | undefined;
   /**
    * Runs all parts of such a node in this process, and so on one core: for development, and for a node that is to grow later without a stop.
-   * @example await startNode({ app, name: "carts", parts: 8, data: "./data" });
+   * @example await startNode({ app: carts, name: "carts", parts: 8, data: "./carts" });
    */
   readonly parts?: number | undefined;
   /** `HOST:PORT` where peers connect; port 0 takes a free one. Without it no peer can connect, but the node can still connect to peers. */
