@@ -25,11 +25,13 @@ interface Calls {
   readonly answered: Set<number>;
 }
 
-/** Call `learn` for each old part, then `deliver` or `lose` for each message between them, then `divide`. */
+/** Call `learn` for each old part in order, then `deliver` or `lose` for each message between them, then `divide`. */
 export class Division {
   readonly #plan: DivisionPlan;
   readonly #id: string;
   readonly #calls: readonly Calls[];
+  /** What old parts that have not started since an earlier restore still have from that. */
+  readonly #untaken: [from: number | undefined, to: number, payload: Uint8Array][] = [];
   /** By new part. */
   readonly #arrivals: readonly Arrival[][];
   readonly #lost: readonly { readonly node: string; readonly payload: Uint8Array }[][];
@@ -48,17 +50,23 @@ export class Division {
   }
 
   learn(state: NodeState, owners: WorkOwners): void {
-    const { callers, answered } = this.#calls[state.part?.index ?? 0]!;
+    const index = state.part?.index ?? 0;
+    const { callers, answered } = this.#calls[index]!;
     for (const [call, reply] of owners.replies) callers.set(call, owners.of(reply));
     for (const message of state.local.values()) if ("call" in message) answered.add(message.call);
     for (const [origin, part] of owners.origins) {
       const from = this.#callerOf(origin, state);
       if (from !== undefined && origin.kind !== "external") this.#calls[from]!.servers.set(origin.call, part);
     }
+    for (const { payload, origin } of state.restoredWith?.arrivals ?? []) {
+      const isAnswered = origin !== undefined && origin.kind !== "external" && origin.call !== 0;
+      this.#untaken.push([isAnswered ? this.#callerOf(origin, state) : undefined, index, payload.slice()]);
+    }
+    if (index === this.#plan.before - 1) for (const message of this.#untaken.splice(0)) this.deliver(...message);
   }
 
   /** A message that the old part `from` has sent and `to` has not consumed. Its values stay bytes, because only the program can decode them all. */
-  deliver(from: number, to: number, payload: Uint8Array): void {
+  deliver(from: number | undefined, to: number, payload: Uint8Array): void {
     const message = readPayload(payload);
     if (message.kind === "outcome") {
       const { callers, answered } = this.#calls[to]!;
@@ -69,7 +77,7 @@ export class Division {
       // The other node may have got it after the backup.
       if (isLeaving(message)) return this.lose(to, nodeOfAddress(message.service as Address), payload);
       const part = heirOf(message.service, to, this.#plan);
-      this.#calls[from]!.servers.set(message.call, part);
+      if (from !== undefined) this.#calls[from]!.servers.set(message.call, part);
       this.#arrivals[part]!.push({ payload, origin: this.#originIn(part, from, message.call) });
     }
   }

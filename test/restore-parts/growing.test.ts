@@ -24,8 +24,9 @@ test("messages under way between parts arrive once and in order, with values tha
   await alone.client(own[0]!).add(1);
   await alone.stop();
 
-  const { before } = await site.json("restore", "data", "new", "--parts", "4");
+  const { before } = await site.json("restore", "data", "unstarted");
   assert.deepEqual(before, { parts: 2, fits: true, givenUpTurns: 0, underWay: own.length, lost: 0, doubled: 0 });
+  await site.json("restore", "unstarted", "new", "--parts", "4");
   const node = await site.start("new", { parts: 4, audit: "full" });
   const journals = async () => (await lookAtAll(node)).flatMap(({ journal }) => journal);
   await until("the answers", async () => (await journals()).length >= own.length);
