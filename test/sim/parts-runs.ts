@@ -7,7 +7,7 @@ import { maskedFaults } from "#maceken/sim/sim.js";
 import { nameOfPart, partOf } from "#maceken/base/part.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { drawPlan, type FaultKind, type PlannedFault } from "#maceken/sim/faults/fault-plan.js";
+import { drawPlan, type PlannedFault } from "#maceken/sim/faults/fault-plan.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { between, oneOf, SeededChoices } from "#maceken/sim/time/choices.js";
 import type { TraceLine } from "#maceken/sim/time/timeline.js";
@@ -33,6 +33,8 @@ export interface DeployedRun {
   readonly crashes: number;
 }
 
+/** A clock that is set forward while its part is down lets idempotency keys expire. */
+const kinds = maskedFaults.filter((kind) => kind !== "clock jump");
 const bursts = 30;
 /** Connections pause, and messages wait in files. */
 const tight = {
@@ -44,11 +46,7 @@ const tight = {
 };
 const next = cartsOf(2) as unknown as AppDefinition;
 
-export async function deployedRun(
-  seed: number,
-  kinds: readonly FaultKind[] = maskedFaults,
-  trace?: (line: TraceLine) => void,
-): Promise<DeployedRun> {
+export async function deployedRun(seed: number, trace?: (line: TraceLine) => void): Promise<DeployedRun> {
   const choices = new SeededChoices(seed);
   const count = oneOf(choices, [2, 4], "parts");
   const parts = Array.from({ length: count }, (_, index) => nameOfPart("carts", index));

@@ -215,12 +215,16 @@ for (const parts of [1, 2, 4])
       await using system = await startSystem({ carts, shop }, options);
       const give = (item: string) => system.client(`carts/${near}`).give(far, item);
       await give("apples");
+      const late = system.client(`carts/${far}`).later(near);
+      await system.advance("1 s");
       const backup = system.backup("carts");
       await give("pears");
       await system.client(`carts/${near}`).order();
       await system.restore("carts", backup);
       await give("plums");
       assert.deepEqual(system.read(`carts/${far}`).items, ["apples", "plums"]);
+      await system.advance("1 min");
+      assert.equal(await late, 1);
       assert.equal(await system.client(`carts/${far}`).order(), "carts");
     });
 
