@@ -45,6 +45,7 @@ export class Machine {
   constructor(name: string, site: Site) {
     this.name = name;
     this.#site = site;
+    process.on("exit", () => this.#killAll());
   }
 
   /** Undefined while it is off. */
@@ -130,13 +131,17 @@ export class Machine {
     );
   }
 
+  #killAll(): void {
+    for (const { pid } of this.#closing.keys()) for (const each of [-pid!, ...childrenOf(pid!)]) kill(each);
+  }
+
   /** Nobody hears of its end: no connection is closed or reset. Its disk is lost too. */
   async lose(): Promise<void> {
     const host = this.#host;
     if (host === undefined) return;
     host.unplug();
     this.#commands.clear();
-    for (const { pid } of this.#closing.keys()) for (const each of [-pid!, ...childrenOf(pid!)]) kill(each);
+    this.#killAll();
     await Promise.all([...this.#closing.values(), delay(1_000)]);
     this.#host = undefined;
     this.lost.abort();

@@ -91,6 +91,8 @@ class Soak implements SoakResult {
   readonly #site: Site;
   readonly #machines: readonly Machine[];
   #version = 1;
+  /** Since the last fault began. */
+  #longestMs = 0;
   #hasFailed = false;
 
   constructor(options: SoakOptions, network: Network, database: Database, ports: Site["ports"]) {
@@ -110,6 +112,7 @@ class Soak implements SoakResult {
     this.#machines = ["one", "two"].map((name) => new Machine(name, this.#site));
     this.clients = new Clients(this.#machines, this.#site);
     this.clients.onWaited = (beganMs, waitedMs) => {
+      this.#longestMs = Math.max(this.#longestMs, waitedMs);
       for (const each of this.happened.slice(-20))
         if (beganMs < each.endedMs + 1_000) each.longestMs = Math.max(each.longestMs, waitedMs);
     };
@@ -184,7 +187,11 @@ class Soak implements SoakResult {
 
   /** False if there was nothing to kill. */
   async #do(fault: Fault, machine: Machine, other: Machine, random: Random): Promise<boolean> {
-    const say = (what: string): void => this.#say(`${fault}${what}; ${this.clients.confirmed} requests so far`);
+    const say = (what: string): void => {
+      const longest = `longest wait since the line above ${(this.#longestMs / 1_000).toFixed(1)} s`;
+      this.#say(`${fault}${what} (${this.clients.confirmed} requests so far; ${longest})`);
+      this.#longestMs = 0;
+    };
     if (fault === "database failover") {
       say("");
       await this.#database.failOver();
