@@ -23,7 +23,20 @@ const answerMs = 10_000;
  * Where the node runs on this machine, its own working directory, so that the node can be asked. `orStandby`: or else that of a standby. Errors:
  * those of a start, and MK_FILE_NOT_FOUND if the database has no log of this node.
  */
-export async function readCopy(text: string, node: string, orStandby = false): Promise<ReadCopy> {
+export function readCopy(text: string, node: string, orStandby = false): Promise<ReadCopy> {
+  return copyUnless(text, node, (id, owner) => directoryInUse(id, owner, orStandby));
+}
+
+/** Never a working directory, which is emptied when its node moves. Errors: those of `readCopy`. */
+export function privateCopy(text: string, node: string): Promise<ReadCopy> {
+  return copyUnless(text, node, async () => undefined);
+}
+
+async function copyUnless(
+  text: string,
+  node: string,
+  inUse: (id: string, owner: string) => Promise<string | undefined>,
+): Promise<ReadCopy> {
   const url = parseLogUrl(text);
   return withSession(url, 0, async (session) => {
     const row = await session.query("SELECT id, owner FROM maceken_nodes WHERE node = $1", [node], answerMs).then(
@@ -35,7 +48,7 @@ export async function readCopy(text: string, node: string, orStandby = false): P
       },
     );
     if (row === undefined) throw new MaceKenError("MK_FILE_NOT_FOUND", `${url.shown} has no log of a node ${node}`);
-    const own = await directoryInUse(row["id"] as string, row["owner"] as string, orStandby);
+    const own = await inUse(row["id"] as string, row["owner"] as string);
     if (own !== undefined) return { directory: own, remove() {} };
     const directory = mkdtempSync(join(tmpdir(), `maceken-${node}-`));
     const remove = (): void => rmSync(directory, { recursive: true, force: true });

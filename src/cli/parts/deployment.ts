@@ -7,7 +7,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
-import { readCopy } from "../../database/read-copy.ts";
+import { privateCopy } from "../../database/read-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { lostMs, type Machine, type MachinesTable } from "../../places/machines-table.ts";
 
@@ -71,7 +71,7 @@ async function demandNoNewer({ name, version: own, takeBack }: Deployment, table
 
 /** Returns the version of the part's data; undefined if it has none yet. */
 async function rehearse({ url, name, tryOn }: Deployment, index: number): Promise<number | undefined> {
-  const copy = await readCopy(url, nameOfPart(name, index)).catch((error: unknown) => {
+  const copy = await privateCopy(url, nameOfPart(name, index)).catch((error: unknown) => {
     if (!(error instanceof MaceKenError) || error.code !== "MK_FILE_NOT_FOUND") throw error;
   });
   if (copy === undefined) return undefined;

@@ -57,6 +57,8 @@ export function turnsInWords(
       if (lastTurn >= first) watch();
       loader.records(bytes, tried === undefined ? Infinity : tried.turn - 1);
       yield* told.splice(0);
+      // The node may have gone on since. Later records need the names in those that were skipped.
+      if (tried !== undefined && lastTurn >= tried.turn) break;
     }
     watch();
     if (tried === undefined) return;
