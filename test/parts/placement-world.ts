@@ -112,7 +112,7 @@ export class PlacementWorld {
       parent.processes.delete(index);
       return this.#release(log, process, true);
     }
-    process.state = "following";
+    process.state = log.owner === process ? "owning" : "following";
     const mayTake = !process.hasSeenOwner || version === parent.version || process.takesOver;
     if (log.owner !== undefined || !(log.wasStopped || (mayTake && this.#nowMs - log.freeMs > leaseMs))) return;
     if (log.version !== undefined) {
@@ -120,7 +120,8 @@ export class PlacementWorld {
       this.counts.longestGapMs = Math.max(this.counts.longestGapMs, this.#nowMs - log.freeMs);
     }
     Object.assign(log, { owner: process, version: parent.version });
-    process.state = "owning";
+    // On a busy machine the first turn may take long, and the process looks like one that loads.
+    if (this.#random() < 0.1) Object.assign(process, { state: "starting", dueMs: this.#nowMs + 7_000 });
   }
 
   /** Publishes and reads in one round, and acts in the next. */

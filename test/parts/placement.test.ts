@@ -83,7 +83,7 @@ test("whatever the rows say, the plan is fair, lowers no version, and does not d
 
 /** Lets the world come to rest, and returns how many parts have moved since the last call. */
 function settle(world: PlacementWorld): PlacementWorld["counts"] {
-  world.run(20 + 4 * world.logs.length);
+  world.run(35 + 4 * world.logs.length);
   const { counts } = world;
   world.reset();
   world.run(10);
@@ -132,7 +132,7 @@ inWorlds(
       const { owns } = world.stateOf(parent);
       parent.isLeaving = true;
       const { moves, longestGapMs } = settle(world);
-      assert.ok(moves >= owns.length && moves <= owns.length + 1, `${moves} moves for ${owns.length} parts`);
+      assert.equal(moves, owns.length);
       assert.ok(longestGapMs <= 100 && !world.parents.has(parent));
     }
   },

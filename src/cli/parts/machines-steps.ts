@@ -8,8 +8,10 @@ import { nearness, place, type PlacedPart } from "./placement.ts";
 
 /** Parts move for fairness only when no machine has come or gone for this time, so that machines may start together, or restart. */
 export const calmMs = 5_000;
-/** A part that has no owner for this time is not just between two owners. */
-const orphanMs = 3_000;
+/** A log that does not change for this time has no owner. The first beat of a new one may take five seconds. */
+const silentMs = 6_000;
+/** A part that is without an owner for this time is not just between two of them, although processes write to its log. */
+const stuckMs = 30_000;
 /** A standby gets a part only if its machine has said so lately that it follows. */
 const freshMs = 1_500;
 
@@ -82,9 +84,12 @@ export class Stepper {
     let isMoving = view.stopping.some((index) => index === this.#given);
     for (const part of parts) {
       const { index, owner, target, standby, version = own.version } = part;
-      const isOrphan = this.#owners.forMs(index, owner?.id ?? "", nowMs) > orphanMs && owner === undefined;
-      const isSilent = this.#logs.forMs(index, view.signs.get(index) ?? "", nowMs) > orphanMs && isOrphan;
-      if (index === this.#given && owner === undefined && !isOrphan) isMoving = true;
+      const isStuck = this.#owners.forMs(index, owner?.id ?? "", nowMs) > stuckMs;
+      const sign = owner?.id ?? view.signs.get(index) ?? "";
+      const isSilent = this.#logs.forMs(index, sign, nowMs) > silentMs && owner === undefined;
+      const isUnderWay = owner === undefined && !isSilent && !isStuck;
+      // Fairness can only be judged when it is known who has each part.
+      if (isUnderWay && (index === this.#given || version === target?.version)) isMoving = true;
       if (view.stopping.includes(index)) continue;
       // The old version gets a part back that has lost its owner before the first upgrade.
       const isRescued = owner === undefined && standby !== undefined && standby.version < target!.version;
@@ -93,7 +98,7 @@ export class Stepper {
         if (isDue && canTake(part, others)) ready.push(part);
       } else if (nearness(own, part) === 0) {
         // Two processes that start together would race for the part.
-        const mayFollow = isRescued ? isSilent || nearness(target!, part) === 0 : owner !== undefined || isOrphan;
+        const mayFollow = isRescued ? isSilent || nearness(target!, part) === 0 : !isUnderWay;
         const isWanted = own === target ? !isRescued : own === standby && mayFollow;
         this.#forced.delete(index);
         if (isWanted) (owner === undefined && version < own.version ? force : start).push(index);
