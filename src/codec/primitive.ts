@@ -6,6 +6,11 @@ import type { Reader } from "./reader.ts";
 import { tag } from "./tags.ts";
 import type { Writer } from "./writer.ts";
 
+/** Whether a message can carry the value and nobody can change it, so that it needs no copy. */
+export function isImmutable(value: unknown): boolean {
+  return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");
+}
+
 /** Writes a primitive; false when the value is not one that persists (symbol, function, object). */
 export function writePrimitive(writer: Writer, value: unknown): boolean {
   switch (typeof value) {

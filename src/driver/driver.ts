@@ -180,6 +180,16 @@ export class Driver {
     this.#queueRound();
   }
 
+  /**
+   * Whether a call of this process should wait for the end of the round. A program may make any number of them in one
+   * loop, and must not run into the limit for waiting requests.
+   */
+  get gathersCalls(): boolean {
+    if (!this.#begun) return false;
+    const { kernel } = this.#node;
+    return kernel.waitingRequests === 0 && this.#gathered.length < kernel.limits.turnsPerStep - 1;
+  }
+
   operate(operation: Operation, answered: Answered): void {
     if (this.#failed) return answered(hasStopped());
     this.step({ kind: "operate", request: this.#callers.add(answered), operation }, true);
@@ -514,10 +524,10 @@ export class Driver {
 
   // ---- the end
 
-  /** Takes no more requests from other parts of the node: they keep them for the next process. */
+  /** Before a stop: runs the requests that have come. Other parts of the node keep further ones for the next process. */
   leave(): void {
-    if (this.passed === undefined || this.#failed || this.#isSuspended) return;
-    this.passed.leave();
+    if (!this.#begun || this.#failed || this.#isSuspended) return;
+    this.passed?.leave();
     this.#drain();
     this.#queueRound();
   }

@@ -34,6 +34,14 @@ describe("a node", () => {
     }
   });
 
+  it("answers all calls that were made in one loop before its stop, in order, also more than may wait", async () => {
+    const node = await startNode({ app: shopApp, name: "shop", data: join(root, "loop"), audit: "off" });
+    const sales = node.client("sales");
+    const calls = Array.from({ length: 100_500 }, () => sales.add(1));
+    await node.stop();
+    assert.ok((await Promise.all(calls)).every((sum, at) => sum === at + 1));
+  });
+
   it("F24: is born, trades with another, restarts on another port, and goes on", async () => {
     let bank = await startBank("bank");
     let shop = await startNode({

@@ -40,7 +40,7 @@ test("services cannot see parts: senders, addresses and answers are as in one pi
   const seenWith = async (parts: number): Promise<unknown[]> => {
     const notes: unknown[] = [];
     const onNote = (note: { level: string }) => note.level !== "info" && notes.push(note);
-    const common = { app: carts(), name: "carts", listen: "127.0.0.1:0", onNote };
+    const common = { app: carts(), name: "carts", listen: "127.0.0.1:0", onNote, slowTurnMs: 0 };
     const node = keep(await startNode({ ...common, parts, data: join(data, `carts-${parts}`), accept: "any" }));
     const peers = { carts: `127.0.0.1:${node.address.listen!.port}#${node.key}` };
     const other = keep(await startNode({ app: outside, name: "other", data: join(data, `other-${parts}`), peers }));

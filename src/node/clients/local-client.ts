@@ -8,6 +8,7 @@ import { callInContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
+import { isImmutable } from "../../codec/primitive.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
@@ -36,6 +37,13 @@ export interface CallOptions<U = unknown> {
   readonly user?: U | undefined;
 }
 
+/** Errors: MK_VALUE_NOT_SENDABLE. */
+function copyOf(args: readonly unknown[], name: string): readonly unknown[] {
+  scratch.reset();
+  writeMessageValue(scratch, args, name);
+  return readMessageValue(new Reader(scratch.view())) as unknown[];
+}
+
 /** Errors: MK_USAGE if an option is invalid. */
 export function localClient(
   service: string,
@@ -48,9 +56,7 @@ export function localClient(
   const known = user === undefined ? undefined : callerOf(user);
   return methodProxy(async function call(method, args) {
     try {
-      scratch.reset();
-      writeMessageValue(scratch, args, `${service}.${method}: arguments`);
-      const copy = readMessageValue(new Reader(scratch.view())) as unknown[];
+      const copy = args.every(isImmutable) ? args : copyOf(args, `${service}.${method}: arguments`);
       // The state of the node may keep both the user, with the call, and the answer to a key.
       const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
       const trace = activeTrace?.();

@@ -132,7 +132,7 @@ export class RunningNode {
   // ---- requests
 
   readonly submit = (request: SubmittedRequest): Promise<Outcome<unknown>> =>
-    new Promise((resolve) => this.#ask(request, resolve, false));
+    new Promise((resolve) => this.#ask(request, resolve, this.driver.gathersCalls));
 
   /** `more`: see Driver.submit. */
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
@@ -241,11 +241,6 @@ export class RunningNode {
 
   // ---- the end
 
-  /** Whether no request waits for another part, and none for its turn. */
-  get isIdleAsPart(): boolean {
-    return (this.driver.passed?.size ?? 0) + this.kernel.waitingRequests === 0;
-  }
-
   /** Called when the node has stopped. */
   closeLast(close: () => Promise<unknown>): void {
     this.#parts.opened.closeWith(close);
@@ -277,7 +272,9 @@ export class RunningNode {
     driver.leave();
     kernel.stop();
     await this.http.close(1_000);
-    if (driver.passed !== undefined) await waitUntil(() => this.isIdleAsPart, 1_000, 2);
+    await waitUntil(() => kernel.waitingRequests === 0 || driver.failure !== undefined, 5_000, 2);
+    // Other parts answer within this time, unless a call is suspended.
+    await waitUntil(() => (driver.passed?.size ?? 0) === 0, 1_000, 2);
     driver.end();
     // Then their outputs have been released.
     await waitUntil(() => kernel.durable >= kernel.executed, 2_000, 2);
