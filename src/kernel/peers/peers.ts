@@ -363,6 +363,7 @@ export class Peers {
     if (answer === "wait") return;
     const channel = this.#kernel.channels.getOrCreate(session.peer!);
     const existing = this.#open.get(channel.peer);
+    if (existing === undefined && this.#isAboutToLose(session, hello)) return this.#close(session);
     if (existing !== undefined && existing !== session) {
       if (this.#introductions.isKept(session, hello, existing)) {
         // Put the new session in place first. Otherwise closing the old one would dial the peer again.
@@ -375,6 +376,16 @@ export class Peers {
     }
     this.#introductions.greet(session);
     this.#admit(session, channel, hello);
+  }
+
+  /**
+   * Whether another part has dialled at the same time as this one, whose connection is going to stay. The other one must not open
+   * even for a moment: requests that are passed on over it would be lost with it.
+   */
+  #isAboutToLose(session: Session, hello: Hello): boolean {
+    if (session.dialled !== undefined || !this.#introductions.isPart(session.peer!)) return false;
+    const own = [...this.#watched].find(({ dialled }) => dialled === session.peer);
+    return own !== undefined && !this.#introductions.isKept(session, hello, own);
   }
 
   #admit(session: Session, channel: Channel, hello: Hello): void {
