@@ -28,10 +28,15 @@ const tickMs = 10;
 
 const options = campaignOptions({
   command: "npm run bench:parts",
-  about: "Measures a keyed node in 1, 2 and 4 parts, in about three minutes. `npm run bench:page` then writes the page of results.",
+  about:
+    "Measures a keyed node in 1, 2 and 4 parts, in about three minutes. `npm run bench:page` then writes the page of results.",
   options: {
     runs: { default: 3, help: "how often each node is started and measured", value: "N" },
-    ms: { default: 1_500, help: "how long each load is measured, after a warm-up that is half as long again", value: "N" },
+    ms: {
+      default: 1_500,
+      help: "how long each load is measured, after a warm-up that is half as long again",
+      value: "N",
+    },
     data: { default: ".maceken-bench", help: "a directory on the disk to measure", value: "DIR" },
     save: { default: "docs/benchmarks/parts.json", help: "where the results go", value: "FILE" },
   },
@@ -53,7 +58,12 @@ class PartsNode {
 
   static async start(data: string, count: number): Promise<PartsNode> {
     const args = ["--name", "cells", "--data", data, "--parts", String(count), "--http", "0", "--json"];
-    const parent = spawn(process.execPath, [pathOf("../dist/bundle/main.js"), "run", pathOf("nodes/parts-app.ts"), ...args]);
+    const parent = spawn(process.execPath, [
+      pathOf("../dist/bundle/main.js"),
+      "run",
+      pathOf("nodes/parts-app.ts"),
+      ...args,
+    ]);
     let notes = "";
     parent.stderr.on("data", (text) => (notes += text));
     process.once("exit", () => parent.kill("SIGKILL"));

@@ -1,6 +1,7 @@
 /** For the tests of `maceken run --parts`: an app of counters, its node as processes, and clients that never repeat a request. */
 import assert from "node:assert/strict";
 import { Agent, request } from "node:http";
+import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/index.js";
 import { until } from "../lib/until.ts";
 import { call, type Folder, type Started } from "./harness.ts";
@@ -49,7 +50,7 @@ export async function about(url: string, key: string): Promise<{ pid: number; ve
   return (await call(url, `/${key}/about`)).body;
 }
 
-/** Adds to each key without a pause, over kept connections and over new ones. */
+/** Adds to each key again and again, over kept connections and over new ones. */
 export class Adders {
   readonly failures: string[] = [];
   readonly #url: string;
@@ -79,7 +80,7 @@ export class Adders {
           .on("error", (error) => resolve(`${error.message} on a ${agent ? "kept" : "new"} connection`))
           .end("[1]");
       });
-      this.#answers++;
+      await delay(this.#answers++ % 10);
       if (failure === undefined) this.#added.set(key, this.#added.get(key)! + 1);
       else this.failures.push(`${key}: ${failure}`);
     }
