@@ -23,18 +23,18 @@ interface Step {
 type Ask = Readonly<Record<string, (...args: readonly unknown[]) => Promise<unknown>>>;
 
 const mostSeeds = 20;
-const mostMs = 5_000;
 const ignore = (): void => {};
 
-/** `file`: the module of the world. `options`: those of the simulation that found it. */
+/** `file`: the module of the world. `options`: those of the simulation that found it. `mostMs`: how long it looks for a test with `startSystem`. */
 export async function repeatingTest(
   definition: WorldDefinition,
   violation: SimulationViolation,
   file: string,
   options: Pick<SimulateOptions, "faults" | "faultyMs" | "settleMs">,
+  mostMs = 5_000,
 ): Promise<string> {
   const steps = isWatched(definition, violation) ? stepsOf(definition, violation) : undefined;
-  const found = steps && (await findSeed(definition, violation, steps));
+  const found = steps && (await findSeed(definition, violation, steps, mostMs));
   const world = JSON.stringify(`./${basename(file)}`);
   const title = JSON.stringify(violation.property);
   if (steps === undefined || found === undefined) {
@@ -178,6 +178,7 @@ async function findSeed(
   definition: WorldDefinition,
   violation: SimulationViolation,
   steps: readonly Step[],
+  mostMs: number,
 ): Promise<Found | undefined> {
   const until = performance.now() + mostMs;
   const faults = steps.some(({ kind }) => kind === "fault") ? [false, true] : [false];

@@ -128,7 +128,7 @@ test("a failed simulation is repeated by a test that crashes or moves one part",
   ] as const) {
     const definition = amnesic(far);
     const { violation } = await simulate(definition, { faults: [kind], faultyMs: 3_000, seeds: 100 });
-    assert.match(await repeatingTest(definition, violation!, "votes.ts", { faults: [kind] }), line);
+    assert.match(await repeatingTest(definition, violation!, "votes.ts", { faults: [kind] }, Infinity), line);
   }
 });
 

@@ -84,8 +84,8 @@ test("every refusal that is expected is a refusal", () => {
   const marked = lines.flatMap((line, i) => (line.trim().startsWith("// @ts-expect-error") ? [i + 1] : []));
   assert.equal(
     marked.length,
-    35,
-    "those of the contract, one for services that are known by an interface, three around async handlers, four for users, one for an answer, and four for keyed services",
+    41,
+    "those of the contract, one for services that are known by an interface, three around async handlers, four for users, one for an answer, four for keyed services, and six for tests of parts",
   );
   for (const number of marked) assert.match(lines[number - 1]!, /@ts-expect-error \S/, "each says why");
   // Without the marks, the lines below them are errors, and no others are.

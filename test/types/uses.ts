@@ -590,18 +590,18 @@ export async function inParts(): Promise<void> {
   );
   await system.client("depots/north").add("apples");
   (await system.client("depots/register").size()) satisfies number;
-  // @ts-expect-error: a named service is no key
+  // @ts-expect-error a named service is no key
   await system.client("depots/register").add("apples");
-  // @ts-expect-error: nor is a key a named service
+  // @ts-expect-error nor is a key a named service
   system.read("depots/north").size();
   await system.move("depots", "north");
   system.crash("depots", { key: "north", downMs: "1 min" });
-  // @ts-expect-error: a node without keyed services has no parts
+  // @ts-expect-error a node without keyed services has no parts
   await startSystem({ depots, office }, { parts: { office: 2 } });
-  // @ts-expect-error: also if no node has any
+  // @ts-expect-error also if no node has any
   await startSystem({ office }, { parts: { office: 2 } });
-  // @ts-expect-error: and none of them can move
+  // @ts-expect-error and none of them can move
   await system.move("office", "north");
-  // @ts-expect-error: the fake of a named service has its arguments
+  // @ts-expect-error the fake of a named service has its arguments
   await startSystem({ depots }, { effects: { depots: { print: (line: number) => void line } } });
 }
