@@ -123,6 +123,20 @@ test("a part that stops and starts again fails no request, with a key or without
   assert.equal(await waiting, "released");
 });
 
+test("parts that start together, and so dial each other at once, fail no request", async (t) => {
+  const common = { app: carts(), name: "carts", data: scratch(t).data, audit: "off", maxTurnMs: 0 } as const;
+  const keys = [0, 1, 2, 3].map((index) => keyIn(index, 4));
+  for (const round of upTo(4)) {
+    const parts = await Promise.all(keys.map((_, index) => startNode({ ...common, part: `${index}/4` })));
+    const added = await Promise.allSettled(parts.flatMap((part) => keys.map((key) => part.client(key).add(round))));
+    await Promise.all(parts.map((part) => part.stop()));
+    assert.deepEqual(
+      added.filter(({ status }) => status === "rejected"),
+      [],
+    );
+  }
+});
+
 test("when a connection between parts breaks, a request with a key goes on, and one without says that it may have run", async (t) => {
   const { data, keep } = scratch(t);
   const node = keep(await startNode({ app: carts(), name: "carts", parts: 2, data }));

@@ -379,13 +379,17 @@ export class Peers {
   }
 
   /**
-   * Whether another part has dialled at the same time as this one, whose connection is going to stay. The other one must not open
-   * even for a moment: requests that are passed on over it would be lost with it.
+   * Whether two parts have dialled each other at once, and the other connection is going to be kept. This one must not
+   * open for a moment: requests without a key would fail with it.
    */
   #isAboutToLose(session: Session, hello: Hello): boolean {
     if (session.dialled !== undefined || !this.#introductions.isPart(session.peer!)) return false;
-    const own = [...this.#watched].find(({ dialled }) => dialled === session.peer);
-    return own !== undefined && !this.#introductions.isKept(session, hello, own);
+    return [...this.#watched].some(
+      (other) =>
+        other.dialled === session.peer &&
+        this.#now - other.lastReceivedAt < doubtedAnswerWithinMs &&
+        this.#introductions.isKept(other, hello, session),
+    );
   }
 
   #admit(session: Session, channel: Channel, hello: Hello): void {
