@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/base/part.js";
-import { type Machine, machinesOf } from "#maceken/places/machines-table.js";
+import { type Machine, machinesOf } from "#maceken/node/places/machines-table.js";
 import { Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
-import { machinesOf, MachinesTable } from "#maceken/places/machines-table.js";
+import { machinesOf, MachinesTable } from "#maceken/node/places/machines-table.js";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { Machines } from "./machines-world.ts";
 

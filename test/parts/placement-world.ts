@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { Stepper } from "#maceken/cli/parts/machines-steps.js";
-import { lostMs, type MachineState } from "#maceken/places/machines-table.js";
+import { lostMs, type MachineState } from "#maceken/node/places/machines-table.js";
 
 const tickMs = 50;
 const leaseMs = 1_000;

@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { nameOfPart } from "../../base/part.ts";
-import { partDirectory, readParts } from "../../places/parts-directory.ts";
+import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
 
 export interface NodeInParts {
   readonly name: string;
@@ -22,7 +22,7 @@ export async function partsAt(place: string, log: string | undefined): Promise<N
     if (found === undefined) return undefined;
     return { name: found.name, log, places: Array.from({ length: found.count }, (_, i) => partDirectory(place, i)) };
   }
-  const { partsInDatabase } = await import("../../places/parts-table.ts");
+  const { partsInDatabase } = await import("../../node/places/parts-table.ts");
   const length = await partsInDatabase(log, place);
   if (length === undefined) return undefined;
   return { name: place, log, places: Array.from({ length }, (_, i) => nameOfPart(place, i)) };

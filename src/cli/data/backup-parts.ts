@@ -12,7 +12,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Copied } from "../../log/reading/copy-directory.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
-import { partDirectory } from "../../places/parts-directory.ts";
+import { partDirectory } from "../../node/places/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeInParts } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";

@@ -14,7 +14,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import { unfinishedName } from "../../log/disk/manifest.ts";
 import { isUnfinished, markFinished, markUnfinished } from "../../log/reading/copy-directory.ts";
-import { partDirectory, readParts } from "../../places/parts-directory.ts";
+import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { type TargetDirectory, withTarget } from "../command/target-directory.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
@@ -116,7 +116,7 @@ function isBackup(disk: Disk, directory: string): boolean {
 /** Part 0 is cleared first and written last, so it says whether the restore is complete. */
 async function inDatabase(input: CommandInput, log: string, name: string, count: number): Promise<PartsTarget> {
   const { tryClaim } = await import("../../database/try-claim.ts");
-  const { partsInDatabase, replacePartsInDatabase } = await import("../../places/parts-table.ts");
+  const { partsInDatabase, replacePartsInDatabase } = await import("../../node/places/parts-table.ts");
   const before = (await partsInDatabase(log, name)) ?? 1;
   const names = Array.from({ length: Math.max(before, count) }, (_, index) => nameOfPart(name, index));
   const files: string[][] = [];

@@ -21,7 +21,7 @@ import {
 } from "../../log/reading/copy-directory.ts";
 import { crashNoteName } from "../../node/process/crash-note-file.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
-import { readParts } from "../../places/parts-directory.ts";
+import { readParts } from "../../node/places/parts-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandInput } from "../command/command.ts";
 import { withTarget } from "../command/target-directory.ts";

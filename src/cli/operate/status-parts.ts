@@ -4,7 +4,7 @@ import { delay } from "../../base/timers-node.ts";
 import type { LogOwner } from "../../database/read-copy.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
-import type { Machine } from "../../places/machines-table.ts";
+import type { Machine } from "../../node/places/machines-table.ts";
 import type { NodeInParts } from "../command/each-part.ts";
 import { table } from "../command/output.ts";
 import type { AskedNode } from "./asked-node.ts";
@@ -50,7 +50,7 @@ export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promis
     node.each(async ({ ask, index }) => ({ part: index!, ...(await ask<Figures>({ command: "status" })) })),
     log === undefined
       ? undefined
-      : import("../../places/machines-table.ts").then((table) => table.machinesOf(log, name)),
+      : import("../../node/places/machines-table.ts").then((table) => table.machinesOf(log, name)),
   ]);
   const unasked = node.parts
     .map((_, i) => i)

@@ -9,7 +9,7 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { ControlSocket } from "../../node/operators/control-socket.ts";
 import { RenewableLock } from "../../node/process/renewable-lock.ts";
 import type { HttpPort } from "../../node/server/node-http.ts";
-import { claimParts, partDirectory, readParts, unclaimParts } from "../../places/parts-directory.ts";
+import { claimParts, partDirectory, readParts, unclaimParts } from "../../node/places/parts-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import type { RunOrder } from "./part-messages.ts";

@@ -1,7 +1,7 @@
 /** Tells the operator when machines come and go, and when parts cannot run. Decides nothing. */
 import { nameOfProcess } from "../../database/claim.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { MachineState } from "../../places/machines-table.ts";
+import type { MachineState } from "../../node/places/machines-table.ts";
 import type { Steps, View } from "./machines-steps.ts";
 
 export class MachineNotes {

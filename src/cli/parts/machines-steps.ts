@@ -3,7 +3,7 @@
  * Performs no I/O and reads no clock. A wrong step costs a move or a process, but never data: the epoch of each log decides who owns it (K1).
  */
 import { isDeepStrictEqual } from "node:util";
-import { lostMs, type Machine, type MachineState, type Published } from "../../places/machines-table.ts";
+import { lostMs, type Machine, type MachineState, type Published } from "../../node/places/machines-table.ts";
 import { nearness, place, type PlacedPart } from "./placement.ts";
 
 /** Parts move for fairness only when no machine has come or gone for this time, so that machines may start together, or restart. */

@@ -7,7 +7,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
 import { hostName } from "../../database/claim.ts";
 import { isOutage } from "../../database/failures.ts";
-import { type Machine, MachinesTable, type MachineState, type Published } from "../../places/machines-table.ts";
+import { type Machine, MachinesTable, type MachineState, type Published } from "../../node/places/machines-table.ts";
 import { admit, type Deployment } from "./deployment.ts";
 import { MachineNotes } from "./machines-notes.ts";
 import { Stepper, type Steps } from "./machines-steps.ts";

@@ -9,7 +9,7 @@ import { Hits } from "../../observe/state/hits.ts";
 import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
 import { partsMetricsText } from "../../observe/state/part-metrics.ts";
 import { demandWord } from "../../observe/words/word-match.ts";
-import type { Machine } from "../../places/machines-table.ts";
+import type { Machine } from "../places/machines-table.ts";
 import type { Attention, Overview, PartSummary, TimesOf } from "./dashboard-data.ts";
 import type { PauseAnswer } from "./effect-commands.ts";
 import type { NodeFindings } from "./find-client.ts";
@@ -188,7 +188,7 @@ export class WholeNode {
     if (log === undefined || wallMs() < this.#machinesAgainMs) return this.#machines;
     // No second connection while the first waits.
     this.#machinesAgainMs = Infinity;
-    const read = import("../../places/machines-table.ts")
+    const read = import("../places/machines-table.ts")
       .then(({ machinesOf }) => machinesOf(log, part.node))
       .then((all) => (all.length === 0 ? undefined : all))
       .catch(() => undefined)

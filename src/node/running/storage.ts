@@ -84,7 +84,7 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
 /** Errors: MK_PARTS_DIFFER, and those of `claimParts`. */
 async function ownDirectory(data: string, part: NodePart | undefined): Promise<string> {
   if (part === undefined && !existsSync(join(data, partsName))) return data;
-  const { claimParts, partDirectory, readParts } = await import("../../places/parts-directory.ts");
+  const { claimParts, partDirectory, readParts } = await import("../places/parts-directory.ts");
   if (part === undefined) throw partsDiffer(`the node in ${data}`, readParts(data)!.count, 1);
   claimParts(data, part.node, part.count);
   return partDirectory(data, part.index);
@@ -101,13 +101,13 @@ async function openDatabase(
     import("../../database/owned-log.ts"),
     import("../../database/followed-log.ts"),
     import("../moving/new-database-standby.ts"),
-    import("../../places/parts-table.ts"),
+    import("../places/parts-table.ts"),
   ]);
   // A standby that begins again does not end because the database is away just then.
   const goesOn = (): boolean => hasSeenOwner === true && waitMs === undefined && signal?.aborted !== true;
   const database = await findDatabase(url, name, waitMs ?? 0, goesOn, async (session, at) => {
     await claimPartsIn(session, at, part?.node ?? name, part?.count ?? 1);
-    if (part !== undefined) await (await import("../../places/database-places.ts")).demandPlaces(session, at);
+    if (part !== undefined) await (await import("../places/database-places.ts")).demandPlaces(session, at);
   });
   const { lock, found } = await lockWorkingDirectory(database);
   const { directory } = found;

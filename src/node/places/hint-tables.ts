@@ -2,10 +2,10 @@
  * Tables beside those of the logs. Each is made by the first process that needs it, so that a database of an older version, and a role that may not
  * create tables, serve all nodes that can do without.
  */
-import { MaceKenError, messageOf } from "../base/error.ts";
-import { errorStateOf } from "../database/failures.ts";
-import type { LogUrl } from "../database/log-url.ts";
-import type { DatabaseSession, Row } from "../database/session.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { errorStateOf } from "../../database/failures.ts";
+import type { LogUrl } from "../../database/log-url.ts";
+import type { DatabaseSession, Row } from "../../database/session.ts";
 
 export const answerMs = 10_000;
 

@@ -3,11 +3,11 @@
  * so a host may have several. The rows are only hints for placement: who owns a part is decided by the epoch of its log (K1).
  */
 import { randomBytes } from "node:crypto";
-import { nameOfPart } from "../base/part.ts";
-import { hostName, processOf, withSession } from "../database/claim.ts";
-import { errorStateOf, unavailable } from "../database/failures.ts";
-import { type LogUrl, parseLogUrl } from "../database/log-url.ts";
-import { DatabaseSession, type Row } from "../database/session.ts";
+import { nameOfPart } from "../../base/part.ts";
+import { hostName, processOf, withSession } from "../../database/claim.ts";
+import { errorStateOf, unavailable } from "../../database/failures.ts";
+import { type LogUrl, parseLogUrl } from "../../database/log-url.ts";
+import { DatabaseSession, type Row } from "../../database/session.ts";
 import { hintTableError, rowsIfThere } from "./hint-tables.ts";
 
 /** What a machine says about itself. The lists have indexes of parts. */

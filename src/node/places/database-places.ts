@@ -5,13 +5,13 @@
  */
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
-import { MaceKenError } from "../base/error.ts";
-import type { NodePart } from "../base/part.ts";
-import { isOutage, unavailable } from "../database/failures.ts";
-import type { LogUrl } from "../database/log-url.ts";
-import type { OwnedLog } from "../database/owned-log.ts";
-import { DatabaseSession, type Row } from "../database/session.ts";
-import type { Note } from "../kernel/contract/kernel-effect.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { NodePart } from "../../base/part.ts";
+import { isOutage, unavailable } from "../../database/failures.ts";
+import type { LogUrl } from "../../database/log-url.ts";
+import type { OwnedLog } from "../../database/owned-log.ts";
+import { DatabaseSession, type Row } from "../../database/session.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { answerMs, hintTableError, makeTable } from "./hint-tables.ts";
 import { partsTable, storeParts } from "./parts-table.ts";
 import type { Place, Places } from "./places.ts";

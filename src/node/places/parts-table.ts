@@ -2,13 +2,13 @@
  * The table `maceken_parts`: how many parts a node has whose logs are in a database. It lets a start with another number be refused before any part is
  * born, and keeps the names of parts and of other nodes apart. A node in one piece has no row.
  */
-import { MaceKenError } from "../base/error.ts";
-import { nameOfPart, partsDiffer } from "../base/part.ts";
-import { findLogId, withSession } from "../database/claim.ts";
-import { errorStateOf } from "../database/failures.ts";
-import { type LogUrl, parseLogUrl } from "../database/log-url.ts";
-import type { DatabaseSession } from "../database/session.ts";
-import { manifestName } from "../log/disk/manifest.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { nameOfPart, partsDiffer } from "../../base/part.ts";
+import { findLogId, withSession } from "../../database/claim.ts";
+import { errorStateOf } from "../../database/failures.ts";
+import { type LogUrl, parseLogUrl } from "../../database/log-url.ts";
+import type { DatabaseSession } from "../../database/session.ts";
+import { manifestName } from "../../log/disk/manifest.ts";
 import { answerMs, hintTableError, makeTable, rowsIfThere } from "./hint-tables.ts";
 
 /** `id` is that of the log of part 0. A row counts only while that log exists, so one that is left over from a removed node does no harm. */

@@ -16,13 +16,13 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { MaceKenError, messageOf } from "../base/error.ts";
-import { demandPartCount, partsDiffer } from "../base/part.ts";
-import { partsName, readManifest, unfinished } from "../log/disk/data-directory.ts";
-import { lockDirectory } from "../log/disk/directory-lock-node.ts";
-import { NodeDisk } from "../log/disk/disk-node.ts";
-import { manifestName, unfinishedName } from "../log/disk/manifest.ts";
-import { identityName } from "../transport/identity-node.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { demandPartCount, partsDiffer } from "../../base/part.ts";
+import { partsName, readManifest, unfinished } from "../../log/disk/data-directory.ts";
+import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { manifestName, unfinishedName } from "../../log/disk/manifest.ts";
+import { identityName } from "../../transport/identity-node.ts";
 
 export interface StoredParts {
   /** Of the whole node. */

@@ -4,8 +4,8 @@
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { MaceKenError, messageOf } from "../base/error.ts";
-import { indexOfPart, nameOfPart, type NodePart } from "../base/part.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import type { Place, Places } from "./places.ts";
 
 export class DirectoryPlaces implements Places {
