@@ -124,7 +124,7 @@ describe("the examples in docstrings and on the pages of error codes", () => {
     said.mock.restore();
     assert.deepEqual(failures, []);
     // test/postgres/postgres.long.test.ts runs the others.
-    assert.equal(examples.length - here.length, 6);
+    assert.equal(examples.length - here.length, 7);
   });
 
   test("are found if they are wrong", async () => {

@@ -2,7 +2,7 @@
 import { nameOfProcess } from "../../database/claim.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { MachineState } from "../../node/places/machines-table.ts";
-import type { Steps, View } from "./machines-steps.ts";
+import type { Steps, MachinesView } from "./machines-steps.ts";
 
 export class MachineNotes {
   readonly #name: string;
@@ -16,14 +16,14 @@ export class MachineNotes {
     this.#onNote = onNote;
   }
 
-  note(view: View, steps: Steps): void {
+  note(view: MachinesView, steps: Steps): void {
     this.#noteMachines(view, steps);
     for (const { index, target } of steps.give)
       this.#info(`part ${index} of ${this.#name} moves to ${nameOfProcess(target!.id)}`);
     if (!view.own.isLeaving) this.#noteStranded(view, steps);
   }
 
-  #noteMachines({ own, machines: rows }: View, { machines }: Steps): void {
+  #noteMachines({ own, machines: rows }: MachinesView, { machines }: Steps): void {
     const others = machines.filter((each) => each !== own);
     const before = this.#others;
     this.#others = others;
@@ -44,7 +44,7 @@ export class MachineNotes {
     }
   }
 
-  #noteStranded({ own }: View, { parts }: Steps): void {
+  #noteStranded({ own }: MachinesView, { parts }: Steps): void {
     const stranded = parts.filter(({ owner, target }) => owner === undefined && target === undefined);
     const list = stranded.map(({ index }) => index).join(", ");
     if (list === this.#stranded) return;

@@ -15,7 +15,7 @@ const stuckMs = 30_000;
 /** A standby gets a part only if its machine has said so lately that it follows. */
 const freshMs = 1_500;
 
-export interface View extends Published {
+export interface MachinesView extends Published {
   /** This machine as it is now. */
   readonly own: MachineState;
   /** Its processes that are being stopped. */
@@ -61,7 +61,7 @@ export class Stepper {
   }
 
   /** Call it with each view, and do what it returns. Undefined if the view is not good enough to act on. */
-  next(view: View, nowMs: number): Steps | undefined {
+  next(view: MachinesView, nowMs: number): Steps | undefined {
     const { own } = view;
     if (nowMs - this.#lastMs > lostMs / 2) {
       this.#steadyMs = nowMs;

@@ -8,7 +8,7 @@ import {
   errorOfRefusal,
   type FromChild,
   orderVariable,
-  type Refusal,
+  type ChildRefusal,
   type RunOrder,
   type ToChild,
   type TrialOrder,
@@ -27,7 +27,7 @@ export interface ChildEnd {
   readonly code: number;
   /** Such as "was killed (SIGKILL)". */
   readonly how: string;
-  readonly refusal: Refusal | undefined;
+  readonly refusal: ChildRefusal | undefined;
 }
 
 const living = new Set<ChildProcess>();
@@ -39,7 +39,7 @@ process.on("exit", () => {
 export class PartChild {
   readonly ended: Promise<ChildEnd>;
   readonly #process: ChildProcess;
-  #refusal: Refusal | undefined;
+  #refusal: ChildRefusal | undefined;
   #offered: { readonly id: number; answer(isTaken: boolean): void } | undefined;
   #offers = 0;
 

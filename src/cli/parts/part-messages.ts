@@ -57,7 +57,7 @@ export type ToChild =
 export type FromChild =
   | { readonly say: "following"; readonly isClose: boolean }
   | { readonly say: "ready"; readonly part: ReadyPart }
-  | { readonly say: "refused"; readonly error: Refusal }
+  | { readonly say: "refused"; readonly error: ChildRefusal }
   | ({ readonly say: "tried" } & TriedApp)
   | { readonly say: "taken"; readonly id: number; readonly isTaken: boolean }
   /** With the handle of a connection on which no request is under way. */
@@ -67,7 +67,7 @@ export type FromChild =
   | { readonly say: "signalled" | "closed" | "drained" };
 
 /** The error with which a start has ended. The parent prints it, so that a mistake is printed once. */
-export interface Refusal {
+export interface ChildRefusal {
   readonly code: string;
   readonly message: string;
   readonly remedy: string;
@@ -76,12 +76,12 @@ export interface Refusal {
   readonly stack: string | undefined;
 }
 
-export function refusalOfError({ code, message, remedy, details, cause }: MaceKenError): Refusal {
+export function refusalOfError({ code, message, remedy, details, cause }: MaceKenError): ChildRefusal {
   return { code, message, remedy, details, stack: cause instanceof Error ? cause.stack : undefined };
 }
 
 /** `index`: of the part, if the message is to name it. */
-export function errorOfRefusal({ code, message, remedy, details, stack }: Refusal, index?: number): MaceKenError {
+export function errorOfRefusal({ code, message, remedy, details, stack }: ChildRefusal, index?: number): MaceKenError {
   const cause = stack === undefined ? undefined : Object.assign(new Error(), { stack });
   const text = index === undefined ? message : `part ${index}: ${message}`;
   return new MaceKenError(code as ErrorCode, text, { remedy, details, cause });

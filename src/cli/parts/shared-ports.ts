@@ -127,7 +127,7 @@ export class SharedPorts {
         ? `this machine is a standby: the parts of ${this.#name} run elsewhere`
         : "the node is not ready";
     };
-    this.#refusing ??= import("./refusing-server.ts").then(({ refusingServer }) =>
+    this.#refusing ??= import("../../node/server/refusing-server.ts").then(({ refusingServer }) =>
       refusingServer(this.#name, why, isStandby),
     );
     // An update of the package may have removed the file.

@@ -8,7 +8,8 @@ import type { Reply } from "maceken";
 /**
  * The part of a transaction that one service has to do.
  * @example
- * const part: Part = { node: "air", user: "stock", request: 2 };
+ * import type { Part } from "maceken/services";
+ * export const part: Part = { node: "air", user: "stock", request: 2 };
  */
 export interface Part {
   /** The node that does it. */

@@ -3,15 +3,15 @@
  * after its answer, so that the next one can go to a part.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { AdminPages } from "../../node/http/http-admin.ts";
-import { errorAnswer } from "../../node/http/http-answer.ts";
-import { BodyMemory } from "../../node/http/http-body.ts";
-import type { HttpAnswer, HttpExchange } from "../../node/http/http-exchange.ts";
-import { defaultHttpLimits } from "../../node/http/http-limits.ts";
-import { answerFormat, mayRepeat, pathOf } from "../../node/http/http-request.ts";
-import { HttpServer } from "../../node/server/http-server.ts";
-import type { HttpPort } from "../../node/server/node-http.ts";
-import type { SocketHandle } from "../../node/server/paused-connections.ts";
+import { AdminPages } from "../http/http-admin.ts";
+import { errorAnswer } from "../http/http-answer.ts";
+import { BodyMemory } from "../http/http-body.ts";
+import type { HttpAnswer, HttpExchange } from "../http/http-exchange.ts";
+import { defaultHttpLimits } from "../http/http-limits.ts";
+import { answerFormat, mayRepeat, pathOf } from "../http/http-request.ts";
+import { HttpServer } from "./http-server.ts";
+import type { HttpPort } from "./node-http.ts";
+import type { SocketHandle } from "./paused-connections.ts";
 
 /** Resolves with the function that takes a connection. */
 export async function refusingServer(
