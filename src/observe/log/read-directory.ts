@@ -127,5 +127,9 @@ export function neverStarted(path: string): MaceKenError {
 export function loadInto(loader: KernelLoader, disk: Disk, directory: string, salt: number, upTo = Infinity): void {
   const log = followFrom(disk, directory, salt, upTo);
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
-  for (const { bytes } of log.entries()) loader.records(bytes, upTo);
+  for (const { bytes, lastTurn } of log.entries()) {
+    loader.records(bytes, upTo);
+    // Later records need the names in those that were skipped.
+    if (lastTurn > upTo) break;
+  }
 }
