@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { machinesOf, MachinesTable } from "#maceken/node/places/machines-table.js";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { until } from "../lib/until.ts";
 import { Machines } from "./machines-world.ts";
 
 describe("several machines", { skip: findPostgres() === undefined && process.env["CI"] === undefined }, () => {
@@ -47,6 +48,7 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     machines.load();
     const second = await machines.start("1");
     await first.process.until(/a machine has joined pair/, "stderr");
+    await until("the second machine has loaded a part", async () => (await machines.rowOf(second))?.follows.length);
     const { code, stderr } = await first.process.kill("SIGTERM");
     assert.equal(code, 0, stderr);
     assert.match(stderr, new RegExp(`part \\d of pair moves to process ${second.process.child.pid} on `));
