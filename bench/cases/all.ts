@@ -17,7 +17,7 @@ import { largeCase } from "./large.ts";
 import { liveCase } from "./live.ts";
 import { microCase } from "./micro.ts";
 import { pairsCase } from "./pairs.ts";
-import { recoveryCase, restartCase } from "./restart.ts";
+import { recoveryCase, restartCase, spareCase } from "./restart.ts";
 import { simulationCase } from "./simulation.ts";
 import { startCase } from "./start.ts";
 import { tracedCase } from "./traced.ts";
@@ -39,6 +39,7 @@ export const allCases: readonly Case[] = [
   databaseCase,
   knownPeersCase,
   restartCase,
+  spareCase,
   recoveryCase,
   startCase,
   compileCase,

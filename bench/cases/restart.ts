@@ -4,7 +4,7 @@
  * startNode takes until a node of 10^5 objects has them again.
  */
 import { spawn } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -20,6 +20,7 @@ const littleItems = 100;
 const manyItems = 50_000;
 const sync = "fdatasync a group";
 const mustFromUpMs = 100;
+const mustSpareMs = 70;
 const answerWithinMs = 30_000;
 
 interface Restart {
@@ -109,6 +110,39 @@ async function startAndKill(data: string, port: number, request: string, expecte
     await ended;
   }
 }
+
+export const spareCase: Case = {
+  name: "spare",
+  title: "from kill -9 to the next answer, with --spare",
+  async run(context) {
+    const data = mkdtempSync(join(context.directory, "notes-"));
+    const port = await freePort();
+    const options = ["--name", "notes", "--data", data, "--http", `127.0.0.1:${port}`, "--spare", "--json"];
+    const parent = spawn(process.execPath, [command, "run", notes, ...options], {
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    const ended = new Promise((resolve) => parent.once("exit", resolve));
+    const times: number[] = [];
+    try {
+      await firstAnswer(port, "/notes/fill", `[${littleItems}]`);
+      for await (const line of createInterface(parent.stderr)) {
+        if (!line.includes("a spare process is ready")) continue;
+        context.progress(`kill ${times.length + 1}`);
+        await pause(100);
+        const killedAt = performance.now();
+        process.kill(Number.parseInt(readFileSync(join(data, "maceken.owner"), "utf8"), 10), "SIGKILL");
+        const answer = await firstAnswer(port, "/notes/size", "[]");
+        if (answer !== String(littleItems)) throw new Error(`the spare process answered ${answer}`);
+        if (times.push(performance.now() - killedAt) === context.runs * 2) break;
+      }
+    } finally {
+      parent.kill();
+      await ended;
+    }
+    const must = { of: "value", bound: mustSpareMs } as const;
+    return [figure(times, { name: "restart.spare", unit: "ms", better: "lower", sync, must })];
+  },
+};
 
 export const recoveryCase: Case = {
   name: "recovery",

@@ -19,6 +19,7 @@ interface Figures {
   readonly deadLetters?: number;
   readonly heldBack?: string | null;
   readonly pid?: number;
+  parentPid?: number;
   readonly uptimeMs?: number;
   readonly address?: { listen?: unknown };
   key?: string;
@@ -74,6 +75,10 @@ export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promis
     answered.map(({ answer }) => answer),
     { name: () => name, version: leastValue, uptimeMs: leastValue, pid: firstValue, address: firstValue },
   );
+  // Scripts wait for this line after a start, so it is there only when one parent has all parts.
+  const { parentPid } = parts[0]!;
+  if (parentPid !== undefined && parts.every((each) => each.parentPid === parentPid)) totals.parentPid = parentPid;
+  else delete totals.parentPid;
   // Other nodes know the node by these of part 0.
   if (answered[0]!.part !== 0) for (const field of ["key", "incarnation"] as const) delete totals[field];
   if (!parts[0]!.running) delete totals.address?.listen;

@@ -1,5 +1,5 @@
 /**
- * `maceken run --parts`: the process that the operator starts. It runs no node, and loads the app only with --log. It has the ports
+ * `maceken run --parts` and `--spare`: the process that the operator starts. It runs no node, and loads the app only with --log. It has the ports
  * (shared-ports.ts), keeps a child for each part (part-processes.ts), and speaks for all of them: one ready line, one error, one exit code.
  */
 import { demandPartCount } from "../../base/part.ts";
@@ -16,9 +16,10 @@ import { printDrained, printReady } from "../command/ready-line.ts";
 import type { DirectoryParent } from "./directory-parent.ts";
 import type { Placing } from "./machines.ts";
 import { type ChildEnd, tryApp } from "./part-child.ts";
-import { errorOfRefusal, type RunOrder } from "./part-messages.ts";
+import { errorOfRefusal, type ReadyPart, type RunOrder } from "./part-messages.ts";
 import { type HowToStart, PartChildren } from "./part-processes.ts";
 import { SharedPorts } from "./shared-ports.ts";
+import { Spare } from "./spare.ts";
 
 export interface ParentOptions {
   /** Of `maceken run`, checked as for a node in one piece. */
@@ -49,7 +50,9 @@ function demandOptions({ values, numbers, flags }: CommandInput): void {
     throw usage({ name: "run" }, message);
   };
   demandPartCount(numbers["parts"] ?? 1, "--parts");
-  if (flags["standby-reads"] === true)
+  if (flags["spare"] === true && values["log"] !== undefined)
+    refuse("--spare cannot be combined with --log: run the same command again, which is then a standby");
+  if (flags["standby-reads"] === true && (numbers["parts"] ?? 1) > 1)
     refuse("--standby-reads cannot be combined with --parts: a standby has only the keys of its own part");
   if (values["log"] === undefined) return;
   if (flags["drain-frames"] === true)
@@ -69,6 +72,9 @@ class Parent {
   /** Ends the node with this exit code. Only the first call counts. */
   #end: (code: number) => void = () => {};
   #isRefused = false;
+  #isStopping = false;
+  /** The first process of a node in one piece. Later ones take the same ports. */
+  #whole: ReadyPart | undefined;
   #here: DirectoryParent | undefined;
   #placed: Promise<Placing> | undefined;
 
@@ -82,6 +88,7 @@ class Parent {
     this.#children = new PartChildren({
       count: input.numbers["parts"] ?? 1,
       entry,
+      spare: input.flags["spare"] === true ? new Spare(entry, input, this.#onNote) : undefined,
       orderOf: (index, how) => this.#orderOf(index, how),
       onNote: this.#onNote,
       returned: (port, handle) => this.#ports.accept(port, handle),
@@ -110,6 +117,32 @@ class Parent {
 
   async #runHere(directory: string): Promise<void> {
     const children = this.#children;
+    await (children.count === 1 ? this.#startWhole() : this.#startParts(directory));
+    this.#ready();
+    if (this.#input.flags["drain-frames"] !== true) return;
+    await children.until(() => children.runs.every((run) => run?.isDrained === true));
+    printDrained(this.#json);
+    this.#end(exitCode.ok);
+  }
+
+  /** A node in one piece has its lock and its ports itself, so that it takes over from any other process, and is taken over. */
+  async #startWhole(): Promise<void> {
+    const children = this.#children;
+    const { flags } = this.#input;
+    children.start(0, { takeOver: flags["take-over"] === true, takeBack: flags["take-back"] === true });
+    await children.until(() => children.stateOf(0) === "owning");
+    this.#whole = children.runs[0]!.ready;
+    void children
+      .until(() => children.stateOf(0) === "none")
+      .then(() => {
+        if (this.#isStopping) return;
+        this.#onNote({ level: "info", message: "another process has taken over the node" });
+        this.#end(exitCode.ok);
+      });
+  }
+
+  async #startParts(directory: string): Promise<void> {
+    const children = this.#children;
     const { DirectoryParent } = await import("./directory-parent.ts");
     this.#here = new DirectoryParent(directory, {
       input: this.#input,
@@ -120,11 +153,6 @@ class Parent {
       end: (code) => this.#end(code),
     });
     await this.#here.start();
-    this.#ready();
-    if (this.#input.flags["drain-frames"] !== true) return;
-    await children.until(() => children.runs.every((run) => run?.isDrained === true));
-    printDrained(this.#json);
-    this.#end(exitCode.ok);
   }
 
   async #runAmongMachines(url: string): Promise<void> {
@@ -185,12 +213,17 @@ class Parent {
   #orderOf(index: number, { takeOver = false, takeBack = false }: HowToStart): RunOrder {
     const { addresses } = this.#ports;
     const values = { ...this.#input.values };
+    const taken = this.#whole?.address;
     // The host stays as it was given, because it decides who may use the dashboard.
     for (const port of httpPorts) {
       const at = this.#wanted(port);
       if (at !== undefined)
-        values[optionOfPort[port]] = showHostPort({ ...at, port: addresses[port]?.port ?? at.port });
+        values[optionOfPort[port]] = showHostPort({
+          ...at,
+          port: (addresses[port] ?? taken?.[optionOfPort[port]] ?? at).port,
+        });
     }
+    if (values["listen"] !== undefined && taken?.listen !== undefined) values["listen"] = showHostPort(taken.listen);
     const input = {
       ...this.#input,
       values,
@@ -204,7 +237,7 @@ class Parent {
   #ready(): void {
     const owners = this.#children.runs.map((run) => (run?.state === "owning" ? run : undefined));
     const first = owners[0]?.ready;
-    const { services: http, operators: admin } = this.#ports.addresses;
+    const { services: http = first?.address.http, operators: admin = first?.address.admin } = this.#ports.addresses;
     this.#children.isStrict = this.#ports.isEarly = false;
     printReady(
       {
@@ -212,8 +245,12 @@ class Parent {
         key: first?.key ?? null,
         turn: owners.reduce((sum, run) => sum + (run?.ready?.turn ?? 0), 0),
         // Otherwise it is only for the other parts, and changes with each start.
-        address: { listen: this.#input.values["listen"] === undefined ? undefined : first?.listen, http, admin },
-        pids: owners.map((run) => run?.child.pid ?? null),
+        address: {
+          listen: this.#input.values["listen"] === undefined ? undefined : first?.address.listen,
+          http,
+          admin,
+        },
+        ...(owners.length > 1 && { pids: owners.map((run) => run?.child.pid ?? null) }),
       },
       first?.isNew === true,
       this.#input,
@@ -225,12 +262,14 @@ class Parent {
     // The mistake of the first one is that of the whole command.
     const isFirst = this.#children.isStrict && this.#children.runs.every((run) => run === undefined);
     this.#isRefused = refusal !== undefined;
-    if (refusal !== undefined) printError(errorOfRefusal(refusal, isFirst ? undefined : index), this.#json);
+    if (refusal !== undefined)
+      printError(errorOfRefusal(refusal, isFirst || this.#children.count === 1 ? undefined : index), this.#json);
     else if (!isFirst) this.#onNote({ level: "error", message: `part ${index} ${how}: the node stops` });
     this.#end(code);
   }
 
   async #stop(): Promise<void> {
+    this.#isStopping = true;
     // Other machines take the parts while this one still answers.
     this.#children.isLeaving = true;
     const placed = await this.#placed?.catch(() => undefined);

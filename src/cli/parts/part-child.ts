@@ -7,6 +7,7 @@ import type { SocketHandle } from "../../node/server/paused-connections.ts";
 import {
   errorOfRefusal,
   type FromChild,
+  type Order,
   orderVariable,
   type ChildRefusal,
   type RunOrder,
@@ -36,23 +37,27 @@ process.on("exit", () => {
   for (const child of living) child.kill("SIGKILL");
 });
 
+type Hear = (message: FromChild, handle?: SocketHandle) => void;
+
 export class PartChild {
   readonly ended: Promise<ChildEnd>;
   readonly #process: ChildProcess;
   #refusal: ChildRefusal | undefined;
   #offered: { readonly id: number; answer(isTaken: boolean): void } | undefined;
   #offers = 0;
+  #hear: Hear;
 
-  constructor(entry: URL, order: RunOrder | TrialOrder, hear: (message: FromChild, handle?: SocketHandle) => void) {
+  constructor(entry: URL, order: Order, hear: Hear) {
+    this.#hear = hear;
     const { execArgv, env } = process;
     const isInspected = [...execArgv, env["NODE_OPTIONS"] ?? ""].some((text) => text.includes("--inspect"));
     // The arguments are only for those who read `ps`.
-    const title = [order.input.values["name"]!, order.do === "run" ? `${order.index}/${order.count}` : "trial"];
+    const title = [order.input.values["name"]!, order.do === "run" ? `${order.index}/${order.count}` : order.do];
     const child = fork(fileURLToPath(entry), title, {
       execArgv: isInspected ? [...execArgv, "--inspect-port=0"] : execArgv,
       env: { ...env, [orderVariable]: JSON.stringify(order) },
       // What the app prints in a trial would be printed again in the start.
-      stdio: ["ignore", order.do === "run" ? "inherit" : "ignore", "inherit", "ipc"],
+      stdio: ["ignore", order.do === "try" ? "ignore" : "inherit", "inherit", "ipc"],
     });
     this.#process = child;
     living.add(child);
@@ -61,13 +66,20 @@ export class PartChild {
         if (message.id === this.#offered?.id) this.#offered.answer(message.isTaken);
       } else if (message?.say === "refused") this.#refusal = message.error;
       // The program may send messages too, as for PM2.
-      else if (message?.say !== undefined) hear(message, handle as unknown as SocketHandle | undefined);
+      else if (message?.say !== undefined) this.#hear(message, handle as unknown as SocketHandle | undefined);
     });
     this.ended = endOf(child).then((end) => {
       living.delete(child);
       this.#offered?.answer(false);
       return { ...end, refusal: this.#refusal };
     });
+  }
+
+  /** Gives a spare process its part. */
+  run(order: RunOrder, hear: Hear): this {
+    this.#hear = hear;
+    this.send({ say: "run", order });
+    return this;
   }
 
   get pid(): number | undefined {

@@ -28,6 +28,14 @@ export interface TrialOrder {
   readonly directories: readonly string[];
 }
 
+/** Load the app, and wait for a RunOrder. */
+export interface SpareOrder {
+  readonly do: "wait";
+  readonly input: CommandInput;
+}
+
+export type Order = RunOrder | TrialOrder | SpareOrder;
+
 export interface TriedApp {
   readonly version: number;
   /** Of the data in each directory that has some. */
@@ -40,7 +48,7 @@ export interface ReadyPart {
   readonly isNew: boolean;
   /** Of the app. */
   readonly version: number;
-  readonly listen: HostPort | undefined;
+  readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
   /** For `maceken dev`. */
   readonly description: object | undefined;
 }
@@ -52,6 +60,8 @@ export type ToChild =
   | { readonly say: "received" }
   /** The whole node stops: answer the requests that have come, and accept no more. */
   | { readonly say: "close" }
+  /** To a spare process. */
+  | { readonly say: "run"; readonly order: RunOrder }
   | { readonly say: "stop" };
 
 export type FromChild =
@@ -64,7 +74,7 @@ export type FromChild =
   | { readonly say: "returned"; readonly port: HttpPort }
   | { readonly say: "moved"; readonly forwards: boolean }
   /** "signalled": somebody has asked the child to stop, and perhaps the parent too. */
-  | { readonly say: "signalled" | "closed" | "drained" };
+  | { readonly say: "signalled" | "closed" | "drained" | "waiting" };
 
 /** The error with which a start has ended. The parent prints it, so that a mistake is printed once. */
 export interface ChildRefusal {

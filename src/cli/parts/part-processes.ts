@@ -8,6 +8,7 @@ import type { SocketHandle } from "../../node/server/paused-connections.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { type ChildEnd, PartChild } from "./part-child.ts";
 import type { FromChild, ReadyPart, RunOrder } from "./part-messages.ts";
+import type { Spare } from "./spare.ts";
 
 /** "following": a standby that has loaded the state and could take over at once. "starting" includes the pause after a crash. */
 export type PartState = "none" | "starting" | "following" | "owning" | "stopping";
@@ -33,6 +34,7 @@ export interface PartProcesses {
 export interface PartChildrenOptions {
   readonly count: number;
   readonly entry: URL;
+  readonly spare?: Spare | undefined;
   orderOf(index: number, how: HowToStart): RunOrder;
   onNote(note: Note): void;
   /** A connection that a part does not serve any more. */
@@ -159,7 +161,7 @@ export class PartChildren implements PartProcesses {
 
   async stopAll(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all(this.#slots.map((_, index) => this.stop(index)));
+    await Promise.all([this.#options.spare?.close(), ...this.#slots.map((_, index) => this.stop(index))]);
   }
 
   onChange(listener: () => void): void {
@@ -195,11 +197,11 @@ export class PartChildren implements PartProcesses {
     });
   }
 
-  #launch(index: number, slot: Slot): void {
+  #launch(index: number, slot: Slot, spare?: PartChild): void {
     const { entry, orderOf } = this.#options;
-    const child = new PartChild(entry, orderOf(index, slot.how), (message, handle) =>
-      this.#hear(index, run, message, handle),
-    );
+    const order = orderOf(index, slot.how);
+    const hear = (message: FromChild, handle?: SocketHandle): void => this.#hear(index, run, message, handle);
+    const child = spare?.run(order, hear) ?? new PartChild(entry, order, hear);
     const run: PartRun = { child, state: "starting" };
     const beganMs = performance.now();
     slot.run = run;
@@ -234,6 +236,7 @@ export class PartChildren implements PartProcesses {
         this.#hasWorked = true;
         slot.how = {};
         run.ready = message.part;
+        this.#options.spare?.keep();
         if (run.state !== "stopping") run.state = "owning";
         break;
       case "moved":
@@ -261,12 +264,16 @@ export class PartChildren implements PartProcesses {
     }
     if (isOutdated) this.#outdated.add(index);
     const what = refusal === undefined ? how : `did not start: ${refusal.message}`;
+    const spare = this.#options.spare?.take();
+    if (spare !== undefined) this.#launch(index, slot, spare);
     const when = slot.pauseMs < 1000 ? "" : ` in ${Math.round(slot.pauseMs / 1000)} s`;
+    const next = spare === undefined ? `it starts again${when}` : "the spare process takes its place";
     this.#options.onNote({
       level: "warn",
       ...(refusal && { code: refusal.code }),
-      message: `part ${index} ${what}: it starts again${when}`,
+      message: `${this.count === 1 ? "the node" : `part ${index}`} ${what}: ${next}`,
     });
+    if (spare !== undefined) return;
     slot.pause = setTimeout(() => {
       slot.pause = undefined;
       this.#changed();

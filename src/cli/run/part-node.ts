@@ -21,14 +21,17 @@ import { tryApp } from "../parts/part-child.ts";
 import {
   errorOfRefusal,
   type FromChild,
+  type Order,
   orderVariable,
   refusalOfError,
   type RunOrder,
+  type SpareOrder,
   type ToChild,
   type TrialOrder,
 } from "../parts/part-messages.ts";
 import { runNode } from "./run.ts";
 import { stopRequested } from "./stop-request.ts";
+import { warmUp } from "./warm-up.ts";
 
 const lookMs = 50;
 /** How long requests may take when the whole node stops; a node in one piece gives them as long. */
@@ -85,7 +88,7 @@ class ChildPart {
       const { version } = kernel.options.app;
       this.#isReady = true;
       clearInterval(this.#following);
-      void tell({ say: "ready", part: { key, turn, isNew, version, listen: address.listen, description } });
+      void tell({ say: "ready", part: { key, turn, isNew, version, address, description } });
     };
     const onStandby = (standby: { readonly isClose?: boolean }): void => this.#follow(standby);
     return runNode(
@@ -185,13 +188,33 @@ async function tryAll({ input, directories }: TrialOrder): Promise<number> {
   return exitCode.ok;
 }
 
-const order = JSON.parse(process.env[orderVariable]!) as RunOrder | TrialOrder;
+/** Loads all code, and resolves when the parent has a part for this process. */
+async function waitAsSpare({ input }: SpareOrder): Promise<RunOrder> {
+  // The parent gets the signal too, and ends this process.
+  const ignore = (): void => {};
+  const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+  for (const signal of signals) process.on(signal, ignore);
+  const ordered = new Promise<ToChild | undefined>((resolve) => {
+    process.once("message", resolve);
+    whenOrphaned(() => resolve(undefined));
+  });
+  // Before the app: once the loader's hooks are installed, each import takes longer.
+  await warmUp();
+  const loaded = loadApp(input.arguments["APP"]!).then(() => tell({ say: "waiting" }));
+  const message = await Promise.race([ordered, loaded.then(() => ordered)]);
+  if (message?.say !== "run") process.exit();
+  for (const signal of signals) process.off(signal, ignore);
+  return message.order;
+}
+
+const given = JSON.parse(process.env[orderVariable]!) as Order;
 delete process.env[orderVariable];
 try {
+  const order = given.do === "wait" ? await waitAsSpare(given) : given;
   process.exitCode = await (order.do === "run" ? new ChildPart(order).run() : tryAll(order));
 } catch (error) {
   if (error instanceof MaceKenError) await tell({ say: "refused", error: refusalOfError(error) });
-  else printError(error, order.input.flags["json"] === true);
+  else printError(error, given.input.flags["json"] === true);
   process.exitCode = exitCodeOf(error);
 }
 process.exit();

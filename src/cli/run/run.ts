@@ -52,6 +52,10 @@ export const command: CommandSpec = {
       value: "N",
       help: "divide the keys among N processes: 2, 4, 8 … 64. A node keeps the number with which it began; default 1",
     },
+    spare: {
+      type: "boolean",
+      help: "run the node in a child, and keep another with the code loaded, which takes its place when it dies",
+    },
     archive: {
       type: "string",
       value: "DIR|URL",
@@ -220,7 +224,7 @@ export async function runNode(
     wait,
   } = input.numbers;
   demandFile(file);
-  if (child === undefined && (input.numbers["parts"] ?? 1) > 1) {
+  if (child === undefined && ((input.numbers["parts"] ?? 1) > 1 || input.flags["spare"] === true)) {
     const { runParts } = await import("../parts/parent.ts");
     const entry = new URL("./part-node.js", import.meta.url);
     return runParts({ input, entry, http, admin, hidden, stopping, onReady });

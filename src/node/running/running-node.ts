@@ -26,6 +26,7 @@ import type { NodeStorage } from "./storage.ts";
 import type { Tracer } from "../watching/tracer.ts";
 import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 import { loadedSoon } from "./loaded-soon.ts";
+import { hasParent } from "../server/parent-ports.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 const hasMoved = "another process has taken over the node";
@@ -160,7 +161,8 @@ export class RunningNode {
   /** For the answer to the command "status". */
   status(): object {
     const heldBack = this.driver.heldBack ?? null;
-    return { address: this.address, heldBack, pid: process.pid, uptimeMs: Math.round(performance.now()) };
+    const parent = hasParent() && { parentPid: process.ppid };
+    return { address: this.address, heldBack, pid: process.pid, ...parent, uptimeMs: Math.round(performance.now()) };
   }
 
   /** Opens the socket for commands, from operators and from a process that takes over. */

@@ -21,6 +21,11 @@ export function useParentPorts(given: ParentPorts): void {
   ports = given;
 }
 
+/** Whether this process is a child of `maceken run`. Supervisors then know the node by the parent. */
+export function hasParent(): boolean {
+  return ports !== undefined;
+}
+
 /** Undefined if this process has to listen at `at` itself. */
 export function parentAt(at: HostPort, port: HttpPort): ParentPorts | undefined {
   return ports?.addresses[port]?.port === at.port ? ports : undefined;
