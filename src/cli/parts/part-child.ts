@@ -97,8 +97,8 @@ export class PartChild {
   }
 
   /** Resolves with whether the process has taken the connection. If not, nothing was read from it. */
-  offer(port: HttpPort, handle: SocketHandle): Promise<boolean> {
-    const message = { say: "connection", id: ++this.#offers, port } as const;
+  offer(port: HttpPort, handle: SocketHandle, isContinued: boolean): Promise<boolean> {
+    const message = { say: "connection", id: ++this.#offers, port, isContinued } as const;
     const again = setTimeout(() => this.send(message), askAgainMs);
     return new Promise((resolve) => {
       const answer = (isTaken: boolean): void => {

@@ -55,7 +55,7 @@ export interface ReadyPart {
 
 export type ToChild =
   /** With its handle; without one it asks whether the connection has arrived. */
-  | { readonly say: "connection"; readonly id: number; readonly port: HttpPort }
+  | { readonly say: "connection"; readonly id: number; readonly port: HttpPort; readonly isContinued: boolean }
   /** The parent has the connection that was returned. */
   | { readonly say: "received" }
   /** The whole node stops: answer the requests that have come, and accept no more. */

@@ -22,6 +22,7 @@ type Accept = (port: HttpPort, handle: SocketHandle) => void;
 interface Waiting {
   readonly port: HttpPort;
   readonly handle: SocketHandle;
+  readonly isContinued: boolean;
   readonly untilMs: number;
 }
 
@@ -57,7 +58,7 @@ export class SharedPorts {
     return new Promise((resolve, reject) => {
       server.once("error", reject).listen(where, () => {
         // If a connection cannot be accepted (no descriptors, no memory), only that connection is lost.
-        handleOf(server)!.onconnection = (status, handle) => status === 0 && this.accept(port, handle);
+        handleOf(server)!.onconnection = (status, handle) => status === 0 && this.accept(port, handle, false);
         const { address: host, port: number } = server.address() as AddressInfo;
         this.addresses[port] ??= { host, port: number };
         this.#servers.push([port, server]);
@@ -71,9 +72,10 @@ export class SharedPorts {
     return this.#servers.map(([port, server]) => [port, handleOf(server)!]);
   }
 
-  accept(port: HttpPort, handle: SocketHandle): void {
+  /** `isContinued`: another process has served the connection. */
+  accept(port: HttpPort, handle: SocketHandle, isContinued = true): void {
     if (this.#waiting.length >= mostWaiting) return handle.close();
-    this.#waiting.push({ port, handle, untilMs: performance.now() + mostWaitMs });
+    this.#waiting.push({ port, handle, isContinued, untilMs: performance.now() + mostWaitMs });
     this.#give();
   }
 
@@ -111,7 +113,7 @@ export class SharedPorts {
   }
 
   #offer(child: PartChild, waiting: Waiting): void {
-    void child.offer(waiting.port, waiting.handle).then((isTaken) => {
+    void child.offer(waiting.port, waiting.handle, waiting.isContinued).then((isTaken) => {
       if (isTaken) waiting.handle.close();
       else if (performance.now() > waiting.untilMs) this.#refuse(waiting.port, waiting.handle);
       else this.#waiting.unshift(waiting);

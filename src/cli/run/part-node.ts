@@ -132,13 +132,13 @@ class ChildPart {
     }
   }
 
-  #take({ id, port }: Extract<ToChild, { say: "connection" }>, handle: SocketHandle | undefined): void {
+  #take({ id, port, isContinued }: Extract<ToChild, { say: "connection" }>, handle: SocketHandle | undefined): void {
     if (id === this.#lastOffer) return;
     this.#lastOffer = id;
     const isTaken = handle !== undefined && !this.#isClosing;
     // Read only when the parent is sure to learn of it: if this process dies, it gives the connection to another one.
     void tell({ say: "taken", id, isTaken }).then(() => {
-      if (!isTaken || this.#http?.accept(port, 0, handle) !== true) handle?.close();
+      if (!isTaken || this.#http?.accept(port, 0, handle, isContinued) !== true) handle?.close();
     });
   }
 

@@ -231,9 +231,12 @@ export class HttpServer {
   }
 
   /** Accepts a connection that another process has given. False if this server does not listen any more. */
-  accept(listener: number, connection: SocketHandle): boolean {
-    const handle = handleOf(this.#servers[listener] ?? this.#servers[0]!);
+  accept(listener: number, connection: SocketHandle, isContinued = true): boolean {
+    const at = listener < this.#servers.length ? listener : 0;
+    const handle = handleOf(this.#servers[at]!);
+    this.#plain[at]!.isContinued = isContinued;
     handle?.onconnection?.(0, connection);
+    this.#plain[at]!.isContinued = false;
     return handle !== null;
   }
 

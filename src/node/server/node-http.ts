@@ -76,8 +76,8 @@ export class NodeHttp {
   }
 
   /** False if this process does not listen at that port. */
-  accept(to: HttpPort, listener: number, connection: SocketHandle): boolean {
-    return this.#servers.get(to)?.accept(listener, connection) === true;
+  accept(to: HttpPort, listener: number, connection: SocketHandle, isContinued = true): boolean {
+    return this.#servers.get(to)?.accept(listener, connection, isContinued) === true;
   }
 
   get addresses(): HttpAddresses {

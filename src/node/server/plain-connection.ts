@@ -51,6 +51,8 @@ export class PlainConnections {
   readonly #open = new Map<Socket, PlainConnection>();
   readonly #phrases = process.getBuiltinModule("node:http").STATUS_CODES;
   #moving: PlainConnection | undefined;
+  /** Set while a connection is accepted that another process has served: its client may keep it idle for as long as any other. */
+  isContinued = false;
   #isOver = false;
   #second = 0;
   #headEnd = "";
@@ -147,7 +149,7 @@ class PlainConnection implements HttpExchange {
   #bodyBytes = 0;
   /** A request has no answer yet. */
   isBusy = false;
-  #hasServed = false;
+  #hasServed: boolean;
   #idleMs = 0;
   /** Where the answer goes if the connection has left. */
   #moved: NodeExchange | undefined;
@@ -155,6 +157,7 @@ class PlainConnection implements HttpExchange {
   constructor(socket: Socket, all: PlainConnections) {
     this.#socket = socket;
     this.#all = all;
+    this.#hasServed = all.isContinued;
     this.#share = all.ports.exchanges.memory.shareOf(socket);
     socket.on("data", this.#read).on("end", this.#end).on("error", ignore);
   }
