@@ -160,6 +160,15 @@ const order = [
 const placeOf = ({ name }: Entry): number =>
   (order.indexOf(name.slice("maceken".length)) + order.length + 1) % (order.length + 1);
 
+/** What one looks up without an editor: `this.turn`, and options. */
+const hasListedMembers = ({ name, members }: PublicName): boolean =>
+  members.length > 0 && (name === "Turn" || name.endsWith("Options"));
+
+function membersOf({ name, members }: PublicName): string[] {
+  const rows = members.map((member) => [code(member.name), plain(member.text.replaceAll(/\s*\n\s*/g, " "))]);
+  return [`### ${name === "Turn" ? "`this.turn`" : code(name)}`, table([name === "Turn" ? "member" : "option", ""], rows)];
+}
+
 function apiPage(entries: readonly Entry[]): string {
   const seen = new Set<string>();
   const inOrder = [...entries].sort((a, b) => placeOf(a) - placeOf(b));
@@ -178,11 +187,12 @@ function apiPage(entries: readonly Entry[]): string {
           .map(({ name, kind, text }) => [code(name), kind, firstSentence(text)]),
       ),
       others > 0 ? `It also exports ${others} names from above.` : "",
+      ...names.filter(hasListedMembers).flatMap(membersOf),
     ];
   });
   return page(
     "Public names",
-    "Everything that programs can import. Your editor shows the docstring of each, with its members and an example. In the repository, `npm run site` builds pages with all of this.",
+    "Everything that programs can import, with [what `this.turn` offers](#thisturn) and all options. Your editor shows the docstring of each, with an example. In the repository, `npm run site` builds pages with all of this.",
     ...parts,
   );
 }
