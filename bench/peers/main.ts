@@ -59,7 +59,7 @@ console.error(`about ${Math.max(1, Math.round(minutes))} min, longer on a busy m
 const figures = new Map<string, Map<string, Measured[]>>(wanted.map(({ name }) => [name, new Map()]));
 const failures: string[] = [];
 const typeErrors = pageErrors();
-if (typeErrors !== "") failures.push(`docs/guide/same-order.md does not compile:\n${typeErrors}`);
+if (typeErrors !== "") failures.push(`examples/same-order does not compile:\n${typeErrors}`);
 const client = await Child.start({ module: new URL("../nodes/http-load.ts", import.meta.url) });
 
 // In turn, so that a machine that gets slower does so for all.

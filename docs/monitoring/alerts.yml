@@ -1,4 +1,9 @@
 # Alerts for Prometheus: add this file to `rule_files`. Each names the command that shows more.
+# Name the scrape job `maceken`, and include the standbys. A Rejection does not count as a failure.
+# Severity `page`: a process is down or nobody runs the node; requests, handlers or effects keep failing; the disk, the database
+# or its replica is slow; the archive fails or is behind.
+# Severity `ticket`: a standby is missing or behind; a peer is away; there are dead letters, slow handlers or untracked writes;
+# old turns cannot be removed from the archive.
 groups:
   - name: maceken
     rules:
@@ -7,7 +12,7 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations: { summary: "{{ $labels.instance }} does not answer. Its exit code says why: see its supervisor's log" }
-      # Also when only standbys are left, or no target at all. Silence it for a node that you retire.
+      # Also when only standbys are left, or no target at all. Silence it for six hours when you retire a node.
       - alert: MaceKenNobodyHasNode
         expr: >-
           count by (job, name) (last_over_time(maceken_info[6h]))

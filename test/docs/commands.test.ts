@@ -4,6 +4,7 @@
  * look are run on the data of a small bank, whatever directory they name. test/cli/ has the others.
  */
 import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -11,13 +12,22 @@ import { startNode, type App } from "maceken";
 import { parseCommand } from "#maceken/cli/command/parse.js";
 import { commands } from "#maceken/cli/commands.js";
 import { Folder } from "../cli/harness.ts";
+import { repository } from "../lib/consumer-project.ts";
 import { codeBlocks, documents, readDocument } from "../lib/markdown.ts";
 
-/** The arguments of each command: in a shell, in a unit of systemd, and as `args` of a container. */
+/** The arguments of each command in the code blocks of a page. */
 function commandsIn(markdown: string): string[][] {
   return codeBlocks(markdown)
     .filter(({ language }) => ["", "sh", "ini", "yaml"].includes(language))
-    .flatMap(({ text }) => text.split("\n"))
+    .flatMap(({ text }) => commandsOf(text));
+}
+
+/** The arguments of each command: in a shell, in a unit of systemd, and as `args` of a container. */
+function commandsOf(text: string): string[][] {
+  return text
+    .replace(/ \\\n +/g, " ")
+    .replace(/,\n +/g, ", ")
+    .split("\n")
     .flatMap((line) => {
       const [, typed] = /^(?:\$ )?(?:\w+=\S+ )*(?:ExecStart=)?(?:npx |\S*\/)?maceken ([a-z].*)$/.exec(line) ?? [];
       const [, listed] = /^ +args: \[(run, .*)\]$/.exec(line) ?? [];
@@ -50,6 +60,10 @@ async function problemOf([name = "", ...words]: string[]): Promise<string | unde
 
 test("commands to copy are understood", async () => {
   const found = documents().flatMap((page) => commandsIn(readDocument(page)).map((words) => ({ page, words })));
+  for (const name of readdirSync(join(repository, "docs/deploy"))) {
+    const page = `docs/deploy/${name}`;
+    found.push(...commandsOf(readDocument(page)).map((words) => ({ page, words })));
+  }
   assert.ok(found.length > 40, String(found.length));
   assert.ok(found.some(({ words }) => words.includes("auction=auction:7101")));
   const wrong: string[] = [];
@@ -95,7 +109,7 @@ test("those that look at data find them", async () => {
     // learn-commands.long.test.ts types those of the tutorial.
     .filter((page) => !page.startsWith("docs/learn/"))
     // So does restore-a-system.long.test.ts for its page.
-    .filter((page) => page !== "docs/guide/restore-a-system.md")
+    .filter((page) => page !== "docs/guide/data.md")
     .flatMap((page) => commandsIn(readDocument(page)))
     .filter(([name, what]) => ["inspect", "log", "query"].includes(name!) || what === "ls")
     .map((words) => words.map((word) => (/^(?:DIR|(?:\.|data)\/[\w/-]+)$/.test(word) ? "data" : word)))

@@ -1,5 +1,5 @@
 /**
- * Goal: the files that docs/guide/deploying.md offers are right: a new version takes over from the last one, systemd finds its unit closed to what a
+ * Goal: the files in docs/deploy are right: a new version takes over from the last one, systemd finds its unit closed to what a
  * node does not need, and Kubernetes' types take the manifests. Method: a systemd that the test starts, PM2 if it is in $PATH, the published types.
  * Docker and Kubernetes do not run here.
  */
@@ -12,14 +12,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseAllDocuments } from "yaml";
 import { removeDirectory, repository, temporaryDirectory, typeCheck, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { codeBlocks, readDocument } from "../lib/markdown.ts";
+import { readDocument } from "../lib/markdown.ts";
 import { createPair, findPostgres } from "../lib/postgres.ts";
 import { noSystemd, SystemdMachine } from "../lib/systemd-machine.ts";
 
-const blocks = codeBlocks(readDocument("docs/guide/deploying.md"));
-const textOf = (language: string): string => blocks.find((block) => block.language === language)!.text;
+const textOf = (name: string): string => readDocument(`docs/deploy/${name}`);
 /** What the unit needs in addition when the log is in PostgreSQL. */
-const withLog = blocks.filter(({ language }) => language === "ini")[1]!.text;
+const withLog = textOf("log.conf");
 const scratch = temporaryDirectory("deploying");
 after(() => removeDirectory(scratch));
 
@@ -31,7 +30,7 @@ test("systemd takes the unit, and finds little that it leaves open", { skip: mis
   const unit = join(scratch, "bank@.service");
   const here = (text: string): string => text.replaceAll("/srv/bank/%i/node_modules/.bin/maceken", process.execPath);
   const verify = (more: Record<string, string>): unknown => {
-    writeFiles(scratch, { "bank@.service": here(textOf("ini")), ...more });
+    writeFiles(scratch, { "bank@.service": here(textOf("bank@.service")), ...more });
     const { status, stdout, stderr } = run("systemd-analyze", "verify", unit);
     return [status, stdout, stderr];
   };
@@ -39,7 +38,7 @@ test("systemd takes the unit, and finds little that it leaves open", { skip: mis
   const log = "bank@.service.d/log.conf";
   assert.match(
     String(verify({ [log]: here(withLog).replace("Environment=", "Environ=") })),
-    /log\.conf:5: Unknown key/,
+    /log\.conf:\d+: Unknown key/,
   );
   assert.deepEqual(verify({ [log]: here(withLog) }), [0, "", ""]);
   // In tenths: below 5 is "OK", and 9.6 is what a unit without any of it has.
@@ -100,7 +99,9 @@ test("under systemd, a version takes over from the last one, and one that does n
 }, async () => {
   const [port] = (await freePorts(1)) as [number];
   const folder = join(scratch, "machine");
-  const machine = makeMachine(folder, [6, 7, 8], { "bank@.service": textOf("ini").replace("8080", String(port)) });
+  const machine = makeMachine(folder, [6, 7, 8], {
+    "bank@.service": textOf("bank@.service").replace("8080", String(port)),
+  });
   writeFileSync(join(folder, "bank/7/bank.ts"), "throw new Error('a planted bug');");
   try {
     await machine.ready();
@@ -132,8 +133,8 @@ test("under systemd on two machines, one is the standby of the other, over kills
     const unit = withLog
       .replace("postgres://maceken@db1,db2,db3/app", servers.url)
       .replace("0.0.0.0:8080", String(port))
-      .replace("/etc/", "/srv/");
-    return makeMachine(folder, [7, 8], { "bank@.service": textOf("ini"), "bank@.service.d/log.conf": unit });
+      .replace("=/etc/", "=/srv/");
+    return makeMachine(folder, [7, 8], { "bank@.service": textOf("bank@.service"), "bank@.service.d/log.conf": unit });
   });
   const [one, other] = machines as [SystemdMachine, SystemdMachine];
   const statusAt = (port: number, path: string): Promise<number | undefined> =>
@@ -184,7 +185,7 @@ test("PM2 runs a version that takes over from the last one, and starts it again 
   try {
     for (const version of [8, 9]) {
       const folder = makeVersion(scratch, version);
-      const config = textOf("js").replace("8080", String(port)).replace("../data", "../pm2-data");
+      const config = textOf("pm2.config.cjs").replace("8080", String(port)).replace("../data", "../pm2-data");
       writeFileSync(join(folder, "pm2.config.cjs"), config);
       pm2("start", join(folder, "pm2.config.cjs"));
       await until(version);
@@ -205,9 +206,8 @@ test("PM2 runs a version that takes over from the last one, and starts it again 
 });
 
 test("the manifests are what Kubernetes' types ask for", () => {
-  const manifests = blocks
-    .filter(({ language }) => language === "yaml")
-    .flatMap(({ text }) => parseAllDocuments(text))
+  const manifests = ["statefulset.yaml", "deployment.yaml"]
+    .flatMap((name) => parseAllDocuments(textOf(name)))
     .map((document) => document.toJS() as { apiVersion: string; kind: string });
   const lines = manifests.map(({ apiVersion, kind, ...rest }, i) => {
     const group = apiVersion.includes("/") ? apiVersion : `core/${apiVersion}`;

@@ -16,16 +16,14 @@ import { pathToFileURL } from "node:url";
 import { app, Rejection, Service, startNode, type App, type Messages } from "maceken";
 import { startSystem } from "maceken/testing";
 import { selfSignedCertificate } from "#maceken/transport/certificate-node.js";
+import sameOrder from "../../examples/same-order/maceken.ts";
 import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 
 const folder = temporaryDirectory("recipes");
 after(() => removeDirectory(folder));
-const pages = [
-  ...readdirSync(join(repository, "docs/recipes")).map((page) => `recipes/${page}`),
-  "guide/same-order.md",
-];
+const pages = readdirSync(join(repository, "docs/recipes")).map((page) => `recipes/${page}`);
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',
   ...Object.fromEntries(
@@ -404,7 +402,7 @@ test("the order that is compared with other systems is shipped when it is paid, 
   const asked: string[] = [];
   const fake = (action: string) => (id: string) => (asked.push(`${action} ${id}`), action);
   const effects = { reserve: fake("reserve"), ship: fake("ship"), release: fake("release") };
-  await using system = await startSystem({ a: await appOf("same-order/maceken") }, { effects: { a: effects } });
+  await using system = await startSystem({ a: sameOrder }, { effects: { a: effects } });
   const orders = system.client("a/orders");
   const [paid, unpaid] = [orders.place("1", "tea"), orders.place("2", "tea")];
   await system.advance("1 h");

@@ -1,5 +1,5 @@
 /**
- * Goal: the overlay of examples/overlay carries the hash table and Scribe, and what the guide demands of an overlay is needed. Method: a
+ * Goal: the overlay of examples/overlay carries the hash table and Scribe, and what its README demands of an overlay is needed. Method: a
  * departure in every order, and faults (checked-worlds.ts has the worlds as they stand); then overlays that each leave one thing out.
  */
 import assert from "node:assert/strict";
@@ -32,10 +32,10 @@ test("table and news hold with faults", async () => {
   }
 });
 
-test("the one in the guide does, among nodes that stay", async (t) => {
+test("the one in its README does, among nodes that stay", async (t) => {
   const folder = temporaryDirectory("overlay-guide");
   t.after(() => removeDirectory(folder));
-  const { text } = modules(readDocument("docs/guide/services/overlays.md")).get("rendezvous.ts")!;
+  const { text } = modules(readDocument("examples/overlay/README.md")).get("fixed-rendezvous.ts")!;
   writeFiles(folder, { "package.json": '{ "type": "module" }', "rendezvous.ts": text });
   const guide = (await import(pathToFileURL(join(folder, "rendezvous.ts")).href)) as {
     readonly Rendezvous: typeof Rendezvous;

@@ -1,5 +1,5 @@
 /**
- * Goal: an operator who follows docs/guide/restore-a-system.md after a deployment that deleted data charges nobody twice or never, and
+ * Goal: an operator who follows "Restore a system" in docs/guide/data.md after a deployment that deleted data charges nobody twice or never, and
  * gives no number twice. Method: the guide's program and commands, on three processes with backups of three moments, and a payment
  * provider that charges once for each key.
  */
@@ -13,11 +13,11 @@ import { attentionOf } from "#maceken/node/operators/attention.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { call, Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { codeBlocks, readDocument } from "../lib/markdown.ts";
+import { modules, readDocument } from "../lib/markdown.ts";
 import { until } from "../lib/until.ts";
 
-const guide = readDocument("docs/guide/restore-a-system.md");
-const orders = codeBlocks(guide)[0]!.text;
+const guide = readDocument("docs/guide/data.md");
+const orders = modules(guide).get("orders.ts")!.text;
 const deleting = orders
   .replace("version: 1", "version: 2")
   .replace("last = 0;", "last = 0;\n  upgraded() { this.orders.clear(); }");

@@ -1,5 +1,5 @@
 /**
- * Goal: what docs/guide/personal-data.md says of deleted data is so: where they still are, and what removes them. Method: a real node, whose files are
+ * Goal: what docs/guide/data.md says of deleted data is so: where they still are, and what removes them. Method: a real node, whose files are
  * searched for a name.
  */
 import assert from "node:assert/strict";

@@ -337,12 +337,12 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
     );
   });
 
-  test("the queue by hand that the guide compares ships what is paid, and else gives the goods back", async () => {
-    const page = readDocument("docs/guide/same-order.md");
+  test("the queue by hand that examples/same-order compares ships what is paid, and else gives the goods back", async () => {
+    const page = readDocument("examples/same-order/README.md");
     const place = join(folder, "queue");
     mkdirSync(join(place, "node_modules"), { recursive: true });
     symlinkSync(join(repository, "node_modules/pg"), join(place, "node_modules/pg"));
-    writeFileSync(join(place, "postgres.ts"), modules(page).get("postgres.ts")!.text);
+    writeFileSync(join(place, "postgres.ts"), readDocument("examples/same-order/postgres.ts"));
     writeFileSync(
       join(place, "warehouse.ts"),
       ["reserve", "ship", "release"]

@@ -28,7 +28,10 @@ export interface HyParViewOptions {
    * Infinity: never. Default 30 s.
    */
   readonly periodMs?: number | undefined;
-  /** A neighbour that has not answered for this long is replaced. Default 60 s. */
+  /**
+   * A neighbour that has not answered for this long is replaced. It may be short, because a neighbour that was only away
+   * loses nothing. Default 60 s.
+   */
   readonly goneAfterMs?: number | undefined;
   /** Reports nodes that are gone, so that they are replaced at once. */
   readonly detector?: FailureDetector | undefined;

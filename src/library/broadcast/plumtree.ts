@@ -77,6 +77,21 @@ interface Progress {
 
 /**
  * Sends messages to all members, along a tree that repairs itself: Plumtree (Leitão, Pereira and Rodrigues, 2007).
+ *
+ * Guarantees:
+ * - Every member delivers every message once, as long as the members that are present are connected to each other. To
+ *   know what it has delivered, a member stores one number for each node that has ever sent something, besides the
+ *   newest `keep` messages.
+ * - In normal operation each message is sent to each member once: N - 1 times for N members.
+ * - A member that was away gets what it missed when it is back: from its neighbours, whose messages wait for it, or
+ *   from new neighbours if the old ones have replaced it.
+ * - Members that get their messages through one that is away do not have to wait for it. After `announceMs` and
+ *   `graftAfterMs` they get them from somebody else.
+ *
+ * Limits:
+ * - If a node disappears without `depart`, the messages that nobody has received yet disappear with it.
+ * - When several members are cut off at the same time, some messages are sent twice until the connections form a tree
+ *   again. They are still delivered once.
  * @example
  * const founders = meshOf(["ann", "ben", "cem", "dora", "eve"]);
  * app({ version: 1 })

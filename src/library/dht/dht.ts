@@ -22,12 +22,12 @@ export interface DhtOptions {
   readonly replicas?: number | undefined;
   /**
    * Into how many ranges the keys are divided. Choose several times as many as there will ever be nodes, and the same
-   * number on all nodes. Default 256.
+   * number on all nodes. It can never change. Default 256.
    */
   readonly partitions?: number | undefined;
   /**
    * How long an owner answers reads without asking its copies, after they last confirmed a request. Must be less than
-   * the time in which the overlay or a detector finds out that a node is gone. Default 60 s.
+   * the time in which the overlay or a detector finds out that a node is gone. 0: it always asks. Default 60 s.
    */
   readonly leaseMs?: number | undefined;
   /**
@@ -46,7 +46,7 @@ export interface DhtOptions {
 export interface HashTable {
   /** Answered when all nodes that should have the value have it. */
   put(key: string, value: unknown): void;
-  /** Undefined when there is no value. */
+  /** Undefined (`null` over HTTP) when there is no value. */
   get(key: string): unknown;
   /** Answered when no node has the value any more. */
   remove(key: string): void;
@@ -62,6 +62,27 @@ interface Open {
 
 /**
  * A hash table over many nodes: each value is on several of them, and survives the loss of all but one.
+ *
+ * Guarantees:
+ * - Each key is linearizable. `get` returns the result of the latest `put` or `remove` that was acknowledged before it
+ *   started, or of one that ran at the same time. This holds at every node, also while keys move to other nodes and
+ *   after any crash.
+ * - A `put` or `remove` is acknowledged when `replicas` nodes have it on disk, or all nodes if there are fewer.
+ * - Each request takes effect once, even if it had to be repeated.
+ * - Removed values stay removed. A copy is either replaced as a whole or follows its owner change by change; values are
+ *   never merged. So there are no tombstones, and removals do not use up space.
+ * - Up to `replicas` - 1 nodes may disappear for ever at the same time, without warning, and no value is lost.
+ * - Wrong verdicts are corrected. If an owner was declared gone and comes back, its copies refuse its requests. So it
+ *   finds out before it acknowledges a write, or answers a read after `leaseMs`. It forwards the requests that it has,
+ *   and gets its keys back from the node that took its place.
+ *
+ * If all nodes that have a range of keys disappear before others have copies, the range starts again empty, and `get`
+ * returns undefined. That is so if they disappear within the time that the overlay needs to notice (10 minutes by
+ * default) plus the time for copying. Chord also must not lose all successors of a node at once.
+ *
+ * Requests without an owner wait until there is one. So with `goneAfterMs: Infinity`, a range waits until somebody
+ * calls `declareGone`. For each partition, a node stores which writes of each sender it has seen, as long as they are
+ * unanswered.
  * @example
  * const founders = foundersOf(["ann", "ben", "cem", "dora", "eve"]);
  * app({ version: 1 })

@@ -31,6 +31,12 @@ export interface Silent<Node> {
 
 /**
  * Notes how long each node has been silent: a value in a service's state, which sends nothing. `Node` is whatever identifies a node: a ref or a string.
+ *
+ * A verdict comes at `timeoutMs` or up to two intervals later, never earlier. Silence is counted in the service's
+ * intervals, not read from a clock: none pass while its own node is down, and the model checker can explore them.
+ *
+ * It is not a service, because only your service knows what counts as a sign of life. It is not a base class either,
+ * because a service may watch its parent and its children in different ways.
  * @example
  * const silence = new Silence<string>({ intervalMs: 60_000, timeoutMs: 600_000 });
  * silence.heard("first");

@@ -27,7 +27,7 @@ export interface SwimOptions {
   readonly periodMs?: number | undefined;
   /**
    * A node that has been away for this long is believed to be gone. Choose more than the longest downtime of your
-   * machines. Default 10 minutes.
+   * machines, and time to answer a suspicion: 20 periods are enough for hundreds of nodes. Default 10 minutes.
    */
   readonly goneAfterMs?: number | undefined;
 }
@@ -62,7 +62,7 @@ export interface SwimApi {
   ping(news: readonly MemberNews[], members: number): readonly MemberNews[];
   /** Introduces this node to another one, given by name. A node that has left becomes a member again. */
   join(known: string): void;
-  /** This node leaves for good, and says so itself. */
+  /** This node leaves, and counts as gone at once. Keep it running for a few periods, so that the others hear of it. */
   leave(): void;
   /** An operator's verdict: that node does not come back. */
   declareGone(node: string): void;
@@ -98,6 +98,23 @@ const spread = 2;
 /**
  * Finds out which nodes are members of a group, and which do not come back: the protocol SWIM (Das, Gupta and Motivala, 2002) for nodes that survive
  * crashes.
+ *
+ * News about members (new, suspected, gone, back) travels in pings and their answers. A node is also declared gone
+ * after `maceken peers forget`.
+ *
+ * Guarantees:
+ * - Complete. All remaining members declare a node gone that does not come back.
+ * - As accurate as possible. No member declares a node gone that comes back within `goneAfterMs`, less the few periods
+ *   that news needs to spread. The same holds for a node that only some members cannot reach.
+ * - Corrected. A node that comes back after all is a member again everywhere, and `onBack` reports it.
+ * - The same load in a group of any size. A node sends one ping per period and answers one on average. While nothing
+ *   happens, these messages contain news only of their sender. For a node that is away, one ping from each other member
+ *   waits, until the node is back or `maceken peers forget` gives it up.
+ *
+ * On average, some member pings a silent node after one period, and suspects it one period later. The first verdict
+ * comes `goneAfterMs` after that, and the others follow within about ln n periods. With the defaults, that is 10
+ * minutes and 20 seconds, and another minute. In the simulator, with 11 of 25 or 27 of 100 nodes departing within 10
+ * periods, the first verdict came 2.4 periods after `goneAfterMs`, and the last one 2.8 or 3.8 periods after the first.
  * @example
  * app({ version: 1 })
  *   .service("swim", () => new Swim({ known: ["ann", "ben", "cem"] }))

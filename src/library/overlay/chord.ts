@@ -61,6 +61,20 @@ const highestFinger = keyDigits * 4 - 1;
 /**
  * An overlay: each node is responsible for the keys between its predecessor's and its own. Chord (Stoica et al., 2003) with Zave's corrections
  * (2017).
+ *
+ * A node knows the next nodes on the ring, and checks them regularly. Fingers, which are nodes further away, shorten
+ * routes. In simulated rings of 200 and 1,000 nodes, a lookup takes 4.4 and 5.5 hops on average. The paper's (1/2) log2
+ * N, 3.8 and 5.0, ends at the predecessor, one hop earlier.
+ *
+ * There is always exactly one ring, in order, to which every member is connected, and it becomes ideal when nothing
+ * changes any more. The conditions are those of the proof: the network starts with at least `successors` + 1 members
+ * that never depart, and no member loses all its successors at once. For up to a period, nodes may know different
+ * neighbours; a message is then forwarded by a node that knows better. Without the corrections, a ring can be lost: see
+ * examples/chord.
+ *
+ * A node counts as gone after `depart`, `declareGone(key)` or `maceken peers forget`, when a failure detector says so,
+ * or when it has not answered for `goneAfterMs`. If the verdict was wrong, the node takes its place again when it is
+ * back. The others notice a departure within two periods.
  * @example
  * const founders = foundersOf(["ann", "ben", "cem", "dora", "eve"]);
  * app({ version: 1 })

@@ -12,7 +12,7 @@ import { keyOf, type Key } from "./key.ts";
  * const ann: Place = { key: keyOf("ann"), ref: ref("ann/overlay") };
  */
 export interface Place<T = unknown> {
-  /** Its place on the ring. */
+  /** Its place on the ring. In Chord and Pastry, that is the key of its name. */
   readonly key: Key;
   /** The overlay's service on that node. */
   readonly ref: Ref<T>;
@@ -61,8 +61,8 @@ export interface Found {
 }
 
 /**
- * What an overlay offers to the services on the same node. The methods may be made from the service's constructor on.
- * docs/guide/services/overlays.md says what a service has to do.
+ * What an overlay offers to the services on the same node. They may call it from their constructors on.
+ * examples/overlay/README.md says what your own overlay has to do.
  * @example
  * class Votes extends Service {
  *   readonly overlay: Overlay;

@@ -112,6 +112,17 @@ export interface Saga {
 
 /**
  * Runs steps on several nodes, and undoes those that were done when a later one is refused (Garcia-Molina and Salem, 1987).
+ *
+ * The message that undoes a step is fixed before the step runs, so choose the names of things yourself, such as `order`
+ * below.
+ * - `undo` is sent for each step that was done, once, whatever crashes. If it is refused or fails, it is sent again
+ *   until it is done.
+ * - A step that has not answered after `giveUpAfterMs` is no longer waited for. The others are undone, and so is this
+ *   step if an answer later shows that it was done. `details.silent` of the error names these nodes.
+ * - If a step failed, and may have left something or may run later, `undo` is sent too: after `MK_PARKED` or
+ *   `MK_PEER_LOST`, and if its handler threw after an `await`. So `undo` must do nothing for a step that was not done.
+ *   Drop the dead letter of such a step instead of retrying it.
+ * - A step that throws a `Rejection` is not undone: it must itself undo what it did before an `await`.
  * @example
  * class Agency extends Service {
  *   readonly sagas: Sagas;

@@ -114,6 +114,18 @@ interface Held {
 
 /**
  * Changes services on several nodes together, or none of them: two-phase commit with presumed abort.
+ *
+ * All parts for one node are prepared in one turn. If `commit` or `abort` throws, the part stays undecided.
+ * - All parts happen, or none. An answer is final.
+ * - Every transaction is decided after `decideWithinMs` at the latest, and no lock remains, whatever crashes and
+ *   restarts.
+ * - A participant that never comes back does no harm before it has agreed: the time limit aborts the transaction. After
+ *   the decision, its part waits for it until `maceken peers forget`; the other parts are done.
+ * - If the coordinator never comes back, as reported by a failure detector, the participants that have agreed ask all
+ *   others. If one has not agreed yet, it promises never to, and the transaction is aborted. If one knows the outcome,
+ *   it tells the others. A wrong report does no harm.
+ * - If an operator calls `decide` although the coordinator was only slow and has decided otherwise, the parts differ,
+ *   and the logs say `DECIDED_OTHERWISE`.
  * @example
  * app({ version: 1 }).service("transactions", () => new TwoPhaseCommit());
  */

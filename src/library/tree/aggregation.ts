@@ -46,6 +46,14 @@ export interface AggregationApi<T> {
 
 /**
  * Combines the values of all nodes of a tree. A subclass says how two values become one, in any order and grouping. A value can be anything that messages may carry.
+ *
+ * A node combines its value with the reports of its children, and reports the result to its parent at most `delayMs`
+ * after a change. Nothing is sent while nothing changes.
+ * - When nothing has changed for a while, the figure is exact: each node's value counts once.
+ * - While a node moves in the tree, it and everything below it may count twice or not at all, until the messages of the
+ *   move have arrived.
+ * - A crashed node counts with its last value, which it still has. A node that is gone counts until its parent has
+ *   noticed.
  * @example
  * class Highest extends Aggregation<number> {
  *   protected combine(a: number, b: number) { return Math.max(a, b); }

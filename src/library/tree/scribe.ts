@@ -27,7 +27,10 @@ import { nodeOf } from "../overlay/node-of.ts";
 export interface ScribeOptions extends WatchOptions {
   /** Finds the root of each group. */
   readonly overlay: Overlay;
-  /** How many of a group's last messages a node keeps for nodes that come from elsewhere in the tree. Default 100. */
+  /**
+   * How many of a group's last messages a node keeps for nodes that come from elsewhere in the tree. They are sent
+   * together, so they must fit into one message (16 MiB). Default 100.
+   */
   readonly kept?: number | undefined;
 }
 
@@ -91,6 +94,22 @@ const mostAtOnce = 100;
 
 /**
  * Sends messages to groups of nodes: Scribe (Castro, Druschel, Kermarrec and Rowstron, 2002).
+ *
+ * There can be any number of groups, of any size. A node stores only those that it belongs to or forwards messages for.
+ *
+ * Guarantees:
+ * - A member gets each message once, and those of one sender in the order in which they were sent, whatever crashes and
+ *   restarts.
+ * - From its first message on, a member misses none, also while members move in the tree, or another node becomes the
+ *   root because nodes have joined the overlay.
+ * - When nothing changes any more, all members are in one tree.
+ *
+ * Limits:
+ * - Messages of different senders may arrive in a different order at each member.
+ * - A new member gets messages from some moment shortly after joining; the first few may be older.
+ * - If a node never comes back, messages that only it had are lost for the members below it. They get the later ones.
+ * - A member without a parent misses the oldest messages if more than `kept` are sent to its group in that time.
+ * - If one node is considered gone while another becomes the root, members below the first may miss some messages.
  * @example
  * const founders = foundersOf(["ann", "ben", "cem", "dora", "eve"]);
  * app({ version: 1 })

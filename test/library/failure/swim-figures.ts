@@ -1,5 +1,5 @@
 /**
- * Measures what the guide says of SWIM: how long it takes until a departure is known, and the load of a node. In a clone, after a build:
+ * Measures what the docstring of `Swim` says: how long it takes until a departure is known, and the load of a node. In a clone, after a build:
  * `node scripts/run.mjs test/library/failure/swim-figures.ts NODES DEPARTURES SEED`,
  * where so many departures are the most that the seed may draw.
  */

@@ -1,0 +1,25 @@
+# List node_modules in .dockerignore. If you have MaceKen as a tarball, copy
+# it into the folder and run `npm install ./maceken-*.tgz` there.
+#
+#   docker build -t bank .
+#   docker run -d --name bank --init --restart always -v bank:/data \
+#     -p 127.0.0.1:8080:8080 \
+#     bank run bank.ts --name bank --data /data/bank --http 0.0.0.0:8080
+#   docker exec bank node_modules/.bin/maceken status /data/bank
+#   docker stop bank && docker rm bank    # before you run a new image
+#
+# --init lets the node kill itself when native code hangs. With a memory
+# limit, set NODE_OPTIONS=--max-old-space-size=MIB to three quarters of it:
+# buffers and connections need memory outside the heap.
+
+FROM node:22-slim
+WORKDIR /app
+COPY . .
+# `maceken compile` makes the first start of each container two to four times
+# as fast. Add folders of modules whose names are computed at run time: npx
+# maceken compile . node_modules/knex/lib
+RUN npm ci --omit=dev && npx maceken compile \
+  && mkdir /data && chown node /data
+USER node
+VOLUME /data
+ENTRYPOINT ["node_modules/.bin/maceken"]
