@@ -8,6 +8,9 @@ import { MaceKenError } from "../base/error.ts";
 /**
  * Makes an async function of a module usable in handlers: like an async method of a service, it continues after a restart where it was waiting.
  * Outside of handlers it is an ordinary async function. Throws MK_NOT_COMPILED if the module was not compiled by MaceKen.
+ *
+ * In all async functions of a service, `this.turn.sender` stays the caller after each `await`, and `this.turn.now()` is the time of the
+ * current turn. A handler that never has to wait is a single turn, at hardly any extra cost.
  * @example
  * const canPay = durable(async (bank: Ref<Bank>, name: string) => (await bank.balance(name)) > 0);
  * class Shop extends Service {

@@ -121,6 +121,8 @@ export interface BrowserOptions {
   /**
    * Stores calls in `localStorage` under this name until they are answered. The next page that uses the name sends them again. Put the user into
    * the name, or one user's calls are sent with the login of the next.
+   *
+   * Calls older than 20 hours are given up, because the node forgets their keys after a day: do not shorten `keepAnswers`.
    */
   readonly keep?: string | undefined;
   /** Gets the outcome of each call that an earlier page has stored. `error` is undefined if it has succeeded. */

@@ -23,6 +23,18 @@ const onLogin = new WeakMap<object, () => void>();
  *
  * `A` is the type of the app: import it with `import type`. `C` may name classes of services, as `typeof Orders | typeof Stock`. If their `messages` are
  * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError.
+ *
+ * Without `C`, `live` on another message fails only when it runs. `client("/api/orders")` of `maceken` can be bundled for a page too: it
+ * carries every value, adds 18 KB, and has no live answers.
+ *
+ * Live answers have these limits:
+ * - A dead connection is noticed within 25 seconds. An answer that depends only on the time changes within a minute.
+ * - A handler's Rejection replaces the answer at once. `authenticate` is asked again within a minute, and a guard of the path within two.
+ * - HTTP/1.1 has six connections for all windows. Four visible windows keep one open, and others ask about once a second. Without HTTPS,
+ *   except on localhost, only the window with the focus keeps one. Hidden windows pause. Each `EventSource` takes a connection too.
+ * - If a proxy holds events back, the page notices after 4 seconds and then asks about once a second. For another origin, the proxy must allow
+ *   the header `idempotency-key` and expose `maceken-turn`.
+ * - Standbys answer with `--standby-reads`, while their state is less than 10 seconds old.
  * @example
  * const shop = app({ version: 1 }).service("bank", () => new Bank());
  * const api = browserClient<typeof shop>("/api");

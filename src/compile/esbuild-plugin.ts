@@ -49,6 +49,9 @@ export interface EsbuildPlugin {
  * plain `node`. Packages that stay external are only compiled if you start it with `node --import maceken/register` or
  * `maceken run`. `maceken` itself always stays external. Files that do not compile are build errors
  * (MK_COMPILE_FAILED).
+ *
+ * `format: "cjs"`, `minify` and a low `target` work too. In tsup, the option is `esbuildPlugins`. If another plugin loads `.ts` files too, put
+ * this one first, because esbuild takes each file from the first plugin that loads it.
  * @example
  * import { build } from "esbuild";
  * import { maceken } from "maceken/esbuild";

@@ -37,6 +37,9 @@ interface Transformer {
 
 /**
  * What stands behind `maceken/jest` in Jest's configuration.
+ *
+ * CommonJS tests and ES modules (`--experimental-vm-modules`) both work. Packages in `node_modules` are compiled only if Jest transforms them
+ * (`transformIgnorePatterns`).
  * @example
  * import type { JestOptions } from "maceken/jest";
  * const options: JestOptions = { after: ["@swc/jest", { jsc: { target: "es2022" } }] };

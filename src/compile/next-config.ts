@@ -31,6 +31,12 @@ const leftOut =
  * Wraps the configuration of Next.js 16, or a function that returns it, so that `next dev` and `next build` compile your server's modules for
  * MaceKen, with Turbopack and with webpack. Code for browsers and for the edge runtime stays unchanged, and so do components and the packages that
  * Next.js does not bundle. `output: "standalone"` gets all files that a node needs.
+ *
+ * Code that is not compiled must not change a service's objects, and its classes cannot be stored. That includes files with JSX, packages that
+ * need Next.js or React, and external packages such as `pg`, Prisma and those in `serverExternalPackages`: use these in effects.
+ *
+ * Pages and routes each have their own instance of every module, so `instanceof` may be false for a value of your own class that `node.client`
+ * returns. MaceKen's errors are not affected. `retired` modules do not work in Next.js.
  * @example
  * import { withMaceKen } from "maceken/next";
  * export default withMaceKen({ output: "standalone" }); // next.config.ts

@@ -47,11 +47,18 @@ type TransactionEffect<F> = (
  * An outside effect that writes to your PostgreSQL database exactly once, however often it is tried. `work` runs in a transaction: use `client` for
  * all its SQL, and do not commit. If it throws, everything is rolled back, and it is tried again; a `Rejection` is its outcome at once. While the
  * database cannot be reached, the effect waits. `pool` is a pool of the package `pg`. Needs the table `maceken_effects`.
+ *
+ * Query builders that take a client of `pg` work too. Exceeding a limit such as `idle_in_transaction_session_timeout` or the pool's
+ * `query_timeout` is a failed try. So is a lost connection, once the same call has lost ten. The commit waits for the disk even with
+ * `synchronous_commit = off`.
+ *
+ * The node deletes old keys from the table, except those that you gave yourself, which could come again. Delete those some day: `DELETE FROM
+ * maceken_effects WHERE at < now() - interval '1 year'`.
  * @example
  * const effects = {
  *   bookOrder: transaction(pool, async (client, item: string, count: number) => {
  *     const { rows } = await client.query("INSERT INTO orders (item, count) VALUES ($1, $2) RETURNING id", [item, count]);
- *     return rows[0].id as number;
+ *     return Number(rows[0].id);
  *   }),
  * };
  */

@@ -34,7 +34,7 @@ export type NamedOf<S> = string extends keyof S
 export interface App<S = {}, O = {}, U = unknown, E = {}> {
   readonly [appBrand]: { readonly services: S; readonly missing: (effects: O) => void };
   /**
-   * Adds a service. `make` runs once, when the node is created, and gets the services that were added before. Throws MK_SERVICE_INVALID if the
+   * Adds a service. `make` runs once, when the service is created, and gets the services that were added before. Throws MK_SERVICE_INVALID if the
    * name is invalid or taken.
    * @example
    * app({ version: 1 }).service("bank", () => new Bank());
@@ -47,6 +47,11 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * Adds a service for each key, such as a shopping cart for each customer: `make` runs when a key is first used. Any text is a key, and
    * `ref<Cart>("carts", key)` leads to its service on the node "carts". What a key's first message only reads is not stored, and `this.turn.end()`
    * deletes a service. The app may also name services: their names are then not keys.
+   *
+   * A key has up to about 128 characters. Addresses and commands show it encoded: `ann@example.org` is `ann.-40example.org`. The keys `.` and
+   * `..` do not work over HTTP, where they mean folders. `restarted()` runs when a service is next used, and `upgraded()` at the start of the
+   * new version. In metrics, the handlers of all keys count as one: `*.add`. All services are in memory: 100,000 small ones take about 100 MB,
+   * and add a second to a start.
    * @example
    * app({ version: 1 }).keyed((customer) => new Cart(customer));
    */

@@ -22,7 +22,12 @@ export interface EffectOptions {
   readonly maxRetryDelayMs?: Duration | undefined;
   /** The limit for one try: then `signal` is aborted, and the try has failed. Default: none. */
   readonly timeoutMs?: Duration | undefined;
-  /** How many of this effect run at once. Default 16. */
+  /**
+   * How many of this effect run at once. Default 16.
+   *
+   * An effect may call the node that requested it, even if the answer needs the same effect again: while it waits, another one takes its place.
+   * A limit that you set yourself holds even then, and a note names effects that wait for each other.
+   */
   readonly concurrency?: number | undefined;
   /**
    * The pause between the starts of two tries, for services that take only so many requests: 200 ms for five a second. Default: none.
@@ -94,6 +99,9 @@ type BehindContext<F> = F extends (context: EffectContext, ...args: infer A) => 
  * waited long enough (`this.turn.within`), `signal` is aborted, and the effect is not tried again. A plain function `async ([to], context) => …` is an effect
  * too, with the default options; its `signal` is aborted only when the node stops.
  * Throws MK_USAGE if an option is invalid.
+ *
+ * Each try gets its own copy of the arguments, and the result is copied too, so an effect may change both. `signal` is also aborted when the
+ * node stops.
  * @example
  * const effects = { sendMail: effect(async ({ signal }, to: string) => fetch(`https://mail.example/${to}`, { signal }).then(() => true), { tries: 10, timeoutMs: "30 s" }) };
  */

@@ -22,6 +22,10 @@ type Caller<U> = (U & Identity) | PlatformResponse | undefined;
 
 /**
  * The message that a request over HTTP asks for, and that runs if `authenticate` returns a user. Decide about rights with it rather than with the URL.
+ *
+ * `AskedMessage<express.Request>` gives `native` a type. In Next.js, pass the session as `node.fetch(request, await auth())`, or call
+ * `cookies()` in `authenticate`. In Fastify, mount the node in the hook that has your login, or a later one. In Nest, guards do not run for
+ * middleware, so call `node.middleware` in a controller, and add "openapi.json" to its paths if you serve that.
  * @example
  * const clerksOnly = ({ service, message }: AskedMessage) => service === "orders" && message === "refund";
  */
@@ -53,6 +57,9 @@ export interface HttpOptions<U> {
    * Returns the user who sends the request: a name, or an object with an `id`. Handlers get it as `this.turn.sender.user`. A request without a user
    * (undefined) is refused with 401, and a Response is sent as it is. Called before the body is read, so `request` has none. `asked` says which message
    * will run.
+   *
+   * If it throws, the caller gets 500, and the reason is noted for the operator only. Idempotency keys belong to the user: if you add
+   * `authenticate` to a running app, keys from before belong to nobody, and a repetition runs again.
    * @example
    * app({ version: 1 }).http({
    *   authenticate(request, { message }) {
@@ -68,7 +75,19 @@ export interface HttpOptions<U> {
   status?: { method(rejection: Rejection): number }["method"] | undefined;
   /** A path in front of `/SERVICE/METHOD`, where a framework mounts the node without removing it: "/api". */
   readonly basePath?: `/${string}` | undefined;
-  /** Serves a description of all messages at `/openapi.json`. Default false. */
+  /**
+   * Serves a description of all messages at `/openapi.json`. Default false.
+   *
+   * The document has `POST /SERVICE/METHOD` for each message without `from: "peers"`, with `Idempotency-Key` and the errors; for keyed services,
+   * `/{key}/METHOD`. A message with `readOnly` also has `GET`, for one answer or a stream of events, whose `args` is a JSON text. Without the
+   * schemas `args` and `answer`, any array and any answer are allowed. A Date is described as its text, and undefined as null.
+   *
+   * Zod 4, ArkType and all libraries with Standard JSON Schema are described; for Valibot, install `@valibot/to-json-schema`. Other schemas get
+   * a warning and no type. Checks that JSON Schema cannot express, such as `refine`, are left out of the document, but the node still makes
+   * them.
+   *
+   * For a typed client, run `openapi-typescript` on the document, and use `createClient<paths, "application/json">` of `openapi-fetch`.
+   */
   readonly openapi?: boolean | OpenApiOptions | undefined;
 }
 

@@ -108,9 +108,18 @@ type Schemas<A extends readonly unknown[]> = { readonly [I in keyof A]: Standard
 interface Entry<T, A extends readonly unknown[], F> {
   /** One Standard Schema for each parameter. They run before the guard and the handler, which gets their output. */
   readonly args?: Schemas<A> | undefined;
-  /** A Standard Schema that accepts the handler's answers: their type in the OpenAPI document. It changes no answer. */
+  /**
+   * A Standard Schema that accepts the handler's answers: their type in the OpenAPI document. It changes no answer.
+   *
+   * TypeScript refuses a schema whose values the handler could not return, but accepts one that is too narrow. So a node that serves the
+   * document checks its answers over HTTP, and warns if one does not fit.
+   */
   readonly answer?: StandardSchemaV1<ReturnOf<F>, unknown> | undefined;
-  /** The message is handled only if this returns true. It may only read. */
+  /**
+   * The message is handled only if this returns true. It may only read.
+   *
+   * It does not get the arguments, because deferred messages are tried again in order when the state changes. Check arguments in the handler.
+   */
   guard?(service: T): boolean;
   /** What happens when the guard does not hold: default "reject". Deferred messages are kept, durable and in order, and tried again when the state changes. */
   readonly otherwise?: "drop" | "reject" | "defer" | undefined;
@@ -164,6 +173,9 @@ type Group<T> = true | readonly ([T] extends [never] ? string : MethodName<T>)[]
  * The type of `static readonly exclusive`: messages that do not run while an async handler of one of them is waiting. They are stored and run afterwards,
  * in order. `true` means all messages of the service. With `maxMs`, a handler that waits longer is cancelled with MK_CANCELLED. Direct calls of methods
  * on `this` are not affected.
+ *
+ * Other messages and timers run as usual. After `maxMs`, the next message does not wait for a `catch` or `finally` block that awaits, so
+ * restore what the group protects before the first `await` of such a block.
  * @example
  * class Stock extends Service {
  *   static readonly messages: Messages<Stock> = { take: true };

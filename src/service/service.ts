@@ -11,12 +11,15 @@ declare const outsideBrand: unique symbol;
 declare const userBrand: unique symbol;
 
 /**
- * The base class of services. Fields are durable state. Methods that are listed in `static readonly messages` can be called by others: each call
+ * The base class of services. Fields are durable state. Methods that are listed in `static readonly messages` can be called by others: each turn
  * either completes and is saved to disk, or has no effect at all.
  *
- * The constructor and `born()` run once, when the node is created; `restarted()` runs after each restart, and `upgraded(from)` after the app's
+ * The constructor and `born()` run once, when the service is created; `restarted()` runs after each restart, and `upgraded(from)` after the app's
  * `version` was raised. `O` is the type of the outside effects that the service uses, and `U` of the users who call it over HTTP.
  *
+ *
+ * Static fields and variables of modules are not stored. A node warns once about each that a turn changes, unless its name contains `cache` or
+ * `memo`.
  * @example
  * class Counter extends Service {
  *   static readonly messages: Messages<Counter> = { add: true };

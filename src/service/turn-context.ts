@@ -19,7 +19,12 @@ import type { Answer, Deferred, Reply } from "./messages.ts";
 export interface Timer {
   /** Stops the timer. Does nothing if it was to fire once and has already fired. */
   cancel(): void;
-  /** The time at which it is due next, in ms since 1970. `dueAt - this.turn.now()` is the time that is left. */
+  /**
+   * The time at which it is due next, in ms since 1970. `dueAt - this.turn.now()` is the time that is left.
+   *
+   * If the machine's clock is set forward, this moves with `now()`, so that the timer keeps the time that it has left; a timer with `cron` keeps
+   * its time of day. Read it when you need it, because a copy does not move.
+   */
   readonly dueAt: number;
 }
 
@@ -30,6 +35,8 @@ export type CronExpression = `${string} ${string} ${string} ${string} ${string}`
  * When a periodic timer fires: every so often, or at the times of a cron expression. `timeZone` is one of Intl's, default "UTC", never the machine's. A local
  * time that a change of clocks leaves out comes right after the gap, and one that comes twice counts once. With a `name`, `every` may be called again, as
  * in `restarted()`: the same schedule leaves the timer as it is, and another one replaces it.
+ *
+ * So `0 * * * *` pauses for two hours when the clocks go back, except in UTC. `0 18 L * *` is 18:00 on the last day of each month.
  * @example
  * const nightly: Schedule = { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" };
  */
@@ -161,6 +168,8 @@ export interface Turn<O extends Outside, U = unknown> {
    * Calls `method` of this service with the outcome of `reply`, in a later turn, perhaps after a restart. `context` is stored and passed along. In an async
    * handler, `await reply` does the same. Throws MK_CONTINUATION_ANONYMOUS if `method` is not a method of this service, and MK_REPLY_USED if the
    * reply is already awaited.
+   *
+   * To limit the wait, set a timer as well.
    * @example
    * this.turn.when(this.bank.balance("ann"), (outcome) => { this.onBalance(outcome, "ann"); });
    */
@@ -172,6 +181,9 @@ export interface Turn<O extends Outside, U = unknown> {
   /**
    * A durable timer: calls `method(...args)` once, after `delay` or later, also if the node was restarted since. If the method throws, it is tried again,
    * and becomes a dead letter in the end. Throws MK_TIMER_PERIOD if the delay is negative or not a number.
+   *
+   * The delay may have any length, and a method may have any number of timers. Unlike `send`, this passes the objects in `args` themselves, not
+   * copies.
    * @example
    * const timer = this.turn.schedule(() => { this.remind("ann"); }, "1 h");
    */
@@ -183,6 +195,8 @@ export interface Turn<O extends Outside, U = unknown> {
   /**
    * A durable timer that calls `method(...args)` again and again: after each `period`, at least 1 ms, or by a schedule. If the node was down for several
    * periods, the method is called once for all of them. Throws MK_TIMER_PERIOD if the period is below 1 ms, or the schedule never comes.
+   *
+   * The method may cancel its own timer.
    * @example
    * this.turn.every(this.remind.bind(this), "1 d", "ann");
    * this.turn.every(this.remind.bind(this), { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" }, "bob");

@@ -13,9 +13,7 @@ import { modules, readDocument } from "../lib/markdown.ts";
 
 const folder = temporaryDirectory("async-guide");
 after(() => removeDirectory(folder));
-const blocks = modules(
-  ["async-handlers", "await-limits"].map((page) => readDocument(`docs/guide/${page}.md`)).join("\n"),
-);
+const blocks = modules(readDocument("docs/guide/await.md"));
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',
   ...Object.fromEntries([...blocks].map(([name, { text }]) => [name, text])),
@@ -74,6 +72,37 @@ test("a seat that is taken after the wait is sold twice, and not when one buyer 
   assert.equal(await violatedBy(Seats!, clients, property), undefined);
 });
 
+/** What the guide and the error pages say is refused, the code of the error, and what they advise instead. */
+const rows = [
+  [
+    'const job = { done: () => 1 }; await this.bank.hold("ann", 1); return job.done();',
+    "MK_VALUE_NOT_PERSISTENT",
+    'const done = () => 1; await this.bank.hold("ann", 1); return done();',
+  ],
+  [
+    'for (const who of (function* () { yield "ann"; })()) await this.bank.hold(who, 1);',
+    "MK_VALUE_NOT_PERSISTENT",
+    'for (const who of ["ann"]) await this.bank.hold(who, 1);',
+  ],
+  [
+    'const { by = await this.bank.hold("ann", 1) } = options;',
+    "MK_AWAIT_UNSUPPORTED",
+    'const held = await this.bank.hold("ann", 1); const { by = held } = options;',
+  ],
+  [
+    'class Parcel { weight = 1; } await this.bank.hold("ann", 1); return new Parcel().weight;',
+    "MK_AWAIT_UNSUPPORTED",
+    'await this.bank.hold("ann", 1); return new Parcel().weight;',
+  ],
+  ["return this.ask().then((held) => held.length);", "MK_AWAIT_CALLBACK", "return (await this.ask()).length;"],
+  [
+    'return await readFile("package.json", "utf8");',
+    "MK_AWAIT_FOREIGN",
+    'return await this.turn.outside("read", "package.json");',
+  ],
+  ["for (;;) await null;", "MK_TURN_TOO_LONG", "for (let tries = 0; tries < 3; tries++) await this.turn.sleep(1000);"],
+];
+
 /** A service whose handler does what a row of the table says. */
 const tried = (body: string): string => `
   import { readFile } from "node:fs/promises";
@@ -90,8 +119,6 @@ const tried = (body: string): string => `
   export default app({ version: 1 }).outside(effects).service("tried", () => new Tried());`;
 
 test("each thing that is refused is, with its code, and what stands beside it works", async () => {
-  const rows = [...readDocument("docs/guide/await-limits.md").matchAll(/^\| `(.+?)` \| `(MK_\w+)` \| `(.+?)`/gm)];
-  assert.equal(rows.length, 7);
   const run = async (name: string, body: string): Promise<string> => {
     writeFiles(folder, { [name]: tried(body) });
     const { default: hall } = (await import(pathToFileURL(join(folder, name)).href)) as {
@@ -102,7 +129,7 @@ test("each thing that is refused is, with its code, and what stands beside it wo
     const { violation } = await check(world({ nodes, clients, properties: [] }));
     return violation === undefined ? "works" : String(violation.what);
   };
-  for (const [i, [, refused, code, instead]] of rows.entries()) {
+  for (const [i, [refused, code, instead]] of rows.entries()) {
     const said = await run(`refused-${i}.ts`, refused!).catch((error: MaceKenError) => error.code);
     assert.ok(said.startsWith(code!), `${refused} gives ${said}`);
     assert.equal(await run(`instead-${i}.ts`, instead!), "works", instead);

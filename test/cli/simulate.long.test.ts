@@ -1,5 +1,5 @@
 /**
- * Goal: `maceken simulate` and `maceken/sim` do for a user what docs/guide/simulation.md says. Method: a small world, the guide's and the
+ * Goal: `maceken simulate` and `maceken/sim` do for a user what docs/guide/checking.md says. Method: a small world, the guide's and the
  * marketplace, through the command and through a test runner, as separate processes on the bundled package.
  */
 import assert from "node:assert/strict";
@@ -62,7 +62,7 @@ test("a simulation that takes long says which seed is running, also while it loo
   const folder = new Folder();
   for (const [name, { text }] of modules(readDocument("docs/guide/checking.md"))) folder.write(name, text);
   folder.write("slow.mjs", "const { now } = performance; performance.now = () => 1e6 * now.call(performance);");
-  const { stderr, stdout } = await folder.start(["simulate", "account-world.ts"], {
+  const { stderr, stdout } = await folder.start(["simulate", "hall-world.ts"], {
     NODE_OPTIONS: "--import ./slow.mjs",
   }).ended;
   const [, seed] = /^VIOLATION with seed (\d+)/m.exec(stdout)!;
@@ -86,13 +86,13 @@ test("a simulation passes under a test runner", () => {
 test("the guide's mistake is found: exit code 1, the seed, what is needed, every event", async () => {
   const folder = new Folder();
   for (const [name, { text }] of modules(readDocument("docs/guide/checking.md"))) folder.write(name, text);
-  const { code, stdout } = await folder.ask("simulate", "account-world.ts");
+  const { code, stdout } = await folder.ask("simulate", "hall-world.ts");
   assert.equal(code, 1);
-  const [, seed] = /^VIOLATION with seed (\d+): nobody owes$/m.exec(stdout)!;
+  const [, seed] = /^VIOLATION with seed (\d+): no seat is sold twice$/m.exec(stdout)!;
   assert.match(stdout, /^faults needed: \w/m);
-  assert.ok(stdout.includes(`\nto repeat it: maceken simulate account-world.ts --seed ${seed} --seeds 1\n`));
+  assert.ok(stdout.includes(`\nto repeat it: maceken simulate hall-world.ts --seed ${seed} --seeds 1\n`));
   assert.match(stdout, /birth/);
-  const { stdout: json, code: same } = await folder.ask("simulate", "account-world.ts", "--seed", seed!, "--json");
+  const { stdout: json, code: same } = await folder.ask("simulate", "hall-world.ts", "--seed", seed!, "--json");
   assert.equal(same, 1);
   const { violation } = JSON.parse(json) as Told;
   assert.equal(violation?.seed, Number(seed));

@@ -159,7 +159,15 @@ for (const page of readdirSync(join(repository, "docs/learn")).sort())
   test(`what ${page} says to type does what it says`, async () => {
     const lines = codeBlocks(readDocument(`docs/learn/${page}`))
       .filter(({ language }) => language === "")
-      .flatMap(({ text }) => text.trimEnd().split("\n"))
+      // readme-commands.long.test.ts makes the project and calls its samples.
+      .filter(({ text }) => !/ new shop|orders\/place/.test(text))
+      .flatMap(({ text }) =>
+        text
+          .replaceAll(/\\\n */g, "")
+          .replaceAll("\n# ", " # ")
+          .trimEnd()
+          .split("\n"),
+      )
       .filter((line) => /^(?:cp|curl|kill|node|npm|npx) /.test(line));
     assert.ok(lines.length >= 4, page);
     if (lines.some((line) => line.startsWith("npx maceken run "))) await pressCtrlC();

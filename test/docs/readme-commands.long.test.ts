@@ -98,7 +98,7 @@ test("from an empty folder, with the tarball: a project that survives kill -9, a
     /^npx --yes file:\/path\/to\/maceken-[\d.]+\.tgz/,
     join(root, "node_modules/.bin/maceken"),
   );
-  const guide = readDocument("docs/guide/getting-started.md");
+  const guide = readDocument("docs/learn/1-a-service.md");
   assert.deepEqual(blockWith(" new shop", guide), commands);
   await type(empty, create);
   const offline = "npm install --omit=dev --prefer-offline --no-audit";

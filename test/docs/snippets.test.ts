@@ -62,7 +62,7 @@ after(() => removeDirectory(project));
 
 test("there are blocks to check", () => {
   assert.ok(written.some(({ name }) => name === "README.md"));
-  assert.ok(written.some(({ name }) => name === "docs/guide/programs.md"));
+  assert.ok(written.some(({ name }) => name === "docs/guide/http.md"));
 });
 
 for (const { name } of written) {

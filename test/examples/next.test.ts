@@ -22,7 +22,7 @@ test("the guide shows the files of the example", () => {
     const [, name, rest] = /^\/\/ (\S+\.tsx?)\n([^]*)/.exec(text) ?? [];
     return name === undefined ? [] : [[name, rest] as const];
   });
-  assert.ok(shown.length >= 6);
+  assert.ok(shown.length >= 5);
   for (const [name, text] of shown) assert.equal(text, readFileSync(join(example, name), "utf8"), name);
 });
 

@@ -282,7 +282,7 @@ describe("the tutorial's services, installed", () => {
 
   for (const compiler of ["typescript", "typescript-javascript"]) {
     test(`and a new project's type-check with its tsconfig.json, and mistakes are found: ${compiler}`, () => {
-      const guide = readFileSync(join(packageDirectory, "docs/guide/programs.md"), "utf8");
+      const guide = readFileSync(join(packageDirectory, "docs/guide/http.md"), "utf8");
       const template = join(repository, "create-maceken/template");
       const blocks = [
         ...[...modules(guide)].map(([name, { text }]) => [name, text] as const),
@@ -316,7 +316,7 @@ describe("the tutorial's services, installed", () => {
     const blocks = modules(guide);
     writeFiles(folder, Object.fromEntries([...blocks].map(([name, { text }]) => [name, text])));
     const command = (): { status: number | null; stdout: string; stderr: string } =>
-      spawnSync("npx", ["--no", "maceken", "check", "account-world.ts"], {
+      spawnSync("npx", ["--no", "maceken", "check", "hall-world.ts"], {
         cwd: folder,
         encoding: "utf8",
         timeout: startMs,
@@ -324,7 +324,7 @@ describe("the tutorial's services, installed", () => {
     // A test runner within this one is to be none of its kind.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const inTest = (): number | null =>
-      spawnSync(process.execPath, ["--import", "maceken/register", "--test", "account.test.ts"], {
+      spawnSync(process.execPath, ["--import", "maceken/register", "--test", "hall.test.ts"], {
         cwd: folder,
         encoding: "utf8",
         timeout: startMs,
@@ -333,14 +333,15 @@ describe("the tutorial's services, installed", () => {
     const shown = codeBlocks(guide).find(({ text }) => text.startsWith("$ npx maceken check"))!.text;
     const found = command();
     assert.equal(found.status, 10, found.stderr);
-    assert.ok(found.stdout.endsWith(shown.slice(shown.indexOf("violated:"))), found.stdout);
+    // The page leaves out a column and some lines.
+    let at = 0;
+    for (const line of shown.trimEnd().split("\n").slice(1)) {
+      at = found.stdout.indexOf(line, at);
+      assert.ok(at >= 0, `${line}\n${found.stdout}`);
+    }
     assert.equal(inTest(), 1);
-    const better = codeBlocks(guide).find(({ text }) => text.startsWith("  send(amount"))!.text;
     writeFiles(folder, {
-      "account.ts": blocks
-        .get("account.ts")!
-        .text.replace(/ {2}send\([^]*?(?= {2}receive)/, "")
-        .replace(/ {2}private sent[^]*?\n {2}\}\n/, better),
+      "hall.ts": blocks.get("hall.ts")!.text.replace(/( +await .*\n)( +this\.free--.*\n)/, "$2$1"),
     });
     const { status, stdout } = command();
     assert.equal(status, 0, stdout);

@@ -78,14 +78,13 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
   before(async () => {
     server = await PostgresServer.create({ fsync: "off" });
     pool = new pg.Pool({ connectionString: server.url }).on("error", () => {});
-    const [tables, , trigger] = codeBlocks(guide).filter(({ language }) => language === "sql");
-    for (const page of [guide, readDocument("docs/errors/MK_DATABASE_TABLE.md")])
-      for (const table of [effectsTable, messagesTable])
-        assert.ok(page.includes(table), "the pages have the statements that errors name");
+    const tables = sqlOf(readDocument("docs/errors/MK_DATABASE_TABLE.md"));
+    for (const table of [effectsTable, messagesTable])
+      assert.ok(tables.includes(table), "the page has the statements that errors name");
     await pool.query(
       `CREATE TABLE orders (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, item text UNIQUE, count int, paid boolean DEFAULT false)`,
     );
-    await pool.query(tables!.text + trigger!.text);
+    await pool.query(tables + sqlOf(guide));
   });
   after(async () => {
     await pool?.end();

@@ -5,11 +5,13 @@ interface Booking {
 }
 
 export class Hall extends Service {
-  static readonly messages: Messages<Hall> = { book: true, plan: true }; // what others may call
+  // what others may call
+  static readonly messages: Messages<Hall> = { book: true, plan: true };
   readonly bookings = new Map<string, Booking>(); // fields are durable
 
   book(seat: string, who: string): string {
-    if (this.bookings.has(seat)) throw new Rejection(`${seat} is taken`); // changes nothing; the caller gets the reason
+    // changes nothing; the caller gets the reason
+    if (this.bookings.has(seat)) throw new Rejection(`${seat} is taken`);
     this.bookings.set(seat, { who });
     return `${seat} is yours, ${who}`;
   }

@@ -1,4 +1,11 @@
-import { app, ref, Rejection, Service, type Messages, type Ref } from "maceken";
+import {
+  app,
+  ref,
+  Rejection,
+  Service,
+  type Messages,
+  type Ref,
+} from "maceken";
 import type { Cards } from "./cards.ts";
 
 const price = 12;
@@ -10,16 +17,20 @@ interface Booking {
 export class Hall extends Service {
   static readonly messages: Messages<Hall> = { book: true, plan: true };
   readonly bookings = new Map<string, Booking>();
-  readonly cards: Ref<Cards> = ref<Cards>("cards/cards"); // node and service, on any machine
+  // node and service, on any machine
+  readonly cards: Ref<Cards> = ref<Cards>("cards/cards");
 
   async book(seat: string, who: string): Promise<string> {
     if (this.bookings.has(seat)) throw new Rejection(`${seat} is taken`);
-    this.bookings.set(seat, { who }); // before the wait: others may book while this call waits
+    // before the wait: others may book while this call waits
+    this.bookings.set(seat, { who });
     try {
-      const left = await this.cards.pay(who, price); // happens exactly once, whichever process is killed now
+      // happens exactly once, whichever process is killed now
+      const left = await this.cards.pay(who, price);
       return `${seat} is yours, ${who}; ${left} left on your card`;
     } catch (error) {
-      if (error instanceof Rejection) this.bookings.delete(seat); // certainly not paid
+      // only a Rejection means: certainly not paid
+      if (error instanceof Rejection) this.bookings.delete(seat);
       throw error;
     }
   }

@@ -1,15 +1,35 @@
-import { app, effect, ref, Rejection, Service, type EffectContext, type Messages, type Ref } from "maceken";
+import {
+  app,
+  effect,
+  ref,
+  Rejection,
+  Service,
+  type EffectContext,
+  type Messages,
+  type Ref,
+} from "maceken";
 import type { Cards } from "./cards.ts";
 
 const price = 12;
 
 const effects = {
   sendTicket: effect(
-    async ({ idempotencyKey, signal }: EffectContext, who: string, seat: string) => {
+    async (
+      { idempotencyKey, signal }: EffectContext,
+      who: string,
+      seat: string,
+    ) => {
       const headers = { "idempotency-key": idempotencyKey };
       const body = `to ${who}: your ticket for ${seat}`;
-      const response = await fetch("http://127.0.0.1:2525", { method: "POST", headers, body, signal });
-      if (!response.ok) throw new Error(`the mail server said ${response.status}`); // it is tried again
+      const response = await fetch("http://127.0.0.1:2525", {
+        method: "POST",
+        headers,
+        body,
+        signal,
+      });
+      // after an error, the effect is tried again
+      if (!response.ok)
+        throw new Error(`the mail server said ${response.status}`);
     },
     { tries: 100, maxRetryDelayMs: "5 s" },
   ),
@@ -29,10 +49,12 @@ export class Hall extends Service<typeof effects> {
     this.bookings.set(seat, { who });
     try {
       const left = await this.cards.pay(who, price);
-      this.turn.outside("sendTicket", who, seat); // runs when this turn is on disk; `await` it if you need the result
+      // runs when this turn is on disk; `await` it for its result
+      this.turn.outside("sendTicket", who, seat);
       return `${seat} is yours, ${who}; ${left} left on your card`;
     } catch (error) {
-      if (error instanceof Rejection) this.bookings.delete(seat); // certainly not paid
+      // only a Rejection means: certainly not paid
+      if (error instanceof Rejection) this.bookings.delete(seat);
       throw error;
     }
   }

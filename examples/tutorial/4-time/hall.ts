@@ -1,4 +1,14 @@
-import { app, effect, ref, Rejection, Service, type EffectContext, type Messages, type Ref, type Timer } from "maceken";
+import {
+  app,
+  effect,
+  ref,
+  Rejection,
+  Service,
+  type EffectContext,
+  type Messages,
+  type Ref,
+  type Timer,
+} from "maceken";
 import type { Cards } from "./cards.ts";
 
 const price = 12;
@@ -6,11 +16,21 @@ const holdFor = "1 min";
 
 const effects = {
   sendTicket: effect(
-    async ({ idempotencyKey, signal }: EffectContext, who: string, seat: string) => {
+    async (
+      { idempotencyKey, signal }: EffectContext,
+      who: string,
+      seat: string,
+    ) => {
       const headers = { "idempotency-key": idempotencyKey };
       const body = `to ${who}: your ticket for ${seat}`;
-      const response = await fetch("http://127.0.0.1:2525", { method: "POST", headers, body, signal });
-      if (!response.ok) throw new Error(`the mail server said ${response.status}`);
+      const response = await fetch("http://127.0.0.1:2525", {
+        method: "POST",
+        headers,
+        body,
+        signal,
+      });
+      if (!response.ok)
+        throw new Error(`the mail server said ${response.status}`);
     },
     { tries: 100, maxRetryDelayMs: "5 s" },
   ),
@@ -22,7 +42,11 @@ interface Booking {
 }
 
 export class Hall extends Service<typeof effects> {
-  static readonly messages: Messages<Hall> = { book: true, pay: true, plan: true };
+  static readonly messages: Messages<Hall> = {
+    book: true,
+    pay: true,
+    plan: true,
+  };
   readonly bookings = new Map<string, Booking>();
   readonly cards: Ref<Cards> = ref<Cards>("cards/cards");
 
@@ -36,7 +60,8 @@ export class Hall extends Service<typeof effects> {
   }
   async pay(seat: string): Promise<string> {
     const booking = this.bookings.get(seat);
-    if (booking?.timer === undefined) throw new Rejection(`there is nothing to pay for ${seat}`);
+    if (booking?.timer === undefined)
+      throw new Rejection(`there is nothing to pay for ${seat}`);
     const left = await this.cards.pay(booking.who, price);
     booking.timer.cancel();
     delete booking.timer;
@@ -47,7 +72,10 @@ export class Hall extends Service<typeof effects> {
     this.bookings.delete(seat);
   }
   plan(): string[] {
-    return [...this.bookings].map(([seat, { who, timer }]) => `${seat} ${who}${timer ? " (not paid)" : ""}`);
+    return [...this.bookings].map(
+      ([seat, { who, timer }]) =>
+        `${seat} ${who}${timer ? " (not paid)" : ""}`,
+    );
   }
 }
 

@@ -9,20 +9,31 @@ import hall from "./hall.ts";
 const sendTicket = async () => {}; // stands for the mail server
 
 test("a seat that nobody pays is free again after a minute", async () => {
-  await using system = await startSystem({ hall, cards }, { effects: { hall: { sendTicket } } });
+  await using system = await startSystem(
+    { hall, cards },
+    { effects: { hall: { sendTicket } } },
+  );
   await system.client("hall/hall").book("A1", "anna");
   await system.advance("59 s");
-  assert.deepEqual(await system.client("hall/hall").plan(), ["A1 anna (not paid)"]);
+  assert.deepEqual(await system.client("hall/hall").plan(), [
+    "A1 anna (not paid)",
+  ]);
   await system.advance("1 s");
   assert.deepEqual(await system.client("hall/hall").plan(), []);
 });
 
 test("a crash during a payment loses nothing, and nobody pays twice", async () => {
-  await using system = await startSystem({ hall, cards }, { effects: { hall: { sendTicket } } });
+  await using system = await startSystem(
+    { hall, cards },
+    { effects: { hall: { sendTicket } } },
+  );
   await system.client("cards/cards").load("anna", 20); // enough for one seat
   await system.client("hall/hall").book("A1", "anna");
-  const paying = system.client("hall/hall").pay("A1"); // not awaited: the node is killed first
-  await system.waitUntil(() => system.read("cards/cards").credit.get("anna")! < 20);
+  // not awaited: the node is killed first
+  const paying = system.client("hall/hall").pay("A1");
+  await system.waitUntil(
+    () => system.read("cards/cards").credit.get("anna")! < 20,
+  );
   system.crash("hall");
   await system.advance("2 min");
   assert.match(await paying, /^paid/);
@@ -30,5 +41,8 @@ test("a crash during a payment loses nothing, and nobody pays twice", async () =
 
 test("who has paid has the seat, in every order of events", async () => {
   const { violation } = await check(hallWorld);
-  assert.ok(violation === undefined, violation && violationInWords(violation));
+  assert.ok(
+    violation === undefined,
+    violation && violationInWords(violation),
+  );
 });

@@ -1,4 +1,14 @@
-import { app, effect, ref, Rejection, Service, type EffectContext, type Messages, type Ref, type Timer } from "maceken";
+import {
+  app,
+  effect,
+  ref,
+  Rejection,
+  Service,
+  type EffectContext,
+  type Messages,
+  type Ref,
+  type Timer,
+} from "maceken";
 import type { Cards } from "./cards.ts";
 
 const price = 14;
@@ -6,11 +16,21 @@ const holdFor = "1 min";
 
 const effects = {
   sendTicket: effect(
-    async ({ idempotencyKey, signal }: EffectContext, who: string, seat: string) => {
+    async (
+      { idempotencyKey, signal }: EffectContext,
+      who: string,
+      seat: string,
+    ) => {
       const headers = { "idempotency-key": idempotencyKey };
       const body = `to ${who}: your ticket for ${seat}`;
-      const response = await fetch("http://127.0.0.1:2525", { method: "POST", headers, body, signal });
-      if (!response.ok) throw new Error(`the mail server said ${response.status}`);
+      const response = await fetch("http://127.0.0.1:2525", {
+        method: "POST",
+        headers,
+        body,
+        signal,
+      });
+      if (!response.ok)
+        throw new Error(`the mail server said ${response.status}`);
     },
     { tries: 100, maxRetryDelayMs: "5 s" },
   ),
@@ -23,7 +43,12 @@ interface Booking {
 }
 
 export class Hall extends Service<typeof effects> {
-  static readonly messages: Messages<Hall> = { book: true, pay: true, plan: true, income: true };
+  static readonly messages: Messages<Hall> = {
+    book: true,
+    pay: true,
+    plan: true,
+    income: true,
+  };
   readonly bookings = new Map<string, Booking>();
   readonly cards: Ref<Cards> = ref<Cards>("cards/cards");
 
@@ -37,16 +62,20 @@ export class Hall extends Service<typeof effects> {
   }
   async pay(seat: string): Promise<string> {
     const booking = this.bookings.get(seat);
-    if (booking?.timer === undefined) throw new Rejection(`there is nothing to pay for ${seat}`);
-    booking.timer.cancel(); // before the wait: the timer cannot fire while this call waits
+    if (booking?.timer === undefined)
+      throw new Rejection(`there is nothing to pay for ${seat}`);
+    // before the wait: the timer cannot fire while this call waits
+    booking.timer.cancel();
     delete booking.timer;
     const { price } = booking;
     try {
-      const left = await this.cards.pay(booking.who, price); // as before: calls of version 1 wait here
+      // as before: calls of version 1 wait here
+      const left = await this.cards.pay(booking.who, price);
       this.turn.outside("sendTicket", booking.who, seat);
       return `paid; ${left} left on your card`;
     } catch (error) {
-      if (error instanceof Rejection) this.bookings.delete(seat); // certainly not paid
+      // only a Rejection means: certainly not paid
+      if (error instanceof Rejection) this.bookings.delete(seat);
       throw error;
     }
   }
@@ -54,13 +83,21 @@ export class Hall extends Service<typeof effects> {
     this.bookings.delete(seat);
   }
   plan(): string[] {
-    return [...this.bookings].map(([seat, { who, timer }]) => `${seat} ${who}${timer ? " (not paid)" : ""}`);
+    return [...this.bookings].map(
+      ([seat, { who, timer }]) =>
+        `${seat} ${who}${timer ? " (not paid)" : ""}`,
+    );
   }
   income(): number {
-    return [...this.bookings.values()].reduce((sum, { price, timer }) => (timer ? sum : sum + price), 0);
+    return [...this.bookings.values()].reduce(
+      (sum, { price, timer }) => (timer ? sum : sum + price),
+      0,
+    );
   }
   upgraded(from: number) {
-    if (from < 2) for (const booking of this.bookings.values()) booking.price = 12; // what version 1 sold them for
+    // what version 1 sold them for
+    if (from < 2)
+      for (const booking of this.bookings.values()) booking.price = 12;
   }
 }
 

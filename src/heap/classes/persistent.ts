@@ -19,6 +19,28 @@ import { registerContent } from "./encoded-values.ts";
  *
  * The class's name is stored too. A class that is renamed, also by a bundler that shortens names, needs a static `persistentName`. If several modules call
  * this function for the same class, the first call counts. Errors: MK_CODEC_INVALID.
+ *
+ * These need no call: luxon, date-fns, uuid, nanoid, immer, neverthrow, fp-ts, effect 4 (Option, Chunk, Duration, DateTime, BigDecimal,
+ * HashMap, `Data.Class`), effect 3 without DateTime, rbush, mnemonist without functions such as comparators, and `@bufbuild/protobuf`. For
+ * others, write:
+ *
+ * - decimal.js, bignumber.js: `persistent(Decimal, { encode: (value) => value.valueOf(), decode: (text) => new Decimal(text) })`
+ * - big.js: `persistent(Big, { encode: (value) => value.toJSON(), decode: (text) => new Big(text) })`
+ * - dayjs, as a moment in time: `persistent(Object.assign(dayjs, { persistentName: "Dayjs" }), { encode: (day) => day.valueOf(), decode:
+ *   (time) => dayjs(time) })`
+ * - polyfills of Temporal, for each class: `persistent(Temporal.PlainDate, { encode: String, decode: (text) => Temporal.PlainDate.from(text)
+ *   })`
+ * - immutable, for each collection: `persistent(List, { encode: (items) => [...items], decode: (items) => List(items) })`
+ * - a Record of immutable: `persistent(Object.assign(Point, { persistentName: "Point" }), { encode: (point) => point.toObject(), decode:
+ *   (fields) => Point(fields) })`
+ * - protobufjs: `persistent(Object.assign(Order.ctor, { persistentName: "Order" }), { encode: (order) =>
+ *   Uint8Array.from(Order.encode(order).finish()), decode: (bytes) => Order.decode(bytes) })`
+ * - URL and URLSearchParams, if you do not change them: as in the example.
+ *
+ * For Yjs, Automerge and xstate, store their own forms: `encodeStateAsUpdate`, `save` and `getPersistedSnapshot`. Each new version of an
+ * immutable collection is stored whole, so use a Map for a large one. Do not compare a library's values by identity: after a restart,
+ * `duration === Duration.zero` of effect is false. A node of version 0.1.0 receives such values as plain objects, so update the receivers
+ * first.
  * @example
  * persistent(URL, { encode: (url) => url.href, decode: (href) => new URL(href) });
  */

@@ -10,10 +10,16 @@ export function Orders({ first }: { first: Order[] }) {
     const api = browserClient<typeof shop>("/api/shop");
     return { api, mine: api.orders.mine.live() };
   });
-  const { value: orders = first, error, isFresh } = useSyncExternalStore(mine.subscribe, mine.now, mine.now);
+  const {
+    value: orders = first,
+    error,
+    isFresh,
+  } = useSyncExternalStore(mine.subscribe, mine.now, mine.now);
   const [problem, setProblem] = useState<string>();
-  const place = (item: string) => api.orders.place(item).catch(({ message }: Error) => setProblem(message));
-  if (error !== undefined) return <p role="alert">{error.message}</p>; // such as a login that has ended
+  const place = (item: string) =>
+    api.orders.place(item).catch(({ message }: Error) => setProblem(message));
+  // such as a login that has ended
+  if (error !== undefined) return <p role="alert">{error.message}</p>;
   return (
     <>
       <button type="button" onClick={() => place("tea")}>
@@ -25,7 +31,10 @@ export function Orders({ first }: { first: Order[] }) {
           <li key={id}>
             {id}: {item}, {state}{" "}
             {state === "placed" && (
-              <button type="button" onClick={() => cancel(id).then(setProblem)}>
+              <button
+                type="button"
+                onClick={() => cancel(id).then(setProblem)}
+              >
                 Cancel
               </button>
             )}

@@ -6,5 +6,7 @@ import { Orders } from "./orders";
 export default async function Page() {
   const user = await currentUser();
   if (user === undefined) return <LoginForm />;
-  return <Orders key={user} first={await node.client("orders", { user }).mine()} />;
+  return (
+    <Orders key={user} first={await node.client("orders", { user }).mine()} />
+  );
 }

@@ -7,5 +7,8 @@ export async function currentUser(): Promise<string | undefined> {
 
 export async function logIn(form: FormData): Promise<void> {
   "use server";
-  (await cookies()).set("user", String(form.get("name")), { httpOnly: true, sameSite: "lax" });
+  (await cookies()).set("user", String(form.get("name")), {
+    httpOnly: true,
+    sameSite: "lax",
+  });
 }

@@ -8,26 +8,38 @@ export interface Order {
 }
 
 export class Orders extends Service<{}, string> {
-  static readonly messages: Messages<Orders> = { place: true, cancel: true, mine: { readOnly: true } };
+  static readonly messages: Messages<Orders> = {
+    place: true,
+    cancel: true,
+    mine: { readOnly: true },
+  };
   readonly orders: Order[] = []; // fields are durable
 
   place(item: string): number {
-    if (typeof item !== "string" || item.trim() === "") throw new Rejection("name an item");
+    if (typeof item !== "string" || item.trim() === "")
+      throw new Rejection("name an item");
     const id = this.orders.length + 1;
-    this.orders.push({ id, user: this.turn.sender.user!, item, state: "placed" });
+    this.orders.push({
+      id,
+      user: this.turn.sender.user!,
+      item,
+      state: "placed",
+    });
     void this.ship(id);
     return id;
   }
   cancel(id: number): void {
     const order = this.mine().find((each) => each.id === id);
-    if (order?.state !== "placed") throw new Rejection("this order cannot be cancelled");
+    if (order?.state !== "placed")
+      throw new Rejection("this order cannot be cancelled");
     order.state = "cancelled";
   }
   mine(): Order[] {
     return this.orders.filter(({ user }) => user === this.turn.sender.user);
   }
   private async ship(id: number): Promise<void> {
-    await this.turn.sleep("10 s"); // goes on after a restart, an edit or a deployment
+    // goes on after a restart, an edit or a deployment
+    await this.turn.sleep("10 s");
     const order = this.orders[id - 1]!;
     if (order.state === "placed") order.state = "shipped";
   }
