@@ -149,6 +149,39 @@ export interface CheckResult extends CheckProgress {
 /**
  * Searches a world for violations of its properties. Errors: MK_WORLD_INVALID; MK_START_FAILED when a constructor
  * throws; MK_NONDETERMINISTIC when a turn does different things in the same state; any error that a property throws.
+ *
+ * The orders that are tried: turns of different nodes come in any order, and any time may pass between two turns; a trace does not show how
+ * much. Messages from one node to another keep their order, and a deferred message runs as soon as its guard holds. Otherwise a node takes
+ * calls, messages, due timers and outcomes of effects in any order. The timers of one node fire in the order in which they are due, or else
+ * were set; for a free order, use `choose` or several nodes. Each may be late, and a periodic one then skips the times that it has missed. To
+ * let time pass on a node, call a message there that sleeps. To explore a node that never comes back, let a client make the call that reports
+ * it.
+ *
+ * What is explored, and when the result has `gaps` (see `closely` for the closer search):
+ * - The order of keys in Maps, Sets and objects: each order, by the closer search. A gap if that does not end.
+ * - `restarted()`: one restart of each node at any time (`crashes`), by the closer search. A gap if that does not end, or another restart
+ *   would change more.
+ * - Volatile fields: their content, and a restart at any time. A gap if one holds functions or foreign objects, because it is then made again
+ *   for each turn.
+ * - `choose`: every value. `random() < p`, and `Math.floor(random() * n)` up to n = 10: every result. Other uses get a few numbers, and are a
+ *   gap.
+ * - The clock, `dueAt` and `cron`: a few times, by the closer search; a `cron` timer fires at any moment. Always a gap.
+ * - Periodic timers: any number of firings. A gap if they make the world endless (`firings`).
+ * - Effects: the outcomes that the world lists, in any order. A gap if a handler waits for one that only succeeds.
+ * - Variables of modules, nodes that the world lacks, and `restoredAt`: not explored, and always a gap.
+ *
+ * `eventually`, `eventuallyAlways` and `leadsTo` assume weak fairness for each channel, timer, effect and client: whatever keeps waiting gets
+ * its turn, unless it is cancelled first. Faults and restarts need not happen, and `choose`, `random()` and effects may give the unlucky value
+ * every time, so limit the losses of a lossy channel with a counter. The trace of a violation ends where nothing more can happen, or in a
+ * cycle that is marked in the margin. With a `constraint`, only the runs within it are judged. Walks do not detect a property that keeps
+ * alternating between true and false, and their violations of these properties are very likely, but not certain.
+ *
+ * A world is quiet when only periodic timers are left. A property that is false in a quiet state is not violated if they would make it true.
+ * It is a violation if somebody still waits then, or if a client's call can no longer be answered while turns go on.
+ *
+ * Of two states with the same 64-bit fingerprint, one is skipped. The report gives the chance: 3 in a million for ten million states. A state
+ * takes 11 to 17 bytes, and more with properties of whole runs, which keep every transition. A search visits a few thousand states a second if
+ * most turns are new, as with all state in one service, and up to a few hundred thousand if few are.
  * @example
  * const { verdict, violation } = await check(shop, { maxSeconds: 30 });
  * if (violation !== undefined) throw new Error(violationInWords(violation));

@@ -31,6 +31,9 @@ const nodes = new Map<string, KeptNode<unknown>>();
  *
  * The node starts when it is first used, and never during `next build`. Call `started` as the server starts, so that timers do not wait for a request.
  * Without `onFatal`, a node that cannot continue ends the process, also where a framework catches all errors. Throws MK_APP_INVALID.
+ *
+ * While the node starts again, calls wait. Suspended calls continue in the new code, and their callers in this process get the answers.
+ * Effects that were running are tried again. If a file does not compile, the node keeps its code.
  * @example
  * const node = sharedNode({ app, name: "shop", data: "./data" });
  * await node.started();

@@ -12,7 +12,7 @@ import { startOnce } from "./start-once.ts";
  * data; then nothing has changed. MK_START_FAILED and MK_UPGRADE_FAILED have the error of the program as `cause`.
  *
  * If a development server loads the app's module again, the node starts again with the new code, and the returned object stays valid. It does not
- * if `NODE_ENV` is "production", or under a test runner.
+ * if `NODE_ENV` is "production", or under a test runner. If the new app lacks effects or `authenticate`, the node keeps those that it has.
  * @example
  * await using node = await startNode({ app, name: "shop", data: "./data", http: "127.0.0.1:8080" });
  */

@@ -80,6 +80,9 @@ function answerTo(error: unknown): ErrorAnswer | undefined {
  * The Response for an error of a call, with the status and the JSON that a node's own port would send: 409 for a Rejection, 400 for wrong arguments,
  * 503 for overload. Throws all other errors again, and those that mean 500, so that the framework logs them. For route handlers of Next.js, and
  * for Fastify's `setErrorHandler`.
+ *
+ * Without it, Fastify and Nest send the status and only the `message`; for Nest on Express, call `errorMiddleware` in a filter. Hono, and
+ * Next.js with `withMaceKen`, send all of the JSON by themselves.
  * @example
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * const GET = () => bank.balance("ann").then((balance) => Response.json({ balance }), errorResponse);

@@ -41,6 +41,14 @@ export interface MaceNode<S> extends AsyncDisposable {
   /**
    * A typed client for one of the node's services: `await node.client("counter").add(5)` resolves when the result is durable. Throws MK_USAGE if an
    * option is invalid.
+   *
+   * Work for a caller in this process runs in that caller's `AsyncLocalStorage` context, also through `fetch` and `middleware`: `authenticate`
+   * and `status`; the handler with its guards, schemas and aspects, until the caller has the answer; its continuations and messages within the
+   * node; and each try of its effects, unless more than 10,000 effects are waiting.
+   *
+   * Everything else has an empty context: constructors, `born` and `restarted`; timers and their effects; messages of other nodes and requests
+   * to the node's own port; live questions; calls without a caller or with several; `onNote`, `onFatal`, `onTakenOver` and metrics; and all that
+   * continues after a restart.
    */
   client<K extends keyof S & string>(service: K, options?: CallOptions<UserOf<S[K]>>): Client<S[K]>;
   /** The services over HTTP without a port of their own, for Hono, Next and others that use the Web's Request: `hono.mount("/api", node.fetch)`. `authenticate` gets `native`. */
