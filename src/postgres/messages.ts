@@ -51,7 +51,7 @@ async function rowsOf(pool: PostgresPool, statements: string, signal: EffectCont
  * longest pause between two looks at the table, default 500 ms; while messages come, it looks more often.
  *
  * Several nodes may share the table: `node` names the one that reads a row. `service` may also be a service of another node, `bank/accounts`,
- * or of a key, `carts/ann@example.org`; the node passes the message on. A long transaction does not hold up the rows of others. In `args`,
+ * or of a key, `carts/ann`; the node passes the message on. A long transaction does not hold up the rows of others. In `args`,
  * write numbers beyond 2^53 as text: `to_jsonb(new.id::text)`.
  * @example
  * app({ version: 1 })

@@ -48,7 +48,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * `ref<Cart>("carts", key)` leads to its service on the node "carts". What a key's first message only reads is not stored, and `this.turn.end()`
    * deletes a service. The app may also name services: their names are then not keys.
    *
-   * A key has up to about 128 characters. Addresses and commands show it encoded: `ann@example.org` is `ann.-40example.org`. The keys `.` and
+   * A key has up to about 128 characters. Addresses and commands show it encoded: `ann@shop.test` is `ann.-40shop.test`. The keys `.` and
    * `..` do not work over HTTP, where they mean folders. `restarted()` runs when a service is next used, and `upgraded()` at the start of the
    * new version. In metrics, the handlers of all keys count as one: `*.add`. All services are in memory: 100,000 small ones take about 100 MB,
    * and add a second to a start.
