@@ -135,7 +135,7 @@ function metricsReference(text: string): string {
   });
   return page(
     "Metrics",
-    "A node shows these figures at `/metrics`, in Prometheus' text format. [Monitor](../guide/monitoring.md) has alerts and a dashboard to copy, and says how an app adds figures of its own.",
+    "A node shows these figures at `/metrics`, in Prometheus' text format. [Monitoring](../guide/running.md#monitoring) has alerts and a dashboard to copy, and says how an app adds figures of its own.",
     "A counter counts from the start of the process. A histogram has three series: `_bucket`, `_sum` and `_count`, in seconds. In a node with parts, each series has the label `part`.",
     table(["for example", "type", ""], [...new Map(rows.map((row) => [row[0], row])).values()]),
     "The ninth longest of ten turns, by handler:\n\n```\nhistogram_quantile(0.9, sum by (le, handler) (rate(maceken_turn_seconds_bucket[5m])))\n```",

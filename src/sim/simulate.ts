@@ -33,7 +33,10 @@ export interface SimulateOptions {
   readonly seeds?: number | undefined;
   /** The kinds of faults that may happen; an empty list for none. Default: all that Ken masks. */
   readonly faults?: readonly FaultKind[] | undefined;
-  /** Additional faults at exact times. The phase with faults lasts until the last of them is over. */
+  /**
+   * Additional faults at exact times, such as `[{ kind: "crash", node: "bank", atMs: 1_000, downMs: 2_000 }]`. The
+   * phase with faults lasts until the last of them is over. The result then has each client's answers with their times.
+   */
   readonly schedule?: readonly PlannedFault[] | undefined;
   /** The largest number of faults that are drawn for a run. Default 12. */
   readonly maxFaults?: number | undefined;
@@ -195,6 +198,12 @@ const livelockLines = 300;
 /**
  * Runs a world on virtual time, with faults of every kind, once for each seed. Throws MK_START_FAILED if a constructor throws, and anything that a
  * property throws.
+ *
+ * Properties are checked after every turn and every answer to a client, and every turn is checked against MaceKen's
+ * guarantees. A property counts once the nodes that it reads have started; a node that is down shows its last state.
+ * Work that does not finish after the faults is reported as stuck. Messages that circulate between nodes for ever may
+ * be intended, so their handlers are only printed. For hundreds of nodes, use `connects: "when needed"` and
+ * `reference: false`; for thousands, add `disks: "none"`.
  * @example
  * const { violation } = await simulate(shop);
  * if (violation !== undefined) throw new Error(`${violation.property}: ${violation.what}, seed ${violation.seed}`);

@@ -11,6 +11,10 @@ export type { Backup, CrashOptions, FailedWork, KeyedNodes, Sent, System, System
 /**
  * Starts a system of nodes for a test. It runs your services as in production, in memory: without ports, files and waiting. Time passes only in `advance`.
  * Throws what `startNode` would throw if an app cannot start.
+ *
+ * After each turn, all objects are checked for writes that the compiler did not see. With thousands of objects, that
+ * takes most of a test's time. The end of a block with `await using` has no line, so dead letters that are found there
+ * are reported at the call of `startSystem`.
  * @example
  * await using system = await startSystem({ bank });
  * await system.client("bank/bank").balance("ann");

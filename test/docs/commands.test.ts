@@ -83,19 +83,19 @@ test("one that is not would be found", async () => {
   assert.equal(await problemOf(third!), undefined);
 });
 
-/** A bank with what the pages ask for, whose data are in `data`. */
+/** A bank with what the pages ask for. Other tests in this process load classes called Bank and Orders. */
 const shownApp = `import { app, Service, type Messages } from "maceken";
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { open: true };
+class ShownBank extends Service {
+  static readonly messages: Messages<ShownBank> = { open: true };
   readonly accounts = new Map<string, { balance: number }>();
   #opened = 0;
   open(name: string) { this.accounts.set(name, { balance: 10 * ++this.#opened }); }
 }
-class Orders extends Service {
+class ShownOrders extends Service {
   readonly orders = new Map<string, number>();
   total() { return this.orders.size; }
 }
-export default app({ version: 1 }).service("bank", () => new Bank()).service("orders", () => new Orders());
+export default app({ version: 1 }).service("bank", () => new ShownBank()).service("orders", () => new ShownOrders());
 `;
 
 test("those that look at data find them", async () => {

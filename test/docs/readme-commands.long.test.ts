@@ -1,5 +1,5 @@
 /**
- * Goal: whoever types the commands of the README and of getting started sees what it says, from a clone and from an empty folder with the tarball. Method: the commands
+ * Goal: whoever types the commands of the README and of the first chapter sees what it says, from a clone and from an empty folder with the tarball. Method: the commands
  * are taken from the pages and typed into a shell, with the port that `maceken dev` has found; only `npm ci` is left to those who run the tests.
  */
 import assert from "node:assert/strict";
@@ -106,9 +106,8 @@ test("from an empty folder, with the tarball: a project that survives kill -9, a
 
   const shop = join(empty, "shop");
   await assert.rejects(type(empty, create), /not empty/);
-  const shown = modules(readme);
-  for (const name of ["orders.ts", "stock.ts"])
-    assert.equal(`// ${name}\n${readFileSync(join(shop, name), "utf8")}`, shown.get(name)!.text);
+  const shown = modules(readme).get("orders.ts")!;
+  assert.equal(`// orders.ts\n${readFileSync(join(shop, "orders.ts"), "utf8")}`, shown.text);
   await type(shop, "npm test");
   await tryOut(shop, start, blockWith("orders/place", guide));
 });

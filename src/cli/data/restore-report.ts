@@ -122,7 +122,7 @@ export function report(restored: Restored): string {
   if (directory !== undefined)
     lines.push(
       "Never start the old directory again, nor a second copy restored from this backup: two nodes would have the same key.",
-      "Before you let clients in, compare with what has happened since, and see that no number is given twice: node_modules/maceken/docs/guide/restore-a-system.md",
+      "Before you let clients in, compare with what has happened since, and see that no number is given twice: node_modules/maceken/docs/guide/data.md#restore-a-system",
     );
   return `${lines.join("\n")}\n`;
 }
