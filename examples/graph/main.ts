@@ -17,7 +17,8 @@ const usage = `A graph computation on processes that are killed.
   --rounds N       of PageRank, default 30
   --seed N         the order in which processes are killed; default: random
   --pause-ms N     between two rounds, so that small graphs take long enough to be disturbed; default 0
-  --without-ken    in peace only, with nothing durable: what durability costs
+  --without-durability
+                   in peace only, with nothing durable: what durability costs
   --help           this text
 
 The last line says PASS or FAIL; the exit code is 0 or 1 (2 for a wrong command line).`;
@@ -30,7 +31,8 @@ function options() {
       rounds: { type: "string", default: "30" },
       seed: { type: "string", default: String(Math.floor(Math.random() * 1_000_000)) },
       "pause-ms": { type: "string", default: "0" },
-      "without-ken": { type: "boolean", default: false },
+      "without-durability": { type: "boolean", default: false },
+      "without-ken": { type: "boolean", default: false }, // its earlier name
       help: { type: "boolean", default: false },
     },
   });
@@ -40,7 +42,7 @@ function options() {
     rounds: whole("rounds", values.rounds, 1, 10_000),
     seed: whole("seed", values.seed, 0, 2 ** 32 - 1),
     pauseMs: whole("pause-ms", values["pause-ms"], 0, 60_000),
-    withoutKen: values["without-ken"],
+    withoutKen: values["without-durability"] || values["without-ken"],
     help: values.help,
   };
 }

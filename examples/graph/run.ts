@@ -43,7 +43,7 @@ export async function runJob(job: Job, { workers, withoutKen = false, kills, onS
       ...Object.fromEntries(names.map((name) => [name, here("worker-app.ts")])),
     },
     environment: { WORKERS: String(workers) },
-    flags: withoutKen ? ["--without-ken"] : [],
+    flags: withoutKen ? ["--without-durability"] : [],
   });
   const stop = (): void => fleet.stop();
   process.once("exit", stop);

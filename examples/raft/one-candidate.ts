@@ -1,5 +1,5 @@
 /**
- * A world in which one member alone stands for election, in one term. It holds; without Ken (`--without-ken`) the leader that crashed
+ * A world in which one member alone stands for election, in one term. It holds; with `--without-durability` the leader that crashed
  * uses its term a second time, and two entries of one term and index are not the same.
  */
 import { raftWorld } from "./world.ts";

@@ -5,7 +5,7 @@
 import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { CommandSpec } from "#maceken/cli/command/command.js";
-import { commands } from "#maceken/cli/commands.js";
+import { loadCommands } from "#maceken/cli/commands.js";
 import { exitCode, exitCodeOf } from "#maceken/cli/command/exit-codes.js";
 import { optionHelp, optionUsage, usageOf } from "#maceken/cli/command/help.js";
 import { withLogOption } from "#maceken/cli/command/log-option.js";
@@ -15,7 +15,7 @@ import { publicEntries, type Entry, type PublicName } from "./public-names.ts";
 
 /** Texts by the names of their files. */
 export async function referencePages(): Promise<Map<string, string>> {
-  const specs = await Promise.all(Object.values(commands).map(async (load) => withLogOption((await load()).command)));
+  const specs = (await loadCommands()).map((command) => withLogOption(command));
   return new Map([
     ["api.md", apiPage(publicEntries())],
     ["commands.md", commandsPage(specs)],
@@ -166,7 +166,10 @@ const hasListedMembers = ({ name, members }: PublicName): boolean =>
 
 function membersOf({ name, members }: PublicName): string[] {
   const rows = members.map((member) => [code(member.name), plain(member.text.replaceAll(/\s*\n\s*/g, " "))]);
-  return [`### ${name === "Turn" ? "`this.turn`" : code(name)}`, table([name === "Turn" ? "member" : "option", ""], rows)];
+  return [
+    `### ${name === "Turn" ? "`this.turn`" : code(name)}`,
+    table([name === "Turn" ? "member" : "option", ""], rows),
+  ];
 }
 
 function apiPage(entries: readonly Entry[]): string {

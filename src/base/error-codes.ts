@@ -18,7 +18,7 @@ export const errorCodes = {
     "Start the program with `maceken run FILE` or `node --import maceken/register FILE`. Vitest needs the plugin from maceken/vite, and Jest the transformer maceken/jest. Bun and Deno run bundles that were made with the plugin from maceken/esbuild.",
   ),
   MK_NO_TURN: code(
-    "Use this.turn, refs and replies only inside a handler, a timer, a continuation, or the constructor of a service.",
+    "Use this.turn, refs and replies only inside a handler, a timer, a `when` callback, or the constructor of a service.",
   ),
   MK_WRITE_OUTSIDE_TURN: code(
     "Change persistent objects only inside a handler. To do something later, use this.turn.schedule(…) or await this.turn.sleep(…) instead of setTimeout; from outside, send the service a message through node.client(…).",
@@ -27,10 +27,10 @@ export const errorCodes = {
     'Make it an async method of the service, or move the work to an effect: this.turn.outside("name", …). Constructors, born, restarted, upgraded, guards and aspects must be synchronous.',
   ),
   MK_TURN_SLOW: code(
-    "Do less in one turn: split the work into several turns with this.turn.send or schedule, or move it to an outside effect.",
+    "Do less in one turn: split the work into several turns with this.turn.send or schedule, or move it to an effect.",
   ),
   MK_TURN_TOO_LONG: code(
-    "Start the node again: the data are intact, and a message that ends its process 5 times is moved to the dead letters (`maceken dead ls DIR`). Fix the handler or split its work into several turns; --max-turn-ms N allows more time, 0 removes the limit.",
+    "Start the node again: the data are intact, and a message that ends its process six times is moved to the dead letters (`maceken dead ls DIR`). Fix the handler or split its work into several turns; --max-turn-ms N allows more time, 0 removes the limit.",
   ),
   MK_AWAIT_UNCOMPILED: code(
     "Await replies in async methods of services, or in functions that are wrapped in durable(…). Elsewhere, use this.turn.when(reply, this.method).",
@@ -57,7 +57,7 @@ export const errorCodes = {
   MK_WORLD_INVALID: code("Correct the part of world({ … }) that the message names."),
   MK_CORE_FAILED: code("Update maceken, or search with --cores 1: only version 0.2 and earlier ones raise this error."),
   MK_NONDETERMINISTIC: code(
-    "Use this.turn.now() and this.turn.random() for time and random numbers, and an outside effect for everything else that differs from run to run.",
+    "Use this.turn.now() and this.turn.random() for time and random numbers, and an effect for everything else that differs from run to run.",
   ),
   MK_TRACE_INVALID: code(
     "Write the trace again with `maceken check FILE --trace OUT.json`, using the version of maceken that has to read it.",
@@ -89,12 +89,12 @@ export const errorCodes = {
   ),
   MK_CLASS_AMBIGUOUS: code("Give each class its own `static persistentName`."),
   MK_METHOD_MISSING: code(
-    "Keep the method until nothing is left that calls it: timers, continuations, deferred messages and messages of the service to itself.",
+    "Keep the method until nothing is left that calls it: timers, `when` callbacks, deferred messages and messages of the service to itself.",
     false,
     false,
   ),
   MK_FRAMES_OUTDATED: code(
-    'Put back the await or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method@await": "otherMethod" }`, or start the previous version with --drain-frames until its calls have finished.',
+    'Put back the await or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method@await": "otherMethod" }`, or start the previous version with --drain-calls until its calls have finished.',
     false,
     false,
   ),
@@ -159,7 +159,7 @@ export const errorCodes = {
     false,
     false,
   ),
-  MK_OUTSIDE_FAILED: code("Fix the cause that the message names: the outside effect threw at every try.", false, false),
+  MK_OUTSIDE_FAILED: code("Fix the cause that the message names: the effect threw at every try.", false, false),
   MK_DATABASE_UNAVAILABLE: code(
     "Start the database, or correct the settings of the pool: the message names the cause. What waits for it then goes on by itself.",
     true,
@@ -178,7 +178,7 @@ export const errorCodes = {
     true,
   ),
   MK_SUSPENDED_FULL: code(
-    "Try again later: too many calls are suspended on this node. `maceken frames ls DIR` shows what they are waiting for.",
+    "Try again later: too many calls are suspended on this node. `maceken calls ls DIR` shows what they are waiting for.",
     true,
   ),
   MK_DEFER_FULL: code("Try again later: too many messages are deferred on this node.", true),
@@ -201,7 +201,7 @@ export const errorCodes = {
   ),
   MK_CLIENT_UNREACHABLE: code("Check that the node is running and listens on this address.", true, false),
   MK_CLIENT_WAITING: code(
-    "The call may still take effect, so repeat it only with an idempotency key. `maceken frames ls DIR` shows what it waits for.",
+    "The call may still take effect, so repeat it only with an idempotency key. `maceken calls ls DIR` shows what it waits for.",
     true,
     false,
   ),

@@ -142,7 +142,7 @@ export interface CheckResult extends CheckProgress {
   readonly stoppedIn?: string;
   /** The `sometimes` properties that held in no state. After a complete search, the first one is a violation. */
   readonly unreached: readonly string[];
-  /** Messages, timers and continuations that no turn has run, such as `bank.transfer`. */
+  /** Messages, timers and `when` callbacks that no turn has run, such as `bank.transfer`. */
   readonly neverRan: readonly string[];
 }
 

@@ -18,7 +18,9 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   upgrade: () => import("./data/upgrade.ts"),
   dead: () => import("./operate/dead.ts"),
   peers: () => import("./operate/peers.ts"),
-  frames: () => import("./operate/frames.ts"),
+  calls: () => import("./operate/calls.ts"),
+  // The earlier name of `calls`.
+  frames: () => import("./operate/calls.ts"),
   timers: () => import("./operate/timers.ts"),
   effects: () => import("./operate/effects.ts"),
   simulate: () => import("./check/simulate.ts"),
@@ -28,3 +30,8 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   openapi: () => import("./run/openapi.ts"),
   explain: () => import("./operate/explain.ts"),
 };
+
+/** Loads every command, once each even if it has two names. */
+export async function loadCommands(): Promise<CommandSpec[]> {
+  return [...new Set(await Promise.all(Object.values(commands).map(async (load) => (await load()).command)))];
+}

@@ -85,8 +85,8 @@ function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: 
     <li class={isNew ? "new" : ""}>
       <details onToggle={({ currentTarget }) => setOpen((currentTarget as HTMLDetailsElement).open)}>
         <summary>
-          <span class="turn">{turn.toLocaleString("en")}</span> <time>{timeText(atMs)}</time> <b>{shown(input)}</b>{" "}
-          <span class="soft">{parts.join(", ")}</span>
+          <span class="turn">{turn.toLocaleString("en")}</span> <time>{timeText(atMs)}</time>{" "}
+          <b>{input === "birth" ? "first start" : shown(input)}</b> <span class="soft">{parts.join(", ")}</span>
         </summary>
         {isOpen && (
           <>

@@ -248,7 +248,7 @@ function SuspendedCalls() {
 export function EffectsView() {
   return (
     <List
-      title="Outside effects"
+      title="Effects"
       none="No effect waits, runs or has failed."
       command="effects ls"
       rowsOf={(answer: EffectReports) => answer.effects}

@@ -44,7 +44,7 @@ type TransactionEffect<F> = (
 ) => F extends (...args: never[]) => infer R ? Promise<Awaited<R>> : never;
 
 /**
- * An outside effect that writes to your PostgreSQL database exactly once, however often it is tried. `work` runs in a transaction: use `client` for
+ * An effect that writes to your PostgreSQL database exactly once, however often it is tried. `work` runs in a transaction: use `client` for
  * all its SQL, and do not commit. If it throws, everything is rolled back, and it is tried again; a `Rejection` is its outcome at once. While the
  * database cannot be reached, the effect waits. `pool` is a pool of the package `pg`. Needs the table `maceken_effects`.
  *

@@ -117,9 +117,9 @@ function otherData(who: string, incarnation: string, peer: string, known: string
       : "an old directory was started again";
   return new MaceKenError(
     "MK_PEER_ROLLED_BACK",
-    `${who} has other data (incarnation ${inWords(incarnation)}) than ${peer} has met (${inWords(known)}): ${verdict}`,
+    `${who} has other data (data id ${inWords(incarnation)}) than ${peer} has met (${inWords(known)}): ${verdict}`,
     {
-      remedy: `\`maceken status DIR\` shows the incarnation of each directory of ${who}: run only the one that was restored last. If that is the one that is refused, run \`maceken peers forget\` on ${peer}.`,
+      remedy: `\`maceken status DIR\` shows the data id of each directory of ${who}: run only the one that was restored last. If that is the one that is refused, run \`maceken peers forget\` on ${peer}.`,
     },
   );
 }

@@ -1,5 +1,5 @@
 /**
- * An app: which services a node runs, by name, and the outside effects it supplies. Only a description;
+ * An app: which services a node runs, by name, and the effects it supplies. Only a description;
  * nothing runs here.
  */
 import { fileInStack } from "../async/passages.ts";
@@ -16,7 +16,7 @@ import type { Service } from "./service.ts";
 import type { Outside } from "./turn-context.ts";
 
 declare const appBrand: unique symbol;
-/** The type of the outside effects that a service uses. */
+/** The type of the effects that a service uses. */
 export type OutsideOf<T> = T extends Service<infer O, any> ? O : {};
 /** The type of the users for which a service is declared: `Service<Effects, User>`. */
 export type UserOf<T> = T extends Service<any, infer U> ? U : unknown;
@@ -99,7 +99,7 @@ export interface AppOptions {
   /** Names of services that earlier versions had and that were removed on purpose. Their state is deleted. */
   readonly removed?: readonly string[] | undefined;
   /**
-   * What to do with stored timers, continuations and deferred messages whose method no longer exists. "refuse" (the default): the node does not
+   * What to do with stored timers, `when` callbacks and deferred messages whose method no longer exists. "refuse" (the default): the node does not
    * start, and lists them. "dead-letters": they become dead letters, and callers that wait for an answer get MK_PARKED.
    */
   readonly missingMethods?: "refuse" | "dead-letters" | undefined;

@@ -1,5 +1,5 @@
 /**
- * Outside effects with ordinary parameters and a policy: how often each is tried, how long a try may take, how many run at
+ * Effects with ordinary parameters and a policy: how often each is tried, how long a try may take, how many run at
  * once. What `effect` returns has the same form as a plain effect; the policy is kept beside it. node/effects/outside-effects.ts
  * acts on it.
  */
@@ -95,7 +95,7 @@ export function hasPolicy(made: object | undefined): boolean {
 type BehindContext<F> = F extends (context: EffectContext, ...args: infer A) => unknown ? A : never;
 
 /**
- * An outside effect with ordinary parameters, behind the context, and with a policy of its own. When the call that waits for it is cancelled or has
+ * An effect with ordinary parameters, behind the context, and with a policy of its own. When the call that waits for it is cancelled or has
  * waited long enough (`this.turn.within`), `signal` is aborted, and the effect is not tried again. A plain function `async ([to], context) => …` is an effect
  * too, with the default options; its `signal` is aborted only when the node stops.
  * Throws MK_USAGE if an option is invalid.

@@ -15,7 +15,7 @@ declare const userBrand: unique symbol;
  * either completes and is saved to disk, or has no effect at all.
  *
  * The constructor and `born()` run once, when the service is created; `restarted()` runs after each restart, and `upgraded(from)` after the app's
- * `version` was raised. `O` is the type of the outside effects that the service uses, and `U` of the users who call it over HTTP.
+ * `version` was raised. `O` is the type of the effects that the service uses, and `U` of the users who call it over HTTP.
  *
  *
  * Static fields and variables of modules are not stored. A node warns once about each that a turn changes, unless its name contains `cache` or

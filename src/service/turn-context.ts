@@ -50,7 +50,7 @@ type PlatformAbortSignal = typeof globalThis extends { AbortSignal: { prototype:
   : { readonly aborted: boolean };
 
 /**
- * What an outside effect gets besides its arguments.
+ * What an effect gets besides its arguments.
  * @example
  * const effects = {
  *   pay: async ([cents]: [number], { idempotencyKey, signal }: EffectContext) =>
@@ -68,7 +68,7 @@ export interface EffectContext {
 
 // biome-ignore lint: `any` lets each effect declare its own tuple.
 /**
- * The outside effects of an app, by name.
+ * The effects of an app, by name.
  * @group Supporting types
  */
 export type Outside = { readonly [name: string]: (args: any, context: EffectContext) => unknown };
@@ -87,7 +87,7 @@ export type EffectResult<F> = F extends (...args: any[]) => infer R ? Awaited<R>
 export type Identity = string | { readonly id: string };
 
 /**
- * The origin of the turn: a peer (authenticated), an HTTP request, a client, a timer, the service itself, or birth.
+ * The origin of the turn: a peer (authenticated), an HTTP request, a client, a timer, the service itself, or the node's first start.
  * @example
  * const { kind, name }: Sender = this.turn.sender;
  * if (kind === "node") console.log(`called by the node ${name}`);

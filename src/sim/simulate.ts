@@ -31,7 +31,7 @@ export interface SimulateOptions {
   readonly seed?: number | undefined;
   /** How many seeds are run, one after the other. Default 20. */
   readonly seeds?: number | undefined;
-  /** The kinds of faults that may happen; an empty list for none. Default: all that Ken masks. */
+  /** The kinds of faults that may happen; an empty list for none. Default: all that an app cannot notice. */
   readonly faults?: readonly FaultKind[] | undefined;
   /**
    * Additional faults at exact times, such as `[{ kind: "crash", node: "bank", atMs: 1_000, downMs: 2_000 }]`. The
@@ -172,7 +172,7 @@ export interface SimulationResult {
   readonly violation: SimulationViolation | undefined;
   /** The `sometimes` properties that held at no time in any run. */
   readonly unreached: readonly string[];
-  /** Messages, timers and continuations that ran in no run, such as `bank.transfer`. */
+  /** Messages, timers and `when` callbacks that ran in no run, such as `bank.transfer`. */
   readonly neverRan: readonly string[];
 }
 

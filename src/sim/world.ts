@@ -43,7 +43,7 @@ import { drawClock, mostDrift, type WorldSettings } from "./machines/world-setti
 import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/world-definition.ts";
 
 export interface Violation {
-  /** The property, or the promise of Ken, that was violated. */
+  /** The property, or the guarantee of MaceKen, that was violated. */
   readonly property: string;
   readonly what: string;
   readonly atMs: number;

@@ -1,5 +1,5 @@
 /**
- * The outside effects of one node of a system under test: the test's fakes, with the tries, pauses and limits of the real
+ * The effects of one node of a system under test: the test's fakes, with the tries, pauses and limits of the real
  * effects, and with the system's time. The real ones never run.
  */
 import { MaceKenError } from "../base/error.ts";

@@ -47,7 +47,7 @@ export type Fakes<O> = {
  */
 export interface SystemOptions<A> {
   /**
-   * What stands for outside effects, by node: the real ones never run. If a service uses an effect that has no fake, the test fails. Fakes get the effect's
+   * What stands for effects, by node: the real ones never run. If a service uses an effect that has no fake, the test fails. Fakes get the effect's
    * own arguments, and are tried again as the effect would be, with the system's time.
    * @example
    * const mails: string[] = [];

@@ -362,7 +362,7 @@ export class TurnExecutor {
       turn.addLetter({ kind: "undelivered", node: peer, payload: payload.slice() }, "MK_PEER_LOST", 0);
   }
 
-  /** Whether messages of this method are kept until the node runs without --drain-frames. */
+  /** Whether messages of this method are kept until the node runs without --drain-calls. */
   isPutOff(what: string): boolean {
     return this.#inputs.isPutOff(what);
   }

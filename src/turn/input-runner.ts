@@ -212,7 +212,7 @@ export class InputRunner {
     return new MaceKenError("MK_HELD_BACK", "the node is finishing its suspended calls and starts no new ones");
   }
 
-  /** Whether messages of this method are kept until the node runs without --drain-frames. */
+  /** Whether messages of this method are kept until the node runs without --drain-calls. */
   isPutOff(what: string): boolean {
     return this.#late.has(what);
   }
@@ -294,7 +294,7 @@ export class InputRunner {
     if (handler === undefined)
       throw new MaceKenError(
         "MK_METHOD_MISSING",
-        `the continuation ${classOfService(service).name}.${reply.method} no longer exists`,
+        `the callback ${classOfService(service).name}.${reply.method} no longer exists`,
       );
     return this.#callback(turn, handler, service, reply.method, [outcome, ...reply.context]);
   }

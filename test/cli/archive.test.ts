@@ -56,7 +56,7 @@ test("any turn comes back after the data are lost, and what peers notice is said
   assert.ok(listed.stretches[0].to.turn >= turns.at(-1)!);
   assert.match(
     (await folder.ask("archive", "kept")).stdout,
-    /^NODE +INCARNATION +FROM TURN.*\nshop +[0-9a-f]{12} +\d+ +\d+ /,
+    /^NODE +DATA ID +FROM TURN.*\nshop +[0-9a-f]{12} +\d+ +\d+ /,
   );
 
   const at = String(turns[1]);

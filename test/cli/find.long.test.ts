@@ -136,7 +136,7 @@ test("a number is found wherever it is or waits, and not within a longer one", a
   for (const pattern of [
     /state +orders\.all\[4005\]\n +\{ status: "new" \}/,
     /call \d+ +orders\.place\n +waits for reply of stock\/stock\.reserve.*\n +at Orders\.place id=4005/,
-    /continuation +orders\.charged\(4005\)/,
+    /callback +orders\.charged\(4005\)/,
     /timer \d+ +orders\.expire\(\[ 0, /,
     /effect \d+ +charge\(4005\)/,
     /message +mails\.note\("mail-4005"\)\n +in the outbox for mails/,

@@ -157,10 +157,10 @@ test("a first start that is refused leaves the number of parts open", async () =
   assert.deepEqual(readdirSync(join(folder.path, "data")), ["maceken.identity"]);
 });
 
-test("--wait waits for the parent before it, and --drain-frames for the calls of all parts", async () => {
+test("--wait waits for the parent before it, and --drain-calls for the calls of all parts", async () => {
   const folder = folderWith();
   const { parent, url } = await startParts(folder, "data", 2);
-  const next = folder.start(runArguments("data", 2, "--wait", "--drain-frames"));
+  const next = folder.start(runArguments("data", 2, "--wait", "--drain-calls"));
   await next.until(/the start waits for it to end/, "stderr");
   void call(url, `/${keysOf(2)[1]}/nap`, 4_000).catch(() => {});
   await parent.until(/naps/, "stderr");

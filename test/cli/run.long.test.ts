@@ -150,7 +150,7 @@ test("how long idle HTTP connections are kept can be chosen, for balancers that 
 test("without Ken nothing survives", async () => {
   const folder = new Folder();
   for (let starts = 0; starts < 2; starts++) {
-    const node = folder.start([...run, "--without-ken"]);
+    const node = folder.start([...run, "--without-durability"]);
     const url = await node.url();
     assert.equal((await call(url, "/bank/balance", "a")).body, null);
     await call(url, "/bank/open", "a");

@@ -91,7 +91,7 @@ test("the guide's mistake is found: exit code 1, the seed, what is needed, every
   const [, seed] = /^VIOLATION with seed (\d+): no seat is sold twice$/m.exec(stdout)!;
   assert.match(stdout, /^faults needed: \w/m);
   assert.ok(stdout.includes(`\nto repeat it: maceken simulate hall-world.ts --seed ${seed} --seeds 1\n`));
-  assert.match(stdout, /birth/);
+  assert.match(stdout, /first start/);
   const { stdout: json, code: same } = await folder.ask("simulate", "hall-world.ts", "--seed", seed!, "--json");
   assert.equal(same, 1);
   const { violation } = JSON.parse(json) as Told;

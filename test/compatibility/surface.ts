@@ -91,12 +91,15 @@ function membersOf(checker: typescript.TypeChecker, symbol: typescript.Symbol): 
 
 /** `maceken run --peer`, `maceken run --accept any`, `maceken frames ls`. */
 async function commands(): Promise<string[]> {
-  const specs = await Promise.all(Object.values(allCommands).map(async (load) => (await load()).command));
+  const specs = await Promise.all(
+    Object.entries(allCommands).map(async ([name, load]) => ({ ...(await load()).command, name })),
+  );
   return specs.flatMap(({ name, arguments: given, options }) => [
     `maceken ${name}`,
     ...given.flatMap(({ choices = [] }) => choices.map((choice) => `maceken ${name} ${choice}`)),
-    ...Object.entries(options).flatMap(([option, { choices = [] }]) => [
+    ...Object.entries(options).flatMap(([option, { choices = [], formerly }]) => [
       `maceken ${name} --${option}`,
+      ...(formerly === undefined ? [] : [`maceken ${name} --${formerly}`]),
       ...choices.map((choice) => `maceken ${name} --${option} ${choice}`),
     ]),
   ]);

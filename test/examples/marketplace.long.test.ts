@@ -168,7 +168,7 @@ test("without Ken the same apps do damage, and the audit finds it", async ({ sig
     "4",
     "--seed",
     "7",
-    "--without-ken",
+    "--without-durability",
   );
   assert.match(lastLine, /^marketplace: FAIL /, output);
   assert.equal(code, 1, output);
@@ -191,5 +191,5 @@ test("a wrong command line is refused with a reason, before anything starts", as
   }
   const { code, output } = await run(signal, "--help");
   assert.equal(code, 0);
-  assert.match(output, /--without-ken/);
+  assert.match(output, /--without-durability/);
 });

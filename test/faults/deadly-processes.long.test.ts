@@ -46,7 +46,7 @@ for (const { how, code, env, more } of ofTheDay(manners, 3)) {
     assert.match(ended.stderr, /warn {2}the process ended while shop\.die ran \(timer \d+\): 5 of 5 times/);
     const { stdout } = await node.folder.run("log", "data");
     assert.match(stdout, /attempt of shop\.die \(timer \d+\)/);
-    assert.match(stdout, /timer shop\.die parked: the process ended each time it ran/);
+    assert.match(stdout, /timer shop\.die became a dead letter: the process ended each time it ran/);
     assert.match(stdout, /stopped cleanly/);
   });
 }

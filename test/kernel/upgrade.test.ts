@@ -456,7 +456,7 @@ describe("pending work whose method is gone", () => {
       without("{ version: 2 }"),
       v1,
       "MK_METHOD_MISSING",
-      /timer bank\.onTimer; timer bank\.onTick; continuation bank\.onOutcome of a\/bank\.slow; deferred message bank\.wait/,
+      /timer bank\.onTimer; timer bank\.onTick; callback bank\.onOutcome of a\/bank\.slow; deferred message bank\.wait/,
     );
     assert.equal(details.length, 4);
     a.call("bank.answer");

@@ -275,7 +275,7 @@ test("a call that waits at a running node has its own code: as the cause, or its
     [usual.code, (usual.cause as MaceKenError).code, own.code, own.certainlyDidNotRun],
     ["MK_CLIENT_UNREACHABLE", "MK_CLIENT_WAITING", "MK_CLIENT_WAITING", false],
   );
-  assert.match(usual.remedy, /frames ls/);
+  assert.match(usual.remedy, /calls ls/);
   assert.equal(edge.submitted.length, 2, "asking whether the node is there runs nothing");
 });
 

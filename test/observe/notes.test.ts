@@ -38,7 +38,7 @@ test("stacks with errors and warnings, without the message that was told and wit
   const stack = `Error: boom\n    at Bank.bad (/app/bank.ts:3:9)\n    at callHandler (${here}:1:2)\n    at more (/x.js:1:1)`;
   assert.equal(
     printed({ level: "error", message: "boom", fields: { stack, lane: "x" } }),
-    "03:04:05.006 error boom lane=x\n    at Bank.bad (/app/bank.ts:3:9)\n",
+    "03:04:05.006 error boom from=x\n    at Bank.bad (/app/bank.ts:3:9)\n",
   );
   assert.equal(
     printed({ level: "warn", message: "boom", fields: { stack } }),

@@ -1,5 +1,5 @@
 /**
- * The outside effect: a printer, played by a folder. An effect runs at least once, and each try has the same idempotency key.
+ * The effect: a printer, played by a folder. An effect runs at least once, and each try has the same idempotency key.
  * Here the key names the file, so that a label printed twice is still one label. The tries are counted, to be shown.
  */
 import { appendFile, mkdir, rename, writeFile } from "node:fs/promises";

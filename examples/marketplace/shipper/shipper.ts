@@ -1,5 +1,5 @@
 /**
- * A shipper. Shows an outside effect: `class … extends Service<typeof effects>` declares what it does to the world, the app
+ * A shipper. Shows an effect: `class … extends Service<typeof effects>` declares what it does to the world, the app
  * supplies it. The label is printed after the turn that asked for it is durable; the customer is answered after that.
  */
 import { app, Service, type Deferred, type Messages, type Outcome, type Serves } from "maceken";

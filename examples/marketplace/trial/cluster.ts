@@ -42,7 +42,7 @@ export class Cluster {
       },
       environment: { LABELS_FOLDER: labels },
       log,
-      flags: withoutKen ? ["--without-ken"] : [],
+      flags: withoutKen ? ["--without-durability"] : [],
     });
     return new Cluster(fleet, labels, bug);
   }

@@ -22,7 +22,7 @@ export const usage = `Four apps trade with each other in processes of their own 
   --seed N               repeats the choice of victims and the customers' requests (default: random)
   --log URL              keep the logs of all nodes in this PostgreSQL database (npm run postgres starts one)
   --keep                 keep the data directories, and say where they are
-  --without-ken          the same apps without durability and gating: the audit shows the damage
+  --without-durability   the same apps without durability and gating: the audit shows the damage
   --with-bug             the auction house has a bug behind an \`await\`, which is repaired at the end
   --help                 this text
 
@@ -40,7 +40,7 @@ export function readOptions(args: readonly string[]): TrialOptions | undefined {
     seed: number("--seed", values.seed ?? String(Math.floor(Math.random() * 1_000_000)), 0, 2 ** 32 - 1),
     log: values.log,
     keep: values.keep,
-    withoutKen: values["without-ken"],
+    withoutKen: values["without-durability"] || values["without-ken"],
     withBug: values["with-bug"],
   };
 }
@@ -55,7 +55,8 @@ function parse(args: readonly string[]) {
         seed: { type: "string" },
         log: { type: "string" },
         keep: { type: "boolean", default: false },
-        "without-ken": { type: "boolean", default: false },
+        "without-durability": { type: "boolean", default: false },
+        "without-ken": { type: "boolean", default: false }, // its earlier name
         "with-bug": { type: "boolean", default: false },
         help: { type: "boolean", default: false },
       },

@@ -40,7 +40,7 @@ export interface TraceStep {
   readonly sentBy?: number;
   /** The client whose call this is. */
   readonly client?: string;
-  /** The node crashed without Ken: its state was lost, with the messages from it and to it that were not consumed. */
+  /** The node crashed without durability: its state was lost, with the messages from it and to it that were not consumed. */
   readonly isCrash?: true;
   /** The first line of the error, if the handler threw one that is not a Rejection. */
   readonly threw?: string;

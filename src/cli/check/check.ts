@@ -76,7 +76,11 @@ export const command: CommandSpec = {
       value: "N",
       help: "how often a periodic timer fires if it would make the world endless; default 2",
     },
-    "without-ken": { type: "boolean", help: "nodes can crash and then lose everything; for comparison only" },
+    "without-durability": {
+      type: "boolean",
+      formerly: "without-ken",
+      help: "nodes can crash and then lose everything; for comparison only",
+    },
     faults: {
       type: "string",
       value: "KIND",
@@ -239,7 +243,7 @@ function optionsOf(input: CommandInput): CheckOptions {
   if (seed !== undefined && steps === undefined) throw usage(command, "--seed needs --walk STEPS");
   if (steps !== undefined && (maxStates ?? maxDepth) !== undefined)
     throw usage(command, "--walk cannot be combined with --max-states or --max-depth");
-  const withoutKen = input.flags["without-ken"] === true;
+  const withoutKen = input.flags["without-durability"] === true;
   const faults = input.lists["faults"]!;
   const unknown = faults.find((kind) => !isLoss(kind));
   if (unknown !== undefined)

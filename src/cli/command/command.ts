@@ -17,6 +17,8 @@ export interface OptionSpec {
   /** "number" is a whole number from `least` to `most`. */
   readonly type: "string" | "boolean" | "number";
   readonly help: string;
+  /** An earlier name of the option, which still works. Only for options without a value. */
+  readonly formerly?: string;
   /** The name of the value in the help text, for options that take a value. */
   readonly value?: string;
   /** What the option means without a value. Only for numbers. */

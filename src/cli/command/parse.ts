@@ -56,7 +56,8 @@ function takeOption(
   given: Record<string, string[]>,
   flags: Record<string, boolean>,
 ): void {
-  const { name, rawName, value } = token;
+  const { rawName, value } = token;
+  const name = Object.entries(spec.options).find(([, { formerly }]) => formerly === token.name)?.[0] ?? token.name;
   const option = Object.hasOwn(spec.options, name) ? spec.options[name]! : undefined;
   if (option === undefined)
     throw usage(spec, `there is no option ${rawName}${suggestion(name, Object.keys(spec.options), "--")}`);

@@ -12,7 +12,7 @@ export const command: CommandSpec = {
   summary: "show which turns can be restored from an archive",
   description: [
     "`maceken restore ARCHIVE DIR --at TURN|TIME` restores the state after any of these turns, or at any time in between.",
-    "A restored node has another incarnation, whose turns are listed separately.",
+    "A restored node has another data id, and its turns are listed separately.",
     "So are those of each part of a node. All parts are restored together, to a time.",
   ].join("\n"),
   arguments: [{ name: "ARCHIVE", help: "what the node was given with --archive: a directory, or s3://BUCKET/PREFIX" }],
@@ -50,7 +50,7 @@ async function run(input: CommandInput): Promise<number> {
     });
   else {
     if (stretches.length === 0) await print(`there is nothing to restore in ${store.shown}\n`);
-    else await print(table(["NODE", "INCARNATION", "FROM TURN", "TO TURN", "FROM", "TO", "LOG"], stretches.map(row)));
+    else await print(table(["NODE", "DATA ID", "FROM TURN", "TO TURN", "FROM", "TO", "LOG"], stretches.map(row)));
     for (const { name, parts: count, from, to } of parts)
       await print(`${name} has ${count} parts: they can be restored together to a time from ${from} to ${to}\n`);
     for (const { node, after, before } of gaps)

@@ -115,7 +115,7 @@ function report(trial: UpgradeTrial, directory: string, parts: number | undefine
     );
     if (fromVersion < toVersion) section("way back", wayBack(trial));
     const where = parts === undefined ? `turn ${turn + 1}` : "all parts together";
-    section("record", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in ${where}`]);
+    section("to write", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in ${where}`]);
   }
   const starts = isWayBack ? "It would start with --take-back." : "It would start.";
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
@@ -182,7 +182,7 @@ function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }
   const counts: [number, string][] = [
     [timers.count, "timer"],
     [suspended?.count ?? 0, "suspended call"],
-    [waiting.count, "continuation"],
+    [waiting.count, "callback"],
     [toItself.count + deferred.count, "message"],
     [effects.count, "effect"],
   ];

@@ -14,7 +14,7 @@ export const command: CommandSpec = {
   name: "verify",
   summary: "check a data directory for damage",
   description:
-    "Applies the same checks as a start. While the node is running, the end of the log may look torn: that is not damage.",
+    "Applies the same checks as a start. While the node is running, the end of the log may look cut off: that is not damage.",
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken verify ./bank-data",

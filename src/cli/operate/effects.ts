@@ -1,4 +1,4 @@
-/** `maceken effects`: lists outside effects that have not succeeded, tries them again or gives them up. */
+/** `maceken effects`: lists effects that have not succeeded, tries them again or gives them up. */
 import type { EffectAnswer, PauseAnswer } from "../../node/operators/effect-commands.ts";
 import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
 import { visibleLine } from "../../base/visible-text.ts";
@@ -11,7 +11,7 @@ import { usage } from "../command/parse.ts";
 
 export const command: CommandSpec = {
   name: "effects",
-  summary: "list, retry, drop or pause outside effects",
+  summary: "list, retry, drop or pause effects",
   description: [
     "`ls` lists the effects that wait, run or have failed at every try; not those whose failure the program has been told of.",
     "`retry` tries an effect again at once, as often as the first time and with the same idempotency key. `drop` gives it up:",

@@ -10,7 +10,9 @@ import { suggestion } from "../command/parse.ts";
 export const command: CommandSpec = {
   name: "explain",
   summary: "explain an error code and how to fix it",
-  arguments: [{ name: "CODE", optional: true, help: "a code such as MK_PARKED or parked; default: list all codes" }],
+  arguments: [
+    { name: "CODE", optional: true, help: "a code such as MK_TIMED_OUT or timed_out; default: list all codes" },
+  ],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken explain MK_PARKED",
   run,

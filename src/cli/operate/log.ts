@@ -27,7 +27,7 @@ export const command: CommandSpec = {
     "`maceken run --history-quota` says how far it reaches back. The arguments of a message are in the log of the node that sent it.",
     "Some turns are the node's own: `meet auction`, `pin the key of auction`, `start`, `stopped cleanly`,",
     "and `attempt of bank.add`: after a process has died, the next one notes what it is about to run, in case it dies of that.",
-    "--groups shows the records on disk instead, including replaced groups, copies and torn writes.",
+    "--groups shows the writes on disk instead, including replaced ones, copies, and those that a crash cut off (`torn`).",
     "The turns of a node with parts are shown in the order of their times; 3/17 is turn 17 of part 3.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
@@ -40,7 +40,7 @@ export const command: CommandSpec = {
       value: "FILE",
       help: "the app's module, which defines its classes; without it, only their names are known",
     },
-    groups: { type: "boolean", help: "show one line for each group of records on disk" },
+    groups: { type: "boolean", help: "show one line for each group of turns that was written together" },
     json: { type: "boolean", help: "print one line of JSON for each turn or group" },
   },
   example: "maceken log ./bank-data --service bank --last 20",
@@ -189,7 +189,7 @@ function* turnText(
   { part, turn, atMs, input, changes, kept, sent, patchBytes }: ShownTurn,
   changeLine: ChangeLine,
 ): Iterable<string> {
-  const head = `${part === undefined ? "" : `${part}/`}${turn}  ${new Date(atMs).toISOString().replace("T", " ")}  ${input}`;
+  const head = `${part === undefined ? "" : `${part}/`}${turn}  ${new Date(atMs).toISOString().replace("T", " ")}  ${input === "birth" ? "first start" : input}`;
   yield `${head}${" ".repeat(Math.max(2, 78 - head.length))}${readableBytes(patchBytes)}`;
   for (const change of changes) yield `    ${changeLine(change, textWidth)}`;
   for (const { text } of kept) yield `    ${new Phrase([text]).within(textWidth)}`;

@@ -11,6 +11,7 @@ export const command: CommandSpec = {
   summary: "show a node's turns, peers, queues and counters",
   description: [
     "Asks the node if it is running; otherwise reads the directory from disk.",
+    "The data id (`incarnation` in JSON) is new whenever the node starts with an empty or a restored directory.",
     "Of a node with parts it shows the totals, a line for each part and, with --log, a line for each machine.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
@@ -50,8 +51,11 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
   return rows.map(([name, value]) => `${words(name).padEnd(width)}  ${show(value)}\n`).join("");
 }
 
-/** Turns `deadLetters` into `dead letters`. */
+/** Turns `deadLetters` into `dead letters`. Some fields of the JSON have plainer names here. */
 function words(name: string): string {
+  if (name === "incarnation") return "data id";
+  if (name === "records since start") return "turns written since start";
+  if (name === "parked since start") return "dead letters since start";
   return name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 

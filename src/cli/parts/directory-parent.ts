@@ -58,7 +58,7 @@ export class DirectoryParent {
     const lock = (seconds = input.numbers["wait"] ?? 0): Promise<void> => this.#lock.take(seconds * 1000, onNote);
     const owns = (index: number): Promise<void> => children.until(() => children.stateOf(index) === "owning");
     if (this.#isOld) claimParts(this.#directory, input.values["name"]!, children.count);
-    const takeOver = this.#isOld && input.flags["take-over"] === true && input.flags["without-ken"] !== true;
+    const takeOver = this.#isOld && input.flags["take-over"] === true && input.flags["without-durability"] !== true;
     const former = takeOver ? await FormerParent.reach(this.#directory, ports) : undefined;
     if (former === undefined && this.#isOld) await lock();
     const inherited = await listen(former?.addresses);

@@ -55,8 +55,8 @@ function demandOptions({ values, numbers, flags }: CommandInput): void {
   if (flags["standby-reads"] === true && (numbers["parts"] ?? 1) > 1)
     refuse("--standby-reads cannot be combined with --parts: a standby has only the keys of its own part");
   if (values["log"] === undefined) return;
-  if (flags["drain-frames"] === true)
-    refuse("--drain-frames cannot be combined with --parts and --log: one machine cannot tell when all parts are done");
+  if (flags["drain-calls"] === true)
+    refuse("--drain-calls cannot be combined with --parts and --log: one machine cannot tell when all parts are done");
   if (numbers["wait"] !== undefined)
     refuse("--wait cannot be combined with --parts and --log: a machine follows parts for as long as it runs");
 }

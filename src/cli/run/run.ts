@@ -159,13 +159,18 @@ export const command: CommandSpec = {
       type: "boolean",
       help: "with --log: while another process has the node, answer messages that are declared readOnly",
     },
-    "drain-frames": { type: "boolean", help: "let suspended async calls finish, start no new ones, then stop" },
+    "drain-calls": {
+      type: "boolean",
+      formerly: "drain-frames",
+      help: "let suspended async calls finish, start no new ones, then stop",
+    },
     "insecure-plaintext": {
       type: "boolean",
       help: "no encryption and no proof of identity between nodes; for measurements, on loopback only",
     },
-    "without-ken": {
+    "without-durability": {
       type: "boolean",
+      formerly: "without-ken",
       help: "no durability and no exactly-once delivery; for comparison, never with data that matter",
     },
     json: {
@@ -257,8 +262,8 @@ export async function runNode(
     ...(answersQuota === undefined ? {} : { answersQuotaBytes: answersQuota * megabyte }),
     ...(historyQuota === undefined ? {} : { historyQuotaBytes: historyQuota * megabyte }),
     ...(maxMessage === undefined ? {} : { maxMessageBytes: maxMessage * megabyte }),
-    durable: input.flags["without-ken"] !== true,
-    drainFrames: input.flags["drain-frames"] === true,
+    durable: input.flags["without-durability"] !== true,
+    drainFrames: input.flags["drain-calls"] === true,
     insecurePlaintext: input.flags["insecure-plaintext"] === true,
     onNote,
     onFatal: (error) => {
@@ -296,7 +301,7 @@ export async function runNode(
   // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
   // does.
   setInterval(() => {}, 2 ** 30);
-  const drained = input.flags["drain-frames"] === true ? [drain(nodeInternals(node).kernel, json, child)] : [];
+  const drained = input.flags["drain-calls"] === true ? [drain(nodeInternals(node).kernel, json, child)] : [];
   const stopped = stopping.then((why) => {
     if (why !== undefined) onNote({ level: "warn", message: why });
     return exitCode.ok;

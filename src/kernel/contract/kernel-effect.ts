@@ -46,7 +46,7 @@ export type KernelEffect =
   /** The outcome of an external request or an operation. */
   | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
   /**
-   * Run an outside effect: at least once, with the same key at each try, and in this context. `givenKey`: the program's
+   * Run an effect: at least once, with the same key at each try, and in this context. `givenKey`: the program's
    * own key.
    */
   | {
@@ -58,7 +58,7 @@ export type KernelEffect =
       readonly trace?: string;
       readonly context?: AsyncContext;
     }
-  /** Nobody waits for this outside effect any more, because its outcome is durable or not wanted: end it if it still runs. */
+  /** Nobody waits for this effect any more, because its outcome is durable or not wanted: end it if it still runs. */
   | { readonly kind: "abandon"; readonly key: string }
   /** Send a `tick` no later than this many ms from now. */
   | { readonly kind: "alarm"; readonly afterMs: number }

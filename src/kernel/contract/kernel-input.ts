@@ -39,7 +39,7 @@ export type KernelInput =
   | { readonly kind: "durable"; readonly turn: number }
   /** A request from outside: HTTP or a client in this process. */
   | ExternalRequest
-  /** An outside effect ended, well or badly. */
+  /** An effect ended, well or badly. */
   | { readonly kind: "effectDone"; readonly key: string; readonly outcome: Outcome<unknown> }
   /** Why there is no memory for more requests, including those of peers; undefined when there is memory again. */
   | { readonly kind: "memory"; readonly lack: string | undefined }
@@ -66,7 +66,7 @@ export interface ExternalRequest {
   readonly trace?: string | undefined;
   /** That of the caller, if it is in this process: the request's handler runs there. */
   readonly context?: AsyncContext | undefined;
-  /** The keys of the outside effects that wait for the answer (node/effects/asking-effects.ts). */
+  /** The keys of the effects that wait for the answer (node/effects/asking-effects.ts). */
   readonly effects?: string | undefined;
   /** Called when the request's first turn gives the answer. An error undoes the turn, and becomes the answer. */
   readonly accepts?: AcceptsAnswer | undefined;
@@ -82,9 +82,9 @@ export interface Caller {
 export type Operation =
   | { readonly kind: "retryDeadLetter"; readonly id: number }
   | { readonly kind: "dropDeadLetter"; readonly id: number }
-  /** `key`: the node's own, of an outside effect that is under way. */
+  /** `key`: the node's own, of an effect that is under way. */
   | { readonly kind: "dropEffect"; readonly key: string }
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
   | { readonly kind: "forgetPeer"; readonly peer: string }
-  /** `id`: of the suspended call, as `maceken frames ls` shows it. */
+  /** `id`: of the suspended call, as `maceken calls ls` shows it. */
   | { readonly kind: "cancelCall"; readonly id: number };

@@ -1,6 +1,6 @@
 /**
  * The queue of executed turns that are not durable yet, and of everything that has to wait until they are: messages to
- * peers (K2), acknowledgements (K5), answers and outside effects (K2, K10). The turns of one step go to the disk
+ * peers (K2), acknowledgements (K5), answers and effects (K2, K10). The turns of one step go to the disk
  * together and are one entry. The queue also counts their bytes, so that turns stop during a long sync before they fill
  * the memory.
  */

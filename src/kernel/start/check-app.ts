@@ -270,7 +270,7 @@ function* whatStays(state: NodeState, staying: ReadonlySet<object>): Iterable<[s
       yield [`timer ${timer.method} (${id})`, timer];
   for (const [, reply] of state.calls)
     if (reply.service === null || staying.has(reply.service))
-      yield [`continuation ${reply.method || "?"} of ${reply.what}`, reply];
+      yield [`callback ${reply.method || "?"} of ${reply.what}`, reply];
 }
 
 export function countEqual(list: readonly string[]): string[] {

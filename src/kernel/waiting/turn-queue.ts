@@ -44,7 +44,7 @@ export interface TurnQueuePorts {
    * full, in the peers' outboxes.
    */
   takesRequests(): boolean;
-  /** Whether messages for this method have to wait until the node runs without `--drain-frames`. */
+  /** Whether messages for this method have to wait until the node runs without `--drain-calls`. */
   isPutOff(method: string): boolean;
   state(): NodeState;
   now(): number;

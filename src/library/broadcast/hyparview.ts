@@ -1,7 +1,7 @@
 /**
  * HyParView (Leitão, Pereira, Rodrigues, DSN 2007) over reliable links. Each node has a small symmetric active view,
  * its neighbours, and a larger passive view of members that can replace a neighbour. docs/internals/service-library.md
- * says which parts of the original remain and which are not needed under Ken. A neighbour that is silent for long is
+ * says which parts of the original remain and which are not needed for durable nodes. A neighbour that is silent for long is
  * replaced; nothing is lost if it was only slow.
  */
 import { ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";
@@ -119,7 +119,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
     if (this.#options.periodMs !== Infinity) this.turn.every(this.#onPeriod, this.#options.periodMs);
   }
 
-  /** A service that registers in its constructor is also notified of the neighbours that exist from birth. */
+  /** A service that registers in its constructor is also notified of the neighbours that exist from the start. */
   register(user: MembershipUser) {
     this.#users.push(user);
     for (const neighbour of this.neighbours) user.onJoined(neighbour);

@@ -1,7 +1,7 @@
 /**
  * The interfaces between a failure detector, whichever it is, and the services above it.
  *
- * Under Ken a node that crashes and restarts is only slow; a detector finds nodes that do not come back. No timeout can
+ * A durable node that crashes and restarts is only slow; a detector finds nodes that do not come back. No timeout can
  * distinguish the two for certain, so a verdict may be taken back. Within a node, other nodes are identified by their
  * local name, the first half of an address; messages between nodes carry refs.
  */

@@ -1,5 +1,5 @@
 /**
- * SWIM (Das, Gupta, Motivala, DSN 2002), adapted to Ken: finds out which nodes are members, and which do not come back.
+ * SWIM (Das, Gupta, Motivala, DSN 2002), adapted to durable nodes: finds out which nodes are members, and which do not come back.
  * In every period a node pings one other node, in random order, each once in a round. News about members travels with
  * pings and answers.
  *

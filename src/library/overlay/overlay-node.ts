@@ -3,8 +3,8 @@
  * questions to other nodes, and finding out which nodes are gone for good. Each overlay (chord.ts, pastry.ts) decides
  * where a message goes next, and how nodes keep their places.
  *
- * Under Ken a node that crashes and restarts is only slow. What has to be detected is a node that never comes back. A
- * node is gone when it says so itself (`depart`), when it is declared gone, when Ken has given it up (MK_PEER_LOST,
+ * A durable node that crashes and restarts is only slow. What has to be detected is a node that never comes back. A
+ * node is gone when it says so itself (`depart`), when it is declared gone, when MaceKen has given it up (MK_PEER_LOST,
  * after `maceken peers forget`), or when it has not answered a question for `goneAfterMs`. The last may be wrong: a
  * node that was only away gets its place back by itself.
  */

@@ -126,7 +126,7 @@ export interface OverlayApi {
 }
 
 /**
- * Nodes that are members from their birth, in the order of the ring.
+ * Nodes that are members from their first start, in the order of the ring.
  * @group Supporting types
  */
 export type Founders = readonly { readonly node: string; readonly key: Key }[];

@@ -2,7 +2,7 @@
  * A node that has to know which of the nodes it relies on are gone for good. It learns this from a failure detector,
  * or, without one, by asking them.
  *
- * Under Ken a question is not lost: a node that does not answer is slow or gone, and the verdict is taken back if the
+ * A question is never lost: a node that does not answer is slow or gone, and the verdict is taken back if the
  * answer comes after all. Silence is counted in periods of this node, not read from a clock, so time in which this node
  * was down does not count.
  */
@@ -88,7 +88,7 @@ export abstract class WatchingNode<Api extends WatchApi> extends Service impleme
 
   #onAnswer(outcome: Outcome<void>, node: string) {
     this.#silent.delete(node);
-    if (!outcome.ok) this.#judge(node, "Ken has given it up");
+    if (!outcome.ok) this.#judge(node, "it has been given up as lost");
     else if (this.#gone.delete(node)) this.onBack(node);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Knows which outside effects wait for the call that is being made: a node that is called by an effect, and needs another
+ * Knows which effects wait for the call that is being made: a node that is called by an effect, and needs another
  * one for its answer, can then give it the place of the first (effect-places.ts). The keys of the effects are in the
  * context of the running function, and travel in a header, also over further nodes.
  *

@@ -1,5 +1,5 @@
 /**
- * Notes about outside effects that fail. Each failed try has one. An effect that cannot begin, because a database is
+ * Notes about effects that fail. Each failed try has one. An effect that cannot begin, because a database is
  * down for instance, is tried again without end, and so are all that come after it: their notes are limited.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";

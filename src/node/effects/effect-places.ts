@@ -1,5 +1,5 @@
 /**
- * The places of one outside effect: so many of it run at once, and the others wait in a queue. An effect may call the
+ * The places of one effect: so many of it run at once, and the others wait in a queue. An effect may call the
  * node, whose answer needs the same effect again. Then the second uses the place of the first, which only waits: so they
  * never all wait for each other, and no more of them are at work than there are places. A limit that the program has set
  * holds in any case: then a circle is reported.

@@ -1,5 +1,5 @@
 /**
- * Runs outside effects: each at least once, in no particular order, and with the same idempotency key for each try
+ * Runs effects: each at least once, in no particular order, and with the same idempotency key for each try
  * (K10). Each effect of the app has places of its own, so one that hangs holds up no other. An effect that throws, or
  * takes too long, is tried again, up to a limit; then its outcome is an error. Results must be values that a message can
  * carry.

@@ -112,7 +112,7 @@ interface Head {
   /** Another process has the node, and this one only reads. */
   readonly isBeside: boolean;
   readonly trace: string | undefined;
-  /** The outside effects that wait for the answer. */
+  /** The effects that wait for the answer. */
   readonly effects: string | undefined;
 }
 

@@ -85,7 +85,7 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
         const { id } = asked;
         if (![...waitingCalls(target.kernel.state)].some(({ promise }) => idOf(promise) === id))
           throw new MaceKenError("MK_USAGE", `there is no suspended call ${id}`, {
-            remedy: "`maceken frames ls DIR` lists the calls; one that has ended is no longer there.",
+            remedy: "`maceken calls ls DIR` lists the calls; one that has ended is no longer there.",
           });
         await operate({ kind: "cancelCall", id });
         return { id };

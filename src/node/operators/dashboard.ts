@@ -76,7 +76,9 @@ export class Dashboard {
 
   async #askPast(question: PastQuestion): Promise<string> {
     if (this.#past === undefined)
-      throw new MaceKenError("MK_USAGE", "this node keeps no log", { remedy: "Start it without --without-ken." });
+      throw new MaceKenError("MK_USAGE", "this node keeps no log", {
+        remedy: "Start it without --without-durability.",
+      });
     return this.#past.ask(question);
   }
 

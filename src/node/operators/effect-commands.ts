@@ -1,5 +1,5 @@
 /**
- * Outside effects for an operator: tries some again, with the same keys, gives them up, or pauses all of a name. What changes the node's state
+ * Effects for an operator: tries some again, with the same keys, gives them up, or pauses all of a name. What changes the node's state
  * goes through the kernel, each effect in its own system turn.
  */
 import { MaceKenError } from "../../base/error.ts";

@@ -33,7 +33,7 @@ export interface NodeResult extends NodeFindings {
 export const hitTitles: Readonly<Record<HitKind, string>> = {
   state: "state",
   call: "call",
-  reply: "continuation",
+  reply: "callback",
   deferred: "deferred",
   timer: "timer",
   effect: "effect",

@@ -326,7 +326,7 @@ function runText(event: RunEvent | undefined, consumed: string): string {
     case "over":
       return "the attempt is over";
     case "parked":
-      return `${consumed} parked: the process ended each time it ran`;
+      return `${consumed} became a dead letter: the process ended each time it ran`;
   }
 }
 

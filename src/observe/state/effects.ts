@@ -1,5 +1,5 @@
 /**
- * Describes outside effects for operators: those that wait or run, and those that failed at every try and of which the
+ * Describes effects for operators: those that wait or run, and those that failed at every try and of which the
  * program has not learned. How the tries went is known to the running process only.
  */
 import { callsOf, firstLine } from "../../base/error.ts";

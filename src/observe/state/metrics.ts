@@ -90,7 +90,7 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
     kernel.durable,
   );
   counter("turns", "Turns tried since the process started.", counters.turns);
-  counter("records", "Turns that wrote a record.", counters.records);
+  counter("records", "Turns that wrote to the log.", counters.records);
   counter("failures", "Turns whose handler threw.", counters.failures);
   counter("slow_turns", "Turns longer than slowTurnMs, 100 ms by default.", driver.slowTurns ?? 0);
   counter(
@@ -115,7 +115,7 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
     );
   counter(
     "effect_tries",
-    "Tries of outside effects: ok (also with a Rejection), retried, or failed for good.",
+    "Tries of effects: ok (also with a Rejection), retried, or failed for good.",
     [...(driver.effectTries ?? [])].flatMap(([name, counts]) => byOutcome(counts, `effect=${quoted(name)},`)),
   );
   gauge("requests_unanswered", "Requests from clients that have no answer yet.", driver.unanswered);
@@ -164,7 +164,7 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
   );
   if (driver.log) logMetrics(counter, gauge, driver.log);
   text += histogramText("turn_seconds", "How long turns took, by handler.", byLabel("handler", driver.turnTimes));
-  text += histogramText("effect_seconds", "How long tries of outside effects took.", [
+  text += histogramText("effect_seconds", "How long tries of effects took.", [
     ...byLabel("effect", driver.effectTimes?.ok, ',outcome="ok"'),
     ...byLabel("effect", driver.effectTimes?.failed, ',outcome="failed"'),
   ]);

@@ -83,7 +83,7 @@ export function printPending({
     ["waiting", waiting.count, waiting.first],
     ["to itself", toItself.count, toItself.first],
     ["deferred", deferred.count, deferred.first],
-    ["outside effects", effects.count, effects.first],
+    ["effects", effects.count, effects.first],
     ["dead letters", deadLetters, deadLetters > 0 ? ["see `maceken dead ls`"] : []],
   ];
   return sections

@@ -72,7 +72,7 @@ function textLine(
     if (value === undefined) continue;
     if (key === "stack") stack = String(value);
     else if (key === "remedy") remedy = visibleLine(String(value));
-    else line += ` ${visibleLine(key)}=${show(value)}`;
+    else line += ` ${key === "lane" ? "from" : visibleLine(key)}=${show(value)}`;
   }
   // An error that has a remedy explains itself: where MaceKen noticed it is of no interest.
   const frames =

@@ -58,7 +58,7 @@ export type PlannedFault = { readonly atMs: number } & (
 export type FaultKind = PlannedFault["kind"];
 
 /**
- * Faults that Ken masks. In a "move", a process stops cleanly and another one goes on. It is drawn only for the parts of a node.
+ * Faults that an app cannot notice. In a "move", a process stops cleanly and another one goes on. It is drawn only for the parts of a node.
  * @example
  * await simulate(shop, { faults: maskedFaults.filter((kind) => kind !== "power loss") });
  */
@@ -88,7 +88,7 @@ export const maskedFaults: readonly FaultKind[] = [
 ];
 
 /**
- * Faults that Ken does not mask: a node that never comes back, a node whose data are older than what other nodes have
+ * Faults that an app can notice: a node that never comes back, a node whose data are older than what other nodes have
  * seen of it (put back by hand, or by `maceken restore`), and a node that starts again with an empty disk.
  * @example
  * await simulate(shop, { faults: [...maskedFaults, ...unmaskedFaults] });

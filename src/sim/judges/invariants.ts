@@ -2,7 +2,7 @@
  * Checks Ken's promises while a world runs: K1 at each recovery, K2, K3 and K4 at each message that is consumed, K5 at
  * each acknowledgement, K9 at each timer. Also records each turn, in the trace and for the reference run.
  *
- * K7 is checked in simulated-machine.ts, K10 in simulated-client.ts, and K2 for outside effects in world.ts.
+ * K7 is checked in simulated-machine.ts, K10 in simulated-client.ts, and K2 for effects in world.ts.
  */
 import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
@@ -144,10 +144,10 @@ export class InvariantWatch implements TapListener {
       this.#peer(node)?.sent.sent.push({ turn: clock.turnNumber, payload });
     if (consumed.kind === "message") this.#peer(consumed.from)!.received.consumed.push(clock.turnNumber);
     if (timeline.trace !== undefined) {
-      const words = consumed.kind === "birth" || consumed.kind === "restart" ? consumed.kind : this.#words;
+      const words = consumed.kind === "birth" ? "first start" : consumed.kind === "restart" ? "restart" : this.#words;
       timeline.note(
         name,
-        `turn ${clock.turnNumber}  ${words}${parked === undefined ? "" : " (parked)"}${outputsInWords(outputs)}`,
+        `turn ${clock.turnNumber}  ${words}${parked === undefined ? "" : " (dead letter)"}${outputsInWords(outputs)}`,
       );
     }
     timeline.hash.int(clock.turnNumber);

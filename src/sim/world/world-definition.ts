@@ -287,7 +287,7 @@ export interface WorldOptions {
   /** What must hold. Default: only what holds in every world. */
   readonly properties?: readonly AnyProperty[] | undefined;
   /**
-   * The possible outcomes of each outside effect. The model checker tries them all; the simulator chooses one at
+   * The possible outcomes of each effect. The model checker tries them all; the simulator chooses one at
    * random. Default: success with undefined.
    */
   readonly effects?: Readonly<Record<string, (...args: readonly never[]) => readonly Outcome<unknown>[]>> | undefined;
@@ -325,7 +325,7 @@ export class WorldDefinition {
   readonly programs: ReadonlyMap<string, ClientProgram>;
   /** As declared, like the fields below. A function that throws is named in the error. */
   readonly properties: readonly AnyProperty[];
-  /** The possible outcomes of outside effects. */
+  /** The possible outcomes of effects. */
   readonly effects: NonNullable<WorldOptions["effects"]>;
   /** The limit for the model checker. */
   readonly constraint: Predicate | undefined;
@@ -407,7 +407,7 @@ export class WorldDefinition {
     return next.value;
   }
 
-  /** The possible outcomes of an outside effect: one at least. Errors: MK_WORLD_INVALID. */
+  /** The possible outcomes of an effect: one at least. Errors: MK_WORLD_INVALID. */
   outcomesOf(effect: string, args: readonly unknown[]): readonly Outcome<unknown>[] {
     const outcomes: unknown = runDeclared(`the effect ${effect}`, () =>
       this.effects[effect]?.(...(ownCopy(args) as never[])),

@@ -1,5 +1,5 @@
 /**
- * Outside effects that failed at every try, and of which the program has not learned: nobody waits for them, or the call
+ * Effects that failed at every try, and of which the program has not learned: nobody waits for them, or the call
  * that does is held (held-calls.ts). They are dead letters. An operator runs them again, with the same key, or drops them.
  */
 import { callsIn, MaceKenError } from "../../base/error.ts";

@@ -72,7 +72,7 @@ export function findLostWork(state: NodeState, staying: ReadonlySet<object>): Lo
     add(
       reply.call,
       missed,
-      (where) => `continuation ${where} of ${reply.what}`,
+      (where) => `callback ${where} of ${reply.what}`,
       (turn, where) => parkContinuation(turn, reply, where),
     );
   }
@@ -153,7 +153,7 @@ function parkContinuation(turn: ActiveTurn, reply: ReplyState, where: string): v
   unclaimed.service = null;
   unclaimed.method = "";
   unclaimed.context = [];
-  addLetter(turn, { kind: "continuation", call, what, method, context }, `the continuation ${where} of ${what}`);
+  addLetter(turn, { kind: "continuation", call, what, method, context }, `the callback ${where} of ${what}`);
 }
 
 function parkRequest(

@@ -1,5 +1,5 @@
 /**
- * Outside effects for which nobody waits any more, because the call was cancelled or a time limit is over. They end, and
+ * Effects for which nobody waits any more, because the call was cancelled or a time limit is over. They end, and
  * free their places. Only for effects that were made by `effect`: a plain one goes on, because a program may rely on it.
  */
 import { type DurablePromise, pending, settle, waitersOf } from "../../async/durable-promise.ts";

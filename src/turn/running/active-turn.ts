@@ -313,7 +313,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   outside(service: object, name: string, args: readonly unknown[], givenKey?: string): Reply<unknown> {
-    demandWriting("asked for an outside effect");
+    demandWriting("asked for an effect");
     if (!this.#host.effectNames.has(name)) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
     const copy = copyArguments(args, `outside ${name}`);
     const reply = this.#traced(new ReplyState(this.#nextCall(this.ports.nodeName), "", `outside ${name}`));

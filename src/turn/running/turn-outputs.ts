@@ -37,7 +37,7 @@ export class TurnOutputs {
   localIds: readonly number[] = none;
   deferredIds: readonly number[] = none;
   effectKeys: readonly string[] = none;
-  /** Of outside effects for which nobody waits any more: this turn took their outcome, or gave them up. */
+  /** Of effects for which nobody waits any more: this turn took their outcome, or gave them up. */
   abandonedKeys: readonly string[] = none;
   notes: readonly TurnNote[] = none;
 

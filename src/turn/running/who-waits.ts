@@ -1,4 +1,4 @@
-/** Finds what waits for a promise: the handler, with its name for people, and outside effects that have called this node. */
+/** Finds what waits for a promise: the handler, with its name for people, and effects that have called this node. */
 import { waitersOf, type DurablePromise } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { describeFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";

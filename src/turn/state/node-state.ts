@@ -72,7 +72,7 @@ export class NodeState {
    * Gone after the first turn of the next run of the process.
    */
   declare returned?: Map<number, DeadLetter | null>;
-  /** The names of the outside effects that an operator has paused. Absent until there is one. */
+  /** The names of the effects that an operator has paused. Absent until there is one. */
   declare paused?: Set<string>;
   /** The new fields that many objects got in the first turn of this run of the process. Absent if there were none. */
   declare grown?: readonly StoredGrowth[];
@@ -284,7 +284,7 @@ export type Origin =
   | { readonly kind: "local"; readonly call: number }
   /**
    * HTTP or a client in this process: `request` is known to this process only, `key` binds the answer durably. `effects`:
-   * the keys of the outside effects that wait for the answer.
+   * the keys of the effects that wait for the answer.
    */
   | { readonly kind: "external"; readonly request: number; readonly key: string | null; readonly effects?: string };
 
@@ -441,7 +441,7 @@ export function claim(
   if (reply.claimed)
     throw new MaceKenError(
       "MK_REPLY_USED",
-      `the reply to ${reply.what} is already awaited, or already has a continuation`,
+      `the reply to ${reply.what} is already awaited, or was already given to this.turn.when`,
     );
   const written = touch(reply);
   if ("forward" in by) written.forward = by.forward;
@@ -461,7 +461,7 @@ export function* labelsOfRoot(root: object): Iterable<[label: string, value: unk
   const state = root as NodeState;
   yield* allServices(state);
   for (const [id, timer] of state.timers) yield [`timer ${timer.method} (${id})`, timer];
-  for (const [, reply] of state.calls) yield [`continuation ${reply.method || "?"} of ${reply.what}`, reply];
+  for (const [, reply] of state.calls) yield [`callback ${reply.method || "?"} of ${reply.what}`, reply];
   for (const [id, message] of state.local) yield [`message to itself ${id}`, message];
   for (const [key, effect] of state.effects) yield [`effect ${effect.name} (${key})`, effect];
 }

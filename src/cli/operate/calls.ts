@@ -1,4 +1,4 @@
-/** `maceken frames`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls. */
+/** `maceken calls`: lists or cancels calls that are suspended in async functions. `ls` also shows deferred calls. */
 import { MaceKenError } from "../../base/error.ts";
 import { type DeferredReport, type DeferredReports, deferredText } from "../../observe/state/deferred.ts";
 import {
@@ -13,12 +13,13 @@ import { print, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 
 export const command: CommandSpec = {
-  name: "frames",
+  name: "calls",
   summary: "list or cancel calls that are suspended at an await",
   description: [
     "`ls` also shows deferred calls, which wait behind a guard or an exclusive group; as JSON only with --deferred.",
     "It also works when the node is not running; give --app then to see the lines of the source.",
     "`cancel` throws MK_CANCELLED at the `await`, so catch and finally blocks run; if the node is not running, when it starts.",
+    "`maceken frames` is the same command.",
   ].join("\n"),
   arguments: [
     { name: "ACTION", choices: ["ls", "cancel"], help: "ls or cancel" },
@@ -35,7 +36,7 @@ export const command: CommandSpec = {
     deferred: { type: "boolean", help: "list only the deferred calls" },
     json: { type: "boolean", help: "print JSON" },
   },
-  example: "maceken frames cancel ./bank-data 17",
+  example: "maceken calls cancel ./bank-data 17",
   ...onNode(run),
 };
 
@@ -45,7 +46,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   if (input.arguments["ACTION"] === "cancel") {
     if (input.flags["deferred"] === true)
       throw usage(command, "a deferred call has not begun, and cannot be cancelled");
-    if (ids.all.length === 0) throw usage(command, "frames cancel needs the ID of a call");
+    if (ids.all.length === 0) throw usage(command, "calls cancel needs the ID of a call");
     if (ids.parts.length > 1) node.demandListed(ids, await suspendedCalls(node, ids, undefined), "suspended call");
     const { running } = await node.operate(async (order, part) => {
       for (const id of ids.of(part)) await order({ command: "frames cancel", id });
