@@ -43,6 +43,18 @@ const plain = (text: string): string =>
 const code = (text: string): string => `\`${text.replaceAll("|", "\\|")}\``;
 const sentence = (text: string): string => `${text[0]!.toUpperCase()}${text.slice(1)}.`;
 
+/** Breaks a command that is too long for the site's column, before options and quoted arguments. */
+function inLines(command: string): string {
+  if (command.length <= 78) return command;
+  const lines: string[] = [];
+  for (const piece of command.split(/ (?=--|')/)) {
+    const last = lines.at(-1);
+    if (last !== undefined && `  ${last} ${piece} \\`.length <= 78) lines[lines.length - 1] = `${last} ${piece}`;
+    else lines.push(piece);
+  }
+  return lines.join(" \\\n  ");
+}
+
 function commandsPage(specs: readonly CommandSpec[]): string {
   const list = specs.map(({ name, summary }) => [`[\`maceken ${name}\`](#maceken-${name})`, plain(summary)]);
   return page(
@@ -65,7 +77,7 @@ function commandsPage(specs: readonly CommandSpec[]): string {
           plain(optionHelp(option)),
         ]),
       ),
-      `Example:\n\n\`\`\`\n${spec.example}\n\`\`\``,
+      `Example:\n\n\`\`\`\n${inLines(spec.example)}\n\`\`\``,
     ]),
     "## Exit codes",
     table(
@@ -138,7 +150,7 @@ function metricsReference(text: string): string {
     "A node shows these figures at `/metrics`, in Prometheus' text format. [Monitoring](../guide/running.md#monitoring) has alerts and a dashboard to copy, and says how an app adds figures of its own.",
     "A counter counts from the start of the process. A histogram has three series: `_bucket`, `_sum` and `_count`, in seconds. In a node with parts, each series has the label `part`.",
     table(["for example", "type", ""], [...new Map(rows.map((row) => [row[0], row])).values()]),
-    "The ninth longest of ten turns, by handler:\n\n```\nhistogram_quantile(0.9, sum by (le, handler) (rate(maceken_turn_seconds_bucket[5m])))\n```",
+    "The 90th percentile of the time of a turn, by handler:\n\n```\nhistogram_quantile(0.9,\n  sum by (le, handler) (rate(maceken_turn_seconds_bucket[5m])))\n```",
   );
 }
 

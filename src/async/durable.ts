@@ -12,11 +12,14 @@ import { MaceKenError } from "../base/error.ts";
  * In all async functions of a service, `this.turn.sender` stays the caller after each `await`, and `this.turn.now()` is the time of the
  * current turn. A handler that never has to wait is a single turn, at hardly any extra cost.
  * @example
- * const canPay = durable(async (bank: Ref<Bank>, name: string) => (await bank.balance(name)) > 0);
+ * const canPay = durable(
+ *   async (bank: Ref<Bank>, name: string) => (await bank.balance(name)) > 0,
+ * );
  * class Shop extends Service {
  *   readonly bank = ref<Bank>("bank/bank");
  *   async order(name: string) {
- *     if (!(await canPay(this.bank, name))) throw new Rejection("insufficient funds");
+ *     if (!(await canPay(this.bank, name)))
+ *       throw new Rejection("insufficient funds");
  *   }
  * }
  */

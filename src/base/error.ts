@@ -23,7 +23,8 @@ export interface MaceKenErrorOptions {
  * try {
  *   await client<Bank>("http://127.0.0.1:8080/bank").balance("ann");
  * } catch (error) {
- *   if (error instanceof MaceKenError && error.retriable) console.log("try again later");
+ *   if (error instanceof MaceKenError && error.retriable)
+ *     console.log("try again later");
  * }
  */
 export class MaceKenError extends Error {

@@ -11,7 +11,11 @@ import { recogniseCopies } from "./other-copy.ts";
  * the error, wherever that arrives.
  * @example
  * const balance = await this.bank.balance("ann");
- * if (balance < 3) throw new Rejection("insufficient funds", { code: "INSUFFICIENT_FUNDS", missing: 3 - balance });
+ * if (balance < 3)
+ *   throw new Rejection("insufficient funds", {
+ *     code: "INSUFFICIENT_FUNDS",
+ *     missing: 3 - balance,
+ *   });
  */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the merged property is optional.
 export class Rejection<const D = unknown> extends Error {

@@ -63,7 +63,8 @@ export type BrowserClient<A, C = never> =
 /**
  * What a page knows of a live question. It is another object after each change.
  * @example
- * const inWords = ({ value, error, isFresh }: LiveState<number>) => error?.message ?? (isFresh ? `${value}` : "connecting");
+ * const inWords = ({ value, error, isFresh }: LiveState<number>) =>
+ *   error?.message ?? (isFresh ? `${value}` : "connecting");
  */
 export interface LiveState<R> {
   /** The latest answer. Undefined before the first, and while there is an error. */
@@ -78,7 +79,8 @@ export interface LiveState<R> {
  * A question whose answer is kept up to date while somebody listens. `for await` gives the latest answer whenever there is a new one, and throws
  * a CallError if the question is refused. In React: `useSyncExternalStore(live.subscribe, live.now, live.now)`.
  * @example
- * const show = (balance: Live<number>) => balance.subscribe(() => console.log(balance.now().value));
+ * const show = (balance: Live<number>) =>
+ *   balance.subscribe(() => console.log(balance.now().value));
  */
 export interface Live<R> extends AsyncIterable<R> {
   /** Returns the present state. */
@@ -90,7 +92,8 @@ export interface Live<R> extends AsyncIterable<R> {
 /**
  * A call that an earlier page has made, and that had no answer when that page was closed.
  * @example
- * const inWords = ({ service, method, at }: KeptCall) => `${service}.${method} of ${new Date(at).toISOString()}`;
+ * const inWords = ({ service, method, at }: KeptCall) =>
+ *   `${service}.${method} of ${new Date(at).toISOString()}`;
  */
 export interface KeptCall {
   /** Its Idempotency-Key. */
@@ -108,7 +111,10 @@ export interface KeptCall {
 /**
  * The second argument of `browserClient`.
  * @example
- * const options: BrowserOptions = { keep: "shop ann", onKept: ({ method }, error) => console.log(method, error ?? "done") };
+ * const options: BrowserOptions = {
+ *   keep: "shop ann",
+ *   onKept: ({ method }, error) => console.log(method, error ?? "done"),
+ * };
  */
 export interface BrowserOptions {
   /** Headers, such as a token. A function is called for each request. Cookies of the page's own origin are sent anyway. */

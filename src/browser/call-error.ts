@@ -3,7 +3,8 @@
 /**
  * A call or a live question has failed. After the code MK_CLIENT_UNREACHABLE, a call may or may not have run.
  * @example
- * const isRejection = (error: unknown) => error instanceof CallError && error.code === "REJECTED";
+ * const isRejection = (error: unknown) =>
+ *   error instanceof CallError && error.code === "REJECTED";
  */
 export class CallError extends Error {
   /** Always "CallError". */

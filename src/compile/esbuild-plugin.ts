@@ -55,7 +55,14 @@ export interface EsbuildPlugin {
  * @example
  * import { build } from "esbuild";
  * import { maceken } from "maceken/esbuild";
- * await build({ entryPoints: ["shop.ts"], outfile: "shop.js", bundle: true, platform: "node", format: "esm", plugins: [maceken()] });
+ * await build({
+ *   entryPoints: ["shop.ts"],
+ *   outfile: "shop.js",
+ *   bundle: true,
+ *   platform: "node",
+ *   format: "esm",
+ *   plugins: [maceken()],
+ * });
  */
 export function maceken(): EsbuildPlugin {
   return {

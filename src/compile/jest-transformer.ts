@@ -42,7 +42,9 @@ interface Transformer {
  * (`transformIgnorePatterns`).
  * @example
  * import type { JestOptions } from "maceken/jest";
- * const options: JestOptions = { after: ["@swc/jest", { jsc: { target: "es2022" } }] };
+ * const options: JestOptions = {
+ *   after: ["@swc/jest", { jsc: { target: "es2022" } }],
+ * };
  */
 export interface JestOptions {
   /**

@@ -15,7 +15,11 @@ import { appOf } from "./start-once.ts";
 /**
  * A node that starts when it is first used. If the start fails, the call gets the error, and the next one tries again.
  * @example
- * const node: SharedNode<unknown> = sharedNode({ app, name: "shop", data: "./data" });
+ * const node: SharedNode<unknown> = sharedNode({
+ *   app,
+ *   name: "shop",
+ *   data: "./data",
+ * });
  * await node.stop();
  */
 export interface SharedNode<S> extends Pick<MaceNode<S>, "client" | "fetch" | "middleware" | "admin" | "stop"> {

@@ -14,7 +14,12 @@ import { startOnce } from "./start-once.ts";
  * If a development server loads the app's module again, the node starts again with the new code, and the returned object stays valid. It does not
  * if `NODE_ENV` is "production", or under a test runner. If the new app lacks effects or `authenticate`, the node keeps those that it has.
  * @example
- * await using node = await startNode({ app, name: "shop", data: "./data", http: "127.0.0.1:8080" });
+ * await using node = await startNode({
+ *   app,
+ *   name: "shop",
+ *   data: "./data",
+ *   http: "127.0.0.1:8080",
+ * });
  */
 export async function startNode<S>(options: NodeOptions<S>): Promise<MaceNode<S>> {
   try {

@@ -24,8 +24,11 @@ import {
 } from "./pool.ts";
 
 /** `result` is null until the program's part is done, so nobody ever sees a row without one. */
-export const effectsTable =
-  "CREATE TABLE maceken_effects (key text PRIMARY KEY, result bytea, at timestamptz NOT NULL DEFAULT now());";
+export const effectsTable = `CREATE TABLE maceken_effects (
+  key text PRIMARY KEY,
+  result bytea,
+  at timestamptz NOT NULL DEFAULT now()
+);`;
 
 /** An index of PostgreSQL takes no more. */
 const longestKey = 1000;
@@ -56,10 +59,16 @@ type TransactionEffect<F> = (
  * maceken_effects WHERE at < now() - interval '1 year'`.
  * @example
  * const effects = {
- *   bookOrder: transaction(pool, async (client, item: string, count: number) => {
- *     const { rows } = await client.query("INSERT INTO orders (item, count) VALUES ($1, $2) RETURNING id", [item, count]);
- *     return Number(rows[0].id);
- *   }),
+ *   bookOrder: transaction(
+ *     pool,
+ *     async (client, item: string, count: number) => {
+ *       const { rows } = await client.query(
+ *         "INSERT INTO orders (item, count) VALUES ($1, $2) RETURNING id",
+ *         [item, count],
+ *       );
+ *       return Number(rows[0].id);
+ *     },
+ *   ),
  * };
  */
 export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown>(

@@ -29,7 +29,10 @@ export type NamedOf<S> = string extends keyof S
  * An app: the services of a node. `S` has their types by name, `O` the effects that they need and that `outside` has yet to supply, `U` the users that
  * they expect, and `E` the effects that are there.
  * @example
- * const shop: App<{ bank: Bank }> = app({ version: 1 }).service("bank", () => new Bank());
+ * const shop: App<{ bank: Bank }> = app({ version: 1 }).service(
+ *   "bank",
+ *   () => new Bank(),
+ * );
  */
 export interface App<S = {}, O = {}, U = unknown, E = {}> {
   readonly [appBrand]: { readonly services: S; readonly missing: (effects: O) => void };
@@ -61,9 +64,13 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   /**
    * Supplies the effects that services declare with `extends Service<typeof effects>`: functions that act outside of the node, such as sending a mail.
    * @example
-   * const effects = { sendMail: async ([to, text]: [string, string]) => console.log(to, text) };
+   * const effects = {
+   *   sendMail: async ([to, text]: [string, string]) => console.log(to, text),
+   * };
    * class Mailer extends Service<typeof effects> {}
-   * app({ version: 1 }).service("mailer", () => new Mailer()).outside(effects);
+   * app({ version: 1 })
+   *   .service("mailer", () => new Mailer())
+   *   .outside(effects);
    */
   outside<F extends O>(effects: F): App<S, {}, U, E & F>;
   /**
@@ -74,7 +81,9 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * @example
    * app({ version: 1 })
    *   .service("bank", () => new Bank())
-   *   .http({ authenticate: (request) => request.headers.get("x-user") ?? undefined });
+   *   .http({
+   *     authenticate: (request) => request.headers.get("x-user") ?? undefined,
+   *   });
    */
   http(options: HttpOptions<U>): App<S, O, U, E>;
   /**

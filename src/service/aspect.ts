@@ -20,10 +20,17 @@ export interface Watch<T> {
  * MK_GUARD_WROTE.
  * @example
  * class Door extends Service {
- *   static readonly aspects = [watch((door: Door) => door.open, (door, old) => door.changes.push(old))];
+ *   static readonly aspects = [
+ *     watch(
+ *       (door: Door) => door.open,
+ *       (door, old) => door.changes.push(old),
+ *     ),
+ *   ];
  *   open = false;
  *   changes: boolean[] = [];
- *   move() { this.open = !this.open; }
+ *   move() {
+ *     this.open = !this.open;
+ *   }
  * }
  */
 export function watch<T, const V>(select: (service: T) => V, run: (service: T, old: NoInfer<V>) => void): Watch<T> {

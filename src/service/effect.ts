@@ -11,7 +11,11 @@ import type { EffectContext } from "./turn-context.ts";
 /**
  * How an effect is tried: the second argument of `effect`.
  * @example
- * const options: EffectOptions = { tries: 10, timeoutMs: "30 s", concurrency: 4 };
+ * const options: EffectOptions = {
+ *   tries: 10,
+ *   timeoutMs: "30 s",
+ *   concurrency: 4,
+ * };
  */
 export interface EffectOptions {
   /** How often it is tried before its outcome is MK_OUTSIDE_FAILED. Default 5; Infinity for no limit. */
@@ -103,7 +107,13 @@ type BehindContext<F> = F extends (context: EffectContext, ...args: infer A) => 
  * Each try gets its own copy of the arguments, and the result is copied too, so an effect may change both. `signal` is also aborted when the
  * node stops.
  * @example
- * const effects = { sendMail: effect(async ({ signal }, to: string) => fetch(`https://mail.example/${to}`, { signal }).then(() => true), { tries: 10, timeoutMs: "30 s" }) };
+ * const effects = {
+ *   sendMail: effect(
+ *     async ({ signal }, to: string) =>
+ *       fetch(`https://mail.example/${to}`, { signal }).then(() => true),
+ *     { tries: 10, timeoutMs: "30 s" },
+ *   ),
+ * };
  */
 export function effect<F extends (context: EffectContext, ...args: never[]) => unknown>(
   run: F,

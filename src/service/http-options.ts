@@ -27,7 +27,8 @@ type Caller<U> = (U & Identity) | PlatformResponse | undefined;
  * `cookies()` in `authenticate`. In Fastify, mount the node in the hook that has your login, or a later one. In Nest, guards do not run for
  * middleware, so call `node.middleware` in a controller, and add "openapi.json" to its paths if you serve that.
  * @example
- * const clerksOnly = ({ service, message }: AskedMessage) => service === "orders" && message === "refund";
+ * const clerksOnly = ({ service, message }: AskedMessage) =>
+ *   service === "orders" && message === "refund";
  */
 export interface AskedMessage<Native = any> {
   /** The name of the service, as in its address. */
@@ -64,7 +65,9 @@ export interface HttpOptions<U> {
    * app({ version: 1 }).http({
    *   authenticate(request, { message }) {
    *     const user = request.headers.get("x-user") ?? undefined;
-   *     return message === "refund" && user !== "cy" ? new Response("only cy may do this", { status: 403 }) : user;
+   *     return message === "refund" && user !== "cy"
+   *       ? new Response("only cy may do this", { status: 403 })
+   *       : user;
    *   },
    * });
    */

@@ -159,10 +159,17 @@ export type ArgsOf<A extends readonly StandardSchemaV1[]> = {
  * `true` accepts every call; an object can validate arguments, and restrict when and by whom the method is called.
  * @example
  * class Light extends Service {
- *   static readonly messages: Messages<Light> = { toggle: true, reset: { from: "http", guard: (light) => light.on } };
+ *   static readonly messages: Messages<Light> = {
+ *     toggle: true,
+ *     reset: { from: "http", guard: (light) => light.on },
+ *   };
  *   on = false;
- *   toggle() { this.on = !this.on; }
- *   reset() { this.on = false; }
+ *   toggle() {
+ *     this.on = !this.on;
+ *   }
+ *   reset() {
+ *     this.on = false;
+ *   }
  * }
  */
 export type Messages<T, Api = T> = { readonly [K in MethodName<Api>]: K extends keyof T ? EntryOf<T, T[K]> : never };
@@ -179,8 +186,13 @@ type Group<T> = true | readonly ([T] extends [never] ? string : MethodName<T>)[]
  * @example
  * class Stock extends Service {
  *   static readonly messages: Messages<Stock> = { take: true };
- *   static readonly exclusive: Exclusive<Stock> = { messages: ["take"], maxMs: "1 min" };
- *   async take() { await this.turn.sleep(1_000); }
+ *   static readonly exclusive: Exclusive<Stock> = {
+ *     messages: ["take"],
+ *     maxMs: "1 min",
+ *   };
+ *   async take() {
+ *     await this.turn.sleep(1_000);
+ *   }
  * }
  */
 export type Exclusive<T> = Group<T> | { readonly messages: Group<T>; readonly maxMs: Duration };

@@ -18,7 +18,9 @@ export function duration(text: string | undefined): Duration {
  * Checks that a setting has the five or six fields of a cron expression, and returns it. `this.turn.every` checks their values.
  * Throws MK_USAGE for any other text, and if there is none.
  * @example
- * const nightly: Schedule = { cron: cron(process.env["REPORT_AT"] ?? "0 2 * * *") };
+ * const nightly: Schedule = {
+ *   cron: cron(process.env["REPORT_AT"] ?? "0 2 * * *"),
+ * };
  */
 export function cron(text: string | undefined): CronExpression {
   const fields = typeof text === "string" ? text.trim().split(/\s+/) : [];

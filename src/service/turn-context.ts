@@ -38,7 +38,11 @@ export type CronExpression = `${string} ${string} ${string} ${string} ${string}`
  *
  * So `0 * * * *` pauses for two hours when the clocks go back, except in UTC. `0 18 L * *` is 18:00 on the last day of each month.
  * @example
- * const nightly: Schedule = { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" };
+ * const nightly: Schedule = {
+ *   cron: "0 2 * * *",
+ *   timeZone: "Europe/Berlin",
+ *   name: "night",
+ * };
  */
 export type Schedule =
   | { readonly cron: CronExpression; readonly timeZone?: string | undefined; readonly name?: string | undefined }
@@ -54,7 +58,12 @@ type PlatformAbortSignal = typeof globalThis extends { AbortSignal: { prototype:
  * @example
  * const effects = {
  *   pay: async ([cents]: [number], { idempotencyKey, signal }: EffectContext) =>
- *     fetch("https://pay.example", { method: "POST", body: String(cents), headers: { "idempotency-key": idempotencyKey }, signal }).then(() => cents),
+ *     fetch("https://pay.example", {
+ *       method: "POST",
+ *       body: String(cents),
+ *       headers: { "idempotency-key": idempotencyKey },
+ *       signal,
+ *     }).then(() => cents),
  * };
  */
 export interface EffectContext {
@@ -171,7 +180,9 @@ export interface Turn<O extends Outside, U = unknown> {
    *
    * To limit the wait, set a timer as well.
    * @example
-   * this.turn.when(this.bank.balance("ann"), (outcome) => { this.onBalance(outcome, "ann"); });
+   * this.turn.when(this.bank.balance("ann"), (outcome) => {
+   *   this.onBalance(outcome, "ann");
+   * });
    */
   when<R, C extends unknown[]>(
     reply: Reply<R>,
@@ -199,7 +210,11 @@ export interface Turn<O extends Outside, U = unknown> {
    * The method may cancel its own timer.
    * @example
    * this.turn.every(this.remind.bind(this), "1 d", "ann");
-   * this.turn.every(this.remind.bind(this), { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" }, "bob");
+   * this.turn.every(
+   *   this.remind.bind(this),
+   *   { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "night" },
+   *   "bob",
+   * );
    */
   every<A extends unknown[]>(
     method: (...args: A) => void | undefined | Promise<void>,

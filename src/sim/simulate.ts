@@ -24,7 +24,12 @@ import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/worl
 /**
  * Which runs `simulate` makes, and what goes wrong in them.
  * @example
- * await simulate(shop, { seed: 17, seeds: 1, faults: ["crash", "partition"], onTrace: ({ atMs, what }) => console.log(atMs, what) });
+ * await simulate(shop, {
+ *   seed: 17,
+ *   seeds: 1,
+ *   faults: ["crash", "partition"],
+ *   onTrace: ({ atMs, what }) => console.log(atMs, what),
+ * });
  */
 export interface SimulateOptions {
   /** The first seed. Default 1. */
@@ -206,7 +211,10 @@ const livelockLines = 300;
  * `reference: false`; for thousands, add `disks: "none"`.
  * @example
  * const { violation } = await simulate(shop);
- * if (violation !== undefined) throw new Error(`${violation.property}: ${violation.what}, seed ${violation.seed}`);
+ * if (violation !== undefined)
+ *   throw new Error(
+ *     `${violation.property}: ${violation.what}, seed ${violation.seed}`,
+ *   );
  */
 export async function simulate(
   definition: WorldDefinition,

@@ -51,13 +51,19 @@ export interface SystemOptions<A> {
    * own arguments, and are tried again as the effect would be, with the system's time.
    * @example
    * const mails: string[] = [];
-   * await startSystem({ mailer }, { effects: { mailer: { sendMail: (to) => void mails.push(to) } } });
+   * await startSystem(
+   *   { mailer },
+   *   { effects: { mailer: { sendMail: (to) => void mails.push(to) } } },
+   * );
    */
   readonly effects?: { readonly [N in keyof A]?: Fakes<EffectsOf<ServicesOf<A[N]>>> } | undefined;
   /**
    * Data directories or backups to begin with, by node: yesterday's production under today's code. They are only read.
    * @example
-   * await startSystem({ mailer }, { from: { mailer: "./backups/monday" }, now: new Date("2026-11-03") });
+   * await startSystem(
+   *   { mailer },
+   *   { from: { mailer: "./backups/monday" }, now: new Date("2026-11-03") },
+   * );
    */
   readonly from?: { readonly [N in keyof A]?: string } | undefined;
   /**

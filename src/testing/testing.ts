@@ -27,7 +27,14 @@ export function startSystem<const A extends Apps>(apps: A, options?: SystemOptio
  * fails if one does not hold, or if a handler throws anything but a Rejection. Effects without a fake have the outcomes that the world gives them.
  * `startSystem<typeof nodes>(world)` types the system, if the file of the world exports its `nodes`.
  * @example
- * const shop = world({ nodes: { bank }, properties: [always("nobody owes", (view) => view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0))] });
+ * const shop = world({
+ *   nodes: { bank },
+ *   properties: [
+ *     always("nobody owes", (view) =>
+ *       view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0),
+ *     ),
+ *   ],
+ * });
  * await using system = await startSystem(shop);
  * await system.advance("1 d");
  */

@@ -42,7 +42,10 @@ import { registerContent } from "./encoded-values.ts";
  * `duration === Duration.zero` of effect is false. A node of version 0.1.0 receives such values as plain objects, so update the receivers
  * first.
  * @example
- * persistent(URL, { encode: (url) => url.href, decode: (href) => new URL(href) });
+ * persistent(URL, {
+ *   encode: (url) => url.href,
+ *   decode: (href) => new URL(href),
+ * });
  */
 export function persistent<T, V>(
   type: { readonly prototype: T },

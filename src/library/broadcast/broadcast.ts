@@ -5,8 +5,13 @@
  * @example
  * class Prices extends Service {
  *   readonly everybody: Broadcast;
- *   constructor(everybody: Broadcast) { super(); this.everybody = everybody; }
- *   change(item: string, cents: number) { this.everybody.broadcast("prices", { item, cents }); }
+ *   constructor(everybody: Broadcast) {
+ *     super();
+ *     this.everybody = everybody;
+ *   }
+ *   change(item: string, cents: number) {
+ *     this.everybody.broadcast("prices", { item, cents });
+ *   }
  * }
  */
 export interface Broadcast {
@@ -22,8 +27,13 @@ export interface Broadcast {
  * @example
  * class Prices extends Service implements BroadcastUser {
  *   readonly news: unknown[] = [];
- *   constructor(everybody: Broadcast) { super(); everybody.register("prices", this); }
- *   deliver(message: unknown) { this.news.push(message); }
+ *   constructor(everybody: Broadcast) {
+ *     super();
+ *     everybody.register("prices", this);
+ *   }
+ *   deliver(message: unknown) {
+ *     this.news.push(message);
+ *   }
  * }
  */
 export interface BroadcastUser {

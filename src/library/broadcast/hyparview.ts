@@ -14,7 +14,10 @@ import { nodeOf } from "../overlay/node-of.ts";
  * How many members a `HyParView` knows, and how it looks after them.
  * @example
  * const founders = meshOf(["ann", "ben", "cem", "dora", "eve"]);
- * app({ version: 1 }).service("members", () => new HyParView({ founders, active: 5, passive: 30 }));
+ * app({ version: 1 }).service(
+ *   "members",
+ *   () => new HyParView({ founders, active: 5, passive: 30 }),
+ * );
  */
 export interface HyParViewOptions {
   /** The members that exist from the beginning. All other nodes join. Default: none. */

@@ -9,9 +9,17 @@
  * @example
  * class Rumours extends Service {
  *   readonly membership: Membership;
- *   constructor(membership: Membership) { super(); this.membership = membership; }
- *   tell(news: string) { for (const node of this.membership.neighbours) ref<Rumours>(`${node}/rumours`).hear(news); }
- *   hear(news: string) { this.turn.log.info(news); }
+ *   constructor(membership: Membership) {
+ *     super();
+ *     this.membership = membership;
+ *   }
+ *   tell(news: string) {
+ *     for (const node of this.membership.neighbours)
+ *       ref<Rumours>(`${node}/rumours`).hear(news);
+ *   }
+ *   hear(news: string) {
+ *     this.turn.log.info(news);
+ *   }
  * }
  */
 export interface Membership {

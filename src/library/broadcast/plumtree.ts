@@ -18,7 +18,10 @@ import { nodeOf } from "../overlay/node-of.ts";
  * @example
  * app({ version: 1 })
  *   .service("members", () => new HyParView())
- *   .service("tree", ({ members }) => new Plumtree({ membership: members, keep: 10_000 }));
+ *   .service(
+ *     "tree",
+ *     ({ members }) => new Plumtree({ membership: members, keep: 10_000 }),
+ *   );
  */
 export interface PlumtreeOptions {
   /** Gives this node its neighbours. */

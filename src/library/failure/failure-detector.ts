@@ -11,8 +11,13 @@
  * @example
  * class Copies extends Service {
  *   readonly detector: FailureDetector;
- *   constructor(detector: FailureDetector) { super(); this.detector = detector; }
- *   isSafeOn(node: string) { return !this.detector.isGone(node); }
+ *   constructor(detector: FailureDetector) {
+ *     super();
+ *     this.detector = detector;
+ *   }
+ *   isSafeOn(node: string) {
+ *     return !this.detector.isGone(node);
+ *   }
  * }
  */
 export interface FailureDetector {

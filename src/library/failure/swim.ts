@@ -15,7 +15,10 @@ import { Silence } from "./silence.ts";
 /**
  * Whom a `Swim` knows, and when it gives a node up.
  * @example
- * app({ version: 1 }).service("swim", () => new Swim({ known: ["ann", "ben", "cem"], goneAfterMs: 1_800_000 }));
+ * app({ version: 1 }).service(
+ *   "swim",
+ *   () => new Swim({ known: ["ann", "ben", "cem"], goneAfterMs: 1_800_000 }),
+ * );
  */
 export interface SwimOptions {
   /**

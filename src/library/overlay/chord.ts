@@ -16,7 +16,10 @@ import { OverlayNode, type Hop } from "./overlay-node.ts";
  * The ring that a `Chord` belongs to, and how often it looks after it.
  * @example
  * const founders = foundersOf(["ann", "ben", "cem", "dora", "eve"]);
- * app({ version: 1 }).service("overlay", () => new Chord({ founders, successors: 4, periodMs: 30_000 }));
+ * app({ version: 1 }).service(
+ *   "overlay",
+ *   () => new Chord({ founders, successors: 4, periodMs: 30_000 }),
+ * );
  */
 export interface ChordOptions {
   /** The members that exist from the beginning: at least `successors` + 1. All other nodes join. */

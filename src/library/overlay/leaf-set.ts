@@ -9,7 +9,10 @@ import type { Place } from "./overlay.ts";
  * The nodes whose keys are nearest to a node's own, the same number on either side: for overlays like Pastry. A value in a service's state; it sends
  * nothing.
  * @example
- * const place = (name: string): Place => ({ key: keyOf(name), ref: ref(`${name}/overlay`) });
+ * const place = (name: string): Place => ({
+ *   key: keyOf(name),
+ *   ref: ref(`${name}/overlay`),
+ * });
  * const leaves = new LeafSet(place("ann"), 4);
  * leaves.add(place("ben"));
  * console.log(leaves.nearest(keyOf("apples")).ref.address);
@@ -85,7 +88,9 @@ export class LeafSet<T = unknown> {
  * The place that is nearest to a key. If two are equally near, the one with the smaller key, so that all nodes agree. Undefined if there are no
  * places.
  * @example
- * const places = ["ann", "ben"].map((name): Place => ({ key: keyOf(name), ref: ref(`${name}/overlay`) }));
+ * const places = ["ann", "ben"].map(
+ *   (name): Place => ({ key: keyOf(name), ref: ref(`${name}/overlay`) }),
+ * );
  * const owner = nearestOf(places, keyOf("apples"));
  */
 export function nearestOf<T>(places: readonly Place<T>[], key: Key): Place<T> | undefined {

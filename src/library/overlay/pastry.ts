@@ -18,7 +18,10 @@ import { RoutingTable } from "./routing-table.ts";
  * The ring that a `Pastry` belongs to, and how often it looks after its tables.
  * @example
  * const founders = foundersOf(["ann", "ben", "cem", "dora", "eve"]);
- * app({ version: 1 }).service("overlay", () => new Pastry({ founders, side: 4, periodMs: 30_000 }));
+ * app({ version: 1 }).service(
+ *   "overlay",
+ *   () => new Pastry({ founders, side: 4, periodMs: 30_000 }),
+ * );
  */
 export interface PastryOptions {
   /** The members that exist from the beginning: at least one. All other nodes join. */

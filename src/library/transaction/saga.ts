@@ -35,7 +35,10 @@ export interface Call {
  * One step of a saga: a call, and the call that undoes it.
  * @example
  * const flights = ref<Bookings>("air/bookings");
- * const step: Step = { run: callTo(flights).book("order 17"), undo: callTo(flights).cancel("order 17") };
+ * const step: Step = {
+ *   run: callTo(flights).book("order 17"),
+ *   undo: callTo(flights).cancel("order 17"),
+ * };
  */
 export interface Step {
   /** Does the step. */
@@ -75,7 +78,10 @@ export function callTo<T>({ address }: Ref<T>): Calls<T> {
 /**
  * When a saga is given up, and how often an `undo` is repeated.
  * @example
- * app({ version: 1 }).service("sagas", () => new Sagas({ giveUpAfterMs: 3_600_000 }));
+ * app({ version: 1 }).service(
+ *   "sagas",
+ *   () => new Sagas({ giveUpAfterMs: 3_600_000 }),
+ * );
  */
 export interface SagasOptions {
   /** A saga that has not finished after this time is undone. Infinity: never. Default 10 minutes. */
@@ -126,10 +132,19 @@ export interface Saga {
  * @example
  * class Agency extends Service {
  *   readonly sagas: Sagas;
- *   constructor(sagas: Sagas) { super(); this.sagas = sagas; }
+ *   constructor(sagas: Sagas) {
+ *     super();
+ *     this.sagas = sagas;
+ *   }
  *   travel(order: string) {
- *     const book = (at: Ref<Bookings>) => ({ run: callTo(at).book(order), undo: callTo(at).cancel(order) });
- *     return this.sagas.run([book(ref("air/bookings")), book(ref("inn/bookings"))]);
+ *     const book = (at: Ref<Bookings>) => ({
+ *       run: callTo(at).book(order),
+ *       undo: callTo(at).cancel(order),
+ *     });
+ *     return this.sagas.run([
+ *       book(ref("air/bookings")),
+ *       book(ref("inn/bookings")),
+ *     ]);
  *   }
  * }
  */

@@ -25,13 +25,18 @@ export interface Part {
  * @example
  * class Seats extends Service implements TransactionUser {
  *   free = 100;
- *   constructor(transactions: Transactions) { super(); transactions.register("seats", this); }
+ *   constructor(transactions: Transactions) {
+ *     super();
+ *     transactions.register("seats", this);
+ *   }
  *   prepare(count: number) {
  *     if (this.free < count) throw new Rejection("fully booked");
  *     this.free -= count;
  *   }
  *   commit() {}
- *   abort(count: number) { this.free += count; }
+ *   abort(count: number) {
+ *     this.free += count;
+ *   }
  * }
  */
 export interface TransactionUser {
@@ -54,7 +59,10 @@ export interface TransactionUser {
  * @example
  * class Agency extends Service {
  *   readonly transactions: Transactions;
- *   constructor(transactions: Transactions) { super(); this.transactions = transactions; }
+ *   constructor(transactions: Transactions) {
+ *     super();
+ *     this.transactions = transactions;
+ *   }
  *   book() {
  *     return this.transactions.run([
  *       { node: "air", user: "seats", request: 2 },

@@ -32,7 +32,11 @@ import type { Part, Transactions, TransactionUser } from "./transactions.ts";
  * @example
  * app({ version: 1 })
  *   .service("swim", () => new Swim({ known: ["ann", "ben", "cem"] }))
- *   .service("transactions", ({ swim }) => new TwoPhaseCommit({ decideWithinMs: 10_000, detector: swim }));
+ *   .service(
+ *     "transactions",
+ *     ({ swim }) =>
+ *       new TwoPhaseCommit({ decideWithinMs: 10_000, detector: swim }),
+ *   );
  */
 export interface TwoPhaseCommitOptions {
   /** A transaction that is not decided after this time is aborted. Infinity: never. Default 60 s. */

@@ -16,7 +16,10 @@ import type { Tree, TreeUser } from "./tree.ts";
  * @example
  * app({ version: 1 })
  *   .service("tree", () => new RandTree({ roots: ["ann", "ben"] }))
- *   .service("sums", ({ tree }) => new Summaries({ tree, value: null, delayMs: 5_000 }));
+ *   .service(
+ *     "sums",
+ *     ({ tree }) => new Summaries({ tree, value: null, delayMs: 5_000 }),
+ *   );
  */
 export interface AggregationOptions<T> {
   /** The nodes whose values are combined. */
@@ -175,7 +178,10 @@ export function summaryOf(number: number): Summary {
  * @example
  * app({ version: 1 })
  *   .service("tree", () => new RandTree({ roots: ["ann", "ben"] }))
- *   .service("sums", ({ tree }) => new Summaries({ tree, value: summaryOf(20) }));
+ *   .service(
+ *     "sums",
+ *     ({ tree }) => new Summaries({ tree, value: summaryOf(20) }),
+ *   );
  */
 export class Summaries extends Aggregation<Summary> {
   /** Of two summaries, that of all their numbers. */

@@ -18,9 +18,16 @@ import { TreePlace } from "./tree.ts";
  * class Alarm extends Service implements GroupMember {
  *   readonly warnings: string[] = [];
  *   readonly scribe: Scribe;
- *   constructor(scribe: Scribe) { super(); this.scribe = scribe; }
- *   born() { this.scribe.join("warnings", this); }
- *   onMulticast(_group: string, message: unknown) { this.warnings.push(String(message)); }
+ *   constructor(scribe: Scribe) {
+ *     super();
+ *     this.scribe = scribe;
+ *   }
+ *   born() {
+ *     this.scribe.join("warnings", this);
+ *   }
+ *   onMulticast(_group: string, message: unknown) {
+ *     this.warnings.push(String(message));
+ *   }
  * }
  */
 export interface GroupMember {

@@ -16,7 +16,10 @@ import { nodeOf } from "../overlay/node-of.ts";
 /**
  * The roots of a `RandTree`, and how wide it is.
  * @example
- * app({ version: 1 }).service("tree", () => new RandTree({ roots: ["ann", "ben"], maxChildren: 8 }));
+ * app({ version: 1 }).service(
+ *   "tree",
+ *   () => new RandTree({ roots: ["ann", "ben"], maxChildren: 8 }),
+ * );
  */
 export interface RandTreeOptions extends WatchOptions {
   /** The root, followed by the nodes that replace it when it is gone, in this order. The same on all nodes. */
@@ -66,7 +69,10 @@ const fromPeers = { from: "peers" } as const;
  * @example
  * app({ version: 1 })
  *   .service("tree", () => new RandTree({ roots: ["ann", "ben"] }))
- *   .service("sums", ({ tree }) => new Summaries({ tree, value: summaryOf(20) }));
+ *   .service(
+ *     "sums",
+ *     ({ tree }) => new Summaries({ tree, value: summaryOf(20) }),
+ *   );
  */
 export class RandTree extends WatchingNode<RandTreeApi> implements Tree, RandTreeApi {
   /** The messages of this service. */

@@ -85,7 +85,10 @@ function answerTo(error: unknown): ErrorAnswer | undefined {
  * Next.js with `withMaceKen`, send all of the JSON by themselves.
  * @example
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
- * const GET = () => bank.balance("ann").then((balance) => Response.json({ balance }), errorResponse);
+ * const GET = () =>
+ *   bank
+ *     .balance("ann")
+ *     .then((balance) => Response.json({ balance }), errorResponse);
  */
 export function errorResponse(error: unknown): PlatformResponse {
   const answer = answerTo(error);
@@ -97,7 +100,8 @@ export function errorResponse(error: unknown): PlatformResponse {
  * The same as `errorResponse` for Express, behind all routes: `server.use(errorMiddleware)`. Express finds the status without it, but sends a page
  * of HTML. Other errors are passed on to `next`.
  * @example
- * const mountIn = (server: { use(handler: typeof errorMiddleware): void }) => server.use(errorMiddleware);
+ * const mountIn = (server: { use(handler: typeof errorMiddleware): void }) =>
+ *   server.use(errorMiddleware);
  */
 export function errorMiddleware(
   error: unknown,

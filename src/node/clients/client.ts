@@ -19,7 +19,10 @@ import { randomName } from "../process/random-name.ts";
 /**
  * Limits and headers of a client: the second argument of `client`.
  * @example
- * client<Bank>("http://127.0.0.1:8080/bank", { deadlineMs: 5_000, idempotencyKey: "order 17" });
+ * client<Bank>("http://127.0.0.1:8080/bank", {
+ *   deadlineMs: 5_000,
+ *   idempotencyKey: "order 17",
+ * });
  */
 export interface ClientOptions {
   /**
@@ -40,7 +43,9 @@ export interface ClientOptions {
    * Headers for each request, such as a token for `authenticate`. A function is called before each call, so that the token may change.
    * @example
    * const token = async () => "secret";
-   * client<Bank>("http://127.0.0.1:8080/bank", { headers: async () => ({ authorization: `Bearer ${await token()}` }) });
+   * client<Bank>("http://127.0.0.1:8080/bank", {
+   *   headers: async () => ({ authorization: `Bearer ${await token()}` }),
+   * });
    */
   readonly headers?: HeaderValues | (() => HeaderValues | Promise<HeaderValues>) | undefined;
   /**

@@ -131,7 +131,12 @@ export interface NodeOptions<S> extends ArchiveOptions {
    * @example
    * const ending = new AbortController();
    * process.once("SIGTERM", () => ending.abort());
-   * await startNode({ app, name: "shop", log: "postgres://db1,db2/app", signal: ending.signal });
+   * await startNode({
+   *   app,
+   *   name: "shop",
+   *   log: "postgres://db1,db2/app",
+   *   signal: ending.signal,
+   * });
    */
   readonly signal?: { readonly aborted: boolean } | undefined;
   /** True lets waiting async calls finish and accepts no new ones: before an upgrade that changes their code. */

@@ -18,7 +18,10 @@ interface Instants {
  * A fault at an exact time, for the option `schedule` of `simulate`. In a node with parts it hits one part: `carts` is the first, `carts.1` the next.
  * Only a "restored backup" takes all parts back together.
  * @example
- * await simulate(shop, { faults: [], schedule: [{ kind: "crash", node: "bank", atMs: 100, downMs: 2_000 }] });
+ * await simulate(shop, {
+ *   faults: [],
+ *   schedule: [{ kind: "crash", node: "bank", atMs: 100, downMs: 2_000 }],
+ * });
  */
 export type PlannedFault = { readonly atMs: number } & (
   | ({ readonly kind: "crash"; readonly node: string; readonly downMs: number } & Instants)
@@ -60,7 +63,9 @@ export type FaultKind = PlannedFault["kind"];
 /**
  * Faults that an app cannot notice. In a "move", a process stops cleanly and another one goes on. It is drawn only for the parts of a node.
  * @example
- * await simulate(shop, { faults: maskedFaults.filter((kind) => kind !== "power loss") });
+ * await simulate(shop, {
+ *   faults: maskedFaults.filter((kind) => kind !== "power loss"),
+ * });
  */
 export const maskedFaults: readonly FaultKind[] = [
   "crash",

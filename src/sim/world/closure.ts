@@ -11,7 +11,12 @@ import type { WorldView } from "./world-definition.ts";
  * service: `closure<Hop>(view, "a/hop", ({ next }) => [next])`. A service that is absent leads nowhere. Errors:
  * MK_WORLD_INVALID when the world has no service at an address that is reached.
  * @example
- * eventuallyAlways("everybody is in the ring", (view) => closure<Hop>(view, "a/hop", ({ next }) => [next]).size === view.nodes.length);
+ * eventuallyAlways(
+ *   "everybody is in the ring",
+ *   (view) =>
+ *     closure<Hop>(view, "a/hop", ({ next }) => [next]).size ===
+ *     view.nodes.length,
+ * );
  */
 export function closure<T>(
   view: WorldView,

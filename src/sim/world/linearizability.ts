@@ -17,7 +17,10 @@ import { outcomeInWords, valuesInWords } from "./value-words.ts";
  * @example
  * const store: SequentialModel<Map<string, number>> = {
  *   start: () => new Map(),
- *   calls: { put: (map, key, value) => void map.set(key, value), get: (map, key) => map.get(key) ?? null },
+ *   calls: {
+ *     put: (map, key, value) => void map.set(key, value),
+ *     get: (map, key) => map.get(key) ?? null,
+ *   },
  *   part: (key) => key,
  * };
  * linearizable("the store is like one Map", store);
@@ -158,7 +161,10 @@ export interface TimedCall extends ModelCall {
  * const history = new CallHistory();
  * const ann = history.of(client<Bank>("http://127.0.0.1:8080/bank"), "ann");
  * await ann.balance("ann");
- * console.log(history.unexplained({ start: () => ({}), calls: { balance: () => 3 } }) ?? "the answers fit together");
+ * console.log(
+ *   history.unexplained({ start: () => ({}), calls: { balance: () => 3 } }) ??
+ *     "the answers fit together",
+ * );
  */
 export class CallHistory {
   /** What was called so far. */

@@ -61,7 +61,14 @@ export interface NodeDeclaration {
    * For an app with keyed services: in how many parts the node runs, a power of two up to 64. Default 1. Clients and properties see one node. Faults hit
    * single parts, and traces name them: `carts`, `carts.1` and so on.
    * @example
-   * world({ nodes: { carts: { app: app({ version: 1 }).keyed((customer) => new Cart(customer)), parts: 2 } } });
+   * world({
+   *   nodes: {
+   *     carts: {
+   *       app: app({ version: 1 }).keyed((customer) => new Cart(customer)),
+   *       parts: 2,
+   *     },
+   *   },
+   * });
    */
   readonly parts?: number | undefined;
 }
@@ -92,7 +99,10 @@ export interface MessageView {
  * A state of a world, for properties to read. Do not change the objects that it returns: such changes are detected and
  * reported.
  * @example
- * const total = (view: WorldView) => view.services<Bank>("bank").reduce((sum, each) => sum + each.balance("ann"), 0);
+ * const total = (view: WorldView) =>
+ *   view
+ *     .services<Bank>("bank")
+ *     .reduce((sum, each) => sum + each.balance("ann"), 0);
  * always("nobody owes", (view) => total(view) >= 0);
  */
 export interface WorldView {
@@ -119,7 +129,9 @@ export interface WorldView {
 /**
  * Returns true if the state is as it should be; otherwise false, or a text that says what is wrong.
  * @example
- * const isSolvent: Predicate = (view) => view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0) || "ann owes";
+ * const isSolvent: Predicate = (view) =>
+ *   view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0) ||
+ *   "ann owes";
  * always("nobody owes", isSolvent);
  */
 export type Predicate = (world: WorldView) => boolean | string;
@@ -179,7 +191,9 @@ export function isLiveness(property: AnyProperty): property is LivenessProperty 
 /**
  * The property holds in every state.
  * @example
- * always("nobody owes", (view) => view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0));
+ * always("nobody owes", (view) =>
+ *   view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0),
+ * );
  */
 export function always(name: string, holds: Predicate): Property {
   return { kind: "always", name, holds };
@@ -190,7 +204,10 @@ export function always(name: string, holds: Predicate): Property {
  * are about.
  *
  * @example
- * sometimes("an order is shipped", (world) => (world.service<Orders>("shop/orders")?.shipped ?? 0) > 0);
+ * sometimes(
+ *   "an order is shipped",
+ *   (world) => (world.service<Orders>("shop/orders")?.shipped ?? 0) > 0,
+ * );
  */
 export function sometimes(name: string, holds: Predicate): Property {
   return { kind: "sometimes", name, holds };
@@ -234,7 +251,10 @@ export function linearizable<S>(name: string, model: SequentialModel<S>): Linear
 /**
  * The property holds at least once in every run that goes on for as long as anything can happen.
  * @example
- * eventually("the order is shipped", (view) => view.service<Orders>("shop/orders")?.shipped === 1);
+ * eventually(
+ *   "the order is shipped",
+ *   (view) => view.service<Orders>("shop/orders")?.shipped === 1,
+ * );
  */
 export function eventually(name: string, holds: Predicate): Property {
   return { kind: "eventually", name, holds };
@@ -256,7 +276,10 @@ export function leadsTo(name: string, from: Predicate, to: Predicate): Property 
 /**
  * From some state on, the property holds for good.
  * @example
- * eventuallyAlways("nothing is left to do", (view) => view.messages.length === 0);
+ * eventuallyAlways(
+ *   "nothing is left to do",
+ *   (view) => view.messages.length === 0,
+ * );
  */
 export function eventuallyAlways(name: string, holds: Predicate): Property {
   return { kind: "eventuallyAlways", name, holds };
@@ -268,7 +291,8 @@ export function eventuallyAlways(name: string, holds: Predicate): Property {
  * @example
  * const customer: ClientProgram = function* () {
  *   const balance = yield call<Bank>("bank/bank").balance("ann");
- *   if (balance.ok && balance.value > 0) yield call<Bank>("bank/bank").balance("bob");
+ *   if (balance.ok && balance.value > 0)
+ *     yield call<Bank>("bank/bank").balance("bob");
  * };
  * world({ nodes: { bank }, clients: { customer } });
  */
@@ -277,7 +301,11 @@ export type ClientProgram = () => Generator<ClientCall, void, Outcome<any>>;
 /**
  * The nodes of a world, what its clients call, and what must hold.
  * @example
- * world({ nodes: { bank }, properties: [always("few messages", (view) => view.messages.length < 10)], mayWaitForever: true });
+ * world({
+ *   nodes: { bank },
+ *   properties: [always("few messages", (view) => view.messages.length < 10)],
+ *   mayWaitForever: true,
+ * });
  */
 export interface WorldOptions {
   /** The app of each node, by the node's name. */
@@ -487,7 +515,11 @@ export class WorldNames {
  * export default world({
  *   nodes: { bank },
  *   clients: { ann: [call<Bank>("bank/bank").balance("ann")] },
- *   properties: [always("nobody owes", (view) => view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0))],
+ *   properties: [
+ *     always("nobody owes", (view) =>
+ *       view.services<Bank>("bank").every((bank) => bank.balance("ann") >= 0),
+ *     ),
+ *   ],
  * });
  */
 export function world(options: WorldOptions): WorldDefinition {
@@ -505,7 +537,10 @@ export function world(options: WorldOptions): WorldDefinition {
  * the client makes it later, in its order.
  * @example
  * const there = call<Bank>("bank/bank");
- * world({ nodes: { bank }, clients: { ann: [there.balance("ann"), there.balance("bob")] } });
+ * world({
+ *   nodes: { bank },
+ *   clients: { ann: [there.balance("ann"), there.balance("bob")] },
+ * });
  */
 export function call<T>(address: Address): Calls<T> {
   const [node, service] = [nodeOfAddress(address), serviceOfAddress(address)];

@@ -1,0 +1,66 @@
+/**
+ * Goal: the manual stays short enough to be read, and its samples fit into the column of the site. Method: words, lines and columns are counted, in the
+ * pages and in planted mistakes.
+ */
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { repository } from "../lib/consumer-project.ts";
+import { codeBlocks, readDocument } from "../lib/markdown.ts";
+
+const pagesIn = (folder: string): string[] =>
+  readdirSync(join(repository, folder), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".md") && !name.includes("node_modules"))
+    .map((name) => `${folder}/${name}`);
+
+/** Blocks marked `text` are recorded output, which the site wraps. */
+const wideLines = (markdown: string): string[] =>
+  codeBlocks(markdown)
+    .filter(({ language }) => language !== "text")
+    .flatMap(({ text }) => text.split("\n"))
+    .filter((line) => [...line].length > 78);
+
+/** Counts as `wc -w` does, so code is included. */
+const wordsIn = (text: string): number => text.match(/\S+/g)?.length ?? 0;
+
+const longVersions = (changes: string): string[] =>
+  changes
+    .split(/^## /m)
+    .slice(1)
+    .map((section) => section.split("\n").filter((line) => line.trim() !== ""))
+    .filter(([, ...lines]) => lines.length > 10)
+    .map(([version]) => version!);
+
+test("no line of a sample has more than 78 characters", () => {
+  // The site wraps the lines of the pages for contributors.
+  const pages = ["README.md", "CHANGELOG.md", ...pagesIn("docs"), ...pagesIn("examples")].filter(
+    (page) => !page.startsWith("docs/internals/"),
+  );
+  assert.ok(pages.length > 100);
+  assert.deepEqual(
+    pages.flatMap((page) => wideLines(readDocument(page)).map((line) => `${page}: ${line}`)),
+    [],
+  );
+});
+
+test("the guide has at most 17,000 words, and the README 650", () => {
+  const guide = wordsIn(pagesIn("docs/guide").map(readDocument).join("\n"));
+  assert.ok(guide > 5_000 && guide <= 17_000, `the guide has ${guide} words`);
+  const readme = wordsIn(readDocument("README.md"));
+  assert.ok(readme <= 650, `the README has ${readme} words`);
+});
+
+test("a version has at most ten lines in the changes", () => {
+  assert.match(readDocument("CHANGELOG.md"), /^## 0\.1\.0/m);
+  assert.deepEqual(longVersions(readDocument("CHANGELOG.md")), []);
+});
+
+test("planted mistakes are found", () => {
+  const [fits, wide] = ["…".repeat(78), "x".repeat(79)];
+  const block = (language: string): string => `${wide}\n\`\`\`${language}\n${fits}\n${wide}\n\`\`\`\n`;
+  assert.deepEqual(wideLines(block("ts") + block("") + block("text")), [wide, wide]);
+  assert.equal(wordsIn("# One\n\n| two |\n```\nthree();\n```\n"), 8);
+  const version = (name: string, lines: number): string => `## ${name}\n\n${"- a change\n".repeat(lines)}\n`;
+  assert.deepEqual(longVersions(`# Changes\n\n${version("0.2.0", 11)}${version("0.1.0", 10)}`), ["0.2.0"]);
+});
