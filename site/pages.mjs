@@ -82,6 +82,8 @@ function folderPage(path) {
 }
 
 function sourcePage(path) {
-  const [, language = "text"] = /\.(\w+)$/.exec(path) ?? [];
+  const [, ending = "text"] = /\.(\w+)$/.exec(path) ?? [];
+  // Units of systemd and settings of PostgreSQL.
+  const language = ["service", "conf"].includes(ending) ? "ini" : ending;
   return `# ${path}\n\n\`\`\`\`\`${language}\n${readText(path)}\n\`\`\`\`\`\n`;
 }
