@@ -28,7 +28,9 @@ function placeOf(line: string): { readonly text: string; readonly word: string }
   const [, command, option] = /^maceken (\w+)(?: (--[\w-]+))?$/.exec(line) ?? [];
   if (command !== undefined) {
     const sections = page("commands.md").split("\n## ");
-    const text = sections.find((section) => section.startsWith(`maceken ${command}\n`)) ?? "";
+    const isAbout = (section: string): boolean =>
+      section.startsWith(`maceken ${command}\n`) || section.includes(`\`maceken ${command}\` is the same command`);
+    const text = sections.find(isAbout) ?? "";
     return { text, word: option ?? command };
   }
   const [, metric] = /^metric (\w+) /.exec(line) ?? [];
@@ -51,7 +53,9 @@ test("everything that the releases offered is there", () => {
 });
 
 test("other pages name only metrics that exist", () => {
-  const tablesInPostgreSQL = ["effects", "files", "messages", "nodes", "pieces"].map((name) => `maceken_${name}`);
+  const tablesInPostgreSQL = ["effects", "files", "messages", "nodes", "parts", "pieces", "places"].map(
+    (name) => `maceken_${name}`,
+  );
   const namesIn = (page: string): string[] =>
     [...readDocument(page).matchAll(/`(maceken_\w+)/g)].map(([, name]) => name!);
   const named = documents().flatMap(namesIn);

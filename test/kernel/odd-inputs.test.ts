@@ -191,5 +191,5 @@ test("F19: a value that cannot persist is told by the continuation that holds it
   const effects = [...step(request(1, "keep", "x")), ...step({ kind: "durable", turn: kernel.executed })];
   const [answer] = answersOf(effects);
   assert.equal(codeOf(answer!.outcome), "MK_VALUE_NOT_PERSISTENT");
-  assert.match((answer!.outcome.error as Error).message, /continuation onAdded .* is a function/);
+  assert.match((answer!.outcome.error as Error).message, /callback onAdded .* is a function/);
 });
