@@ -15,7 +15,7 @@ function load() {
   return loading;
 }
 
-function scoreOf([, , , , rank, [title, page, , text]], query, words) {
+function scoreOf([, , url, , rank, [title, page, , text]], query, words, isOption) {
   let score = 0;
   for (const word of words) {
     if (title.includes(word)) score += 20;
@@ -26,6 +26,8 @@ function scoreOf([, , , , rank, [title, page, , text]], query, words) {
   if (title === query) score += 100;
   else if (title.startsWith(query)) score += 30;
   if (text.includes(query)) score += 10;
+  // Many pages mention an option; its command describes it.
+  if (isOption && url.startsWith("docs/reference/commands.")) score *= 4;
   return score / (1 + rank / 4);
 }
 
@@ -60,7 +62,10 @@ async function show(input) {
   const sections = await load();
   if (input.value.trim().toLowerCase() !== query) return;
   const found = sections
-    .map((section) => ({ section, score: words.length === 0 ? 0 : scoreOf(section, plain(query), words.map(plain)) }))
+    .map((section) => ({
+      section,
+      score: words.length === 0 ? 0 : scoreOf(section, plain(query), words.map(plain), query.startsWith("--")),
+    }))
     .filter(({ score }) => score > 0)
     .sort((a, b) => b.score - a.score)
     .slice(0, 20);

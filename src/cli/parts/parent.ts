@@ -119,7 +119,7 @@ class Parent {
     const children = this.#children;
     await (children.count === 1 ? this.#startWhole() : this.#startParts(directory));
     this.#ready();
-    if (this.#input.flags["drain-frames"] !== true) return;
+    if (this.#input.flags["drain-calls"] !== true) return;
     await children.until(() => children.runs.every((run) => run?.isDrained === true));
     printDrained(this.#json);
     this.#end(exitCode.ok);
