@@ -183,7 +183,7 @@ function importsFor(body: string, entries: readonly Entry[]): string {
   for (const [, name, names = ""] of own)
     for (const each of name === undefined ? names.split(/\W+/) : [name]) used.delete(each);
   // `startNode({ app, … })`: the program's own.
-  const lines = /\{ app,/.test(code) ? [`import { bank as app } from "./${surroundings}";`] : [];
+  const lines = /\{\s+app,/.test(code) ? [`import { bank as app } from "./${surroundings}";`] : [];
   if (lines.length > 0) used.delete("app");
   const take = (from: string, names: readonly (readonly [name: string, isType: boolean])[]): void => {
     const taken = names.filter(([name]) => used.delete(name)).map(([name, isType]) => (isType ? `type ${name}` : name));

@@ -50,11 +50,11 @@ export const command: CommandSpec = {
       type: "number",
       most: 64,
       value: "N",
-      help: "divide the keys among N processes: 2, 4, 8 … 64. A node keeps the number with which it began; default 1",
+      help: "divide the keys among N processes: 2, 4, 8 … 64; fixed at the first start; default 1",
     },
     spare: {
       type: "boolean",
-      help: "run the node in a child, and keep another with the code loaded, which takes its place when it dies",
+      help: "run the node in a child, and keep another loaded, which takes its place when it dies",
     },
     archive: {
       type: "string",
@@ -171,7 +171,7 @@ export const command: CommandSpec = {
     "without-durability": {
       type: "boolean",
       formerly: "without-ken",
-      help: "no durability and no exactly-once delivery; for comparison, never with data that matter",
+      help: "nothing is durable, messages may be lost; only for comparison",
     },
     json: {
       type: "boolean",
