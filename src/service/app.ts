@@ -89,6 +89,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   /**
    * Adds figures of your own to `/metrics`, read from the state whenever somebody asks. A name that ends in `_total` is a counter. An object gives one
    * figure for each of its keys, with the label `kind`. Throws MK_APP_INVALID if a name is invalid.
+   * The functions run between two turns, so they should be quick, and they cannot change anything.
    * @example
    * app({ version: 1 })
    *   .service("bank", () => new Bank())

@@ -37,6 +37,9 @@ export const command: CommandSpec = {
     "that have no answer yet fail with MK_PEER_LOST. Never start the old directory again: peers refuse it from then on.",
     "All parts of a node are restored together, to one time. With --parts, the node gets more of them; never fewer.",
     "After a database was restored to an earlier time, --log alone, without BACKUP and DIR, does the same for all nodes in it.",
+    "Restoring from an archive needs room for the state twice, beside the new directory.",
+    "Times are the node's own. If its machine's clock was ever wrong, they can be minutes off, even after it was corrected:",
+    "look the turn up with `maceken log`, and give --at its number.",
   ].join("\n"),
   arguments: [
     { name: "BACKUP", optional: true, help: "the backup or archive" },

@@ -26,6 +26,12 @@ export const command: CommandSpec = {
     "Asks each node's dashboard (--admin) for WORD: in the state, suspended calls, deferred messages, timers, effects, outboxes, dead letters and recent turns. Changes nothing.",
     "FILE has a line `NAME ADDRESS TOKEN` for each node; leave TOKEN out if the node has none. Peers of these nodes that it does not name are listed as such.",
     `The exit code is 0 whether or not something was found, and ${exitCode.incomplete} if a node was not searched, or only in part.`,
+    "Unless the state is large, it searches the last 1,000 turns. Each node shows up to 20 hits of each kind.",
+    '4005 is found in "order-4005", but not in 14005. Nodes of MaceKen 0.2.0 show neither deferred messages nor outboxes.',
+    "ADDRESS is HOST:PORT or a URL. To keep the tokens out of a file, pass a pipe: --nodes <(pass show shop/nodes).",
+    "The dashboard has the same search. It asks for each peer's address and token, and the browser then asks that node directly.",
+    "It keeps the address, and forgets the token when the tab is closed. Other nodes answer it only if they have a token or run",
+    "under `maceken dev`, and a page from https needs https addresses.",
   ].join("\n"),
   arguments: [{ name: "WORD", help: "a number, or a part of a text in any case" }],
   options: {

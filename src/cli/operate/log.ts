@@ -29,6 +29,9 @@ export const command: CommandSpec = {
     "and `attempt of bank.add`: after a process has died, the next one notes what it is about to run, in case it dies of that.",
     "--groups shows the writes on disk instead, including replaced ones, copies, and those that a crash cut off (`torn`).",
     "The turns of a node with parts are shown in the order of their times; 3/17 is turn 17 of part 3.",
+    "Turns stay through backups, restarts and deployments, until their space is needed or the disk is full. For a small state,",
+    "the default keeps the last 16 to 48 MiB of turns; with --log at most 32 MiB, because each start fetches them.",
+    "A quota must also hold a snapshot of the state. `maceken backup` does not copy older turns, but `restore --keep-old` does.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: {

@@ -27,6 +27,7 @@ export const command: CommandSpec = {
     "printed as a table with a column for each field. Reads the last durable state from disk; changes are not kept.",
     "Private fields can be read. The command needs as much memory as the node, and delays none of its turns.",
     "Of a node with parts it reads all, one after the other, and evaluates the expression once.",
+    "It takes about 4 s for a million objects.",
   ].join("\n"),
   arguments: [
     { name: "DIR", help: "the data directory, or a backup" },

@@ -109,6 +109,10 @@ export interface NodeOptions<S> extends ArchiveOptions {
   /**
    * True takes the node over from the process that runs it on this data directory, without a gap: requests wait for a moment, and none fails. If
    * this process cannot go on with the data, the start fails and the old process continues. If no process runs, this is a usual start.
+   * Only the node's own ports are handed over, not those of a framework.
+   *
+   * Moved classes hardly lengthen the wait, nor do new fields that start as a constant or an empty collection. Differing values, `#private`
+   * collections and moved classes with `#private` fields are written object by object. For a million objects that takes seconds, and a note says so.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", takeOver: true });
    */
   readonly takeOver?: boolean | undefined;
