@@ -3,7 +3,7 @@
  * parts in two processes, of which one is killed later and the other stopped. Parts in a database are in parts-database.long.test.ts.
  */
 import assert from "node:assert/strict";
-import { renameSync } from "node:fs";
+import { renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { until } from "../lib/until.ts";
@@ -171,6 +171,7 @@ test("a result that lacks a part says so, and a query gives none", async () => {
 });
 
 test("a part that has come back without its data is forgotten by those that refuse it", async () => {
+  rmSync(join(carts.path, "data/places/carts.2"));
   await carts.startParts([0, 1, 2, 3], { data: "data" });
   const peers = (): Promise<string> => carts.text("peers", "ls", "data");
   await until("all refuse it", async () => /carts\.2 \(own part, seen from 0, 1, 3\) +refused/.test(await peers()));

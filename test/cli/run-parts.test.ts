@@ -3,7 +3,7 @@
  * deployments are in run-parts.long.test.ts.
  */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
@@ -31,6 +31,31 @@ test("a node in parts has the key that was made for it, one port and one lock, a
   const { code, stdout, stderr } = await parent.kill("SIGTERM");
   assert.deepEqual([code, stdout.split("\n").length, withoutSlowTurns(stderr)], [exitCode.ok, 2, ""]);
   for (const pid of ready.pids) assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
+});
+
+test("a part whose folder is missing or swapped is refused, and nothing is made in its place", async () => {
+  const { parent } = await startParts(folder, "moved", 2);
+  await parent.kill("SIGTERM");
+  const move = (from: string, to: string): void =>
+    renameSync(join(folder.path, "moved", from), join(folder.path, "moved", to));
+
+  move("part-0", "aside");
+  for (const args of [runArguments("moved", 2), ["key", "moved"]]) {
+    const { code, stderr } = await folder.run(...args);
+    assert.match(
+      stderr,
+      /^MK_LOG_DAMAGED: \w+ has run before, but its data are not in .*part-0\n.*Put the folder back/,
+    );
+    assert.deepEqual([code, existsSync(join(folder.path, "moved/part-0"))], [exitCode.logDamaged, false]);
+  }
+
+  move("part-1", "part-0");
+  move("aside", "part-1");
+  for (const args of [runArguments("moved", 2), ["verify", "moved"]])
+    assert.match(
+      (await folder.run(...args)).stderr,
+      /^MK_DIRECTORY_OTHER_NODE: .*part-0 has the data of \w+\.1, not of/,
+    );
 });
 
 test("a mistake is printed once, and leaves no node", async () => {

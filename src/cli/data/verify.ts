@@ -3,6 +3,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { verifyLog, type FileReport, type LogReport } from "../../log/reading/verify.ts";
+import { misplacedPart } from "../../node/places/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeInParts } from "../command/each-part.ts";
 import { withDirectory } from "../command/log-option.ts";
@@ -59,7 +60,9 @@ async function runParts(input: CommandInput, { name, log, places }: NodeInParts)
       const nothing = { files: [], lastTurn: 0, lastGroup: 0, lastGroupProved: true };
       return { name: nameOfPart(name, index), ...nothing, problem: error };
     });
-    parts.push({ ...report, problem: inPart(index, report.problem) });
+    const own = nameOfPart(name, index);
+    const problem = report.name === own ? report.problem : misplacedPart(place, report.name, own);
+    parts.push({ ...report, problem: inPart(index, problem) });
   }
   const problems = parts.flatMap(({ problem }) => problem ?? []);
   const whole: Verified = {

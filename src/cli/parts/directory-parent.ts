@@ -9,7 +9,13 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { ControlSocket } from "../../node/operators/control-socket.ts";
 import { RenewableLock } from "../../node/process/renewable-lock.ts";
 import type { HttpPort } from "../../node/server/node-http.ts";
-import { claimParts, partDirectory, readParts, unclaimParts } from "../../node/places/parts-directory.ts";
+import {
+  claimParts,
+  demandOwnFolder,
+  partDirectory,
+  readParts,
+  unclaimParts,
+} from "../../node/places/parts-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import type { RunOrder } from "./part-messages.ts";
@@ -57,7 +63,10 @@ export class DirectoryParent {
     const takeBack = input.flags["take-back"] === true;
     const lock = (seconds = input.numbers["wait"] ?? 0): Promise<void> => this.#lock.take(seconds * 1000, onNote);
     const owns = (index: number): Promise<void> => children.until(() => children.stateOf(index) === "owning");
-    if (this.#isOld) claimParts(this.#directory, input.values["name"]!, children.count);
+    if (this.#isOld) {
+      claimParts(this.#directory, input.values["name"]!, children.count);
+      for (const index of this.#indexes) demandOwnFolder(this.#directory, input.values["name"]!, index);
+    }
     const takeOver = this.#isOld && input.flags["take-over"] === true && input.flags["without-durability"] !== true;
     const former = takeOver ? await FormerParent.reach(this.#directory, ports) : undefined;
     if (former === undefined && this.#isOld) await lock();

@@ -17,7 +17,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
-import { demandPartCount, partsDiffer } from "../../base/part.ts";
+import { demandPartCount, nameOfPart, partsDiffer } from "../../base/part.ts";
 import { partsName, readManifest, unfinished } from "../../log/disk/data-directory.ts";
 import { lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -69,6 +69,32 @@ export function claimParts(directory: string, name: string, count: number): void
   if (existsSync(join(directory, identityName))) moveKey(directory, partDirectory(directory, 0));
 }
 
+/**
+ * Refuses a part whose folder is that of another one, or has lost its data: it would begin again, and answer as if its keys were new.
+ * Errors: MK_DIRECTORY_OTHER_NODE, MK_LOG_DAMAGED, and those of `readManifest`.
+ */
+export function demandOwnFolder(directory: string, node: string, index: number): void {
+  const [folder, name] = [partDirectory(directory, index), nameOfPart(node, index)];
+  const place = join(directory, "places", name);
+  // In this order, because a part that is just beginning writes its place after its manifest.
+  const hasRun = existsSync(place);
+  const owner = readManifest(new NodeDisk(), folder)?.name;
+  if (owner === undefined && hasRun)
+    throw new MaceKenError("MK_LOG_DAMAGED", `${name} has run before, but its data are not in ${folder}`, {
+      remedy:
+        "Put the folder back, or restore the whole node from a backup. To go on without the keys of this part, " +
+        `delete ${place}, start the node, and run \`maceken peers forget DIR ${name}\`.`,
+    });
+  if (owner !== undefined && owner !== name) throw misplacedPart(folder, owner, name);
+}
+
+export function misplacedPart(folder: string, owner: string, name: string): MaceKenError {
+  return new MaceKenError("MK_DIRECTORY_OTHER_NODE", `${folder} has the data of ${owner}, not of ${name}`, {
+    details: { owner, name },
+    remedy: "Put each folder back where it was: NAME belongs in part-0, NAME.1 in part-1, and so on.",
+  });
+}
+
 /** Undoes `claimParts` after the first start of part 0 was refused, as far as that is certain to lose nothing. The key stays. */
 export async function unclaimParts(directory: string): Promise<void> {
   const first = partDirectory(directory, 0);
@@ -78,7 +104,7 @@ export async function unclaimParts(directory: string): Promise<void> {
     try {
       if (readManifest(new NodeDisk(), first)?.born === true) return;
       moveKey(first, directory);
-      for (const name of ["part-0", "places", partsName])
+      for (const name of ["places", "part-0", partsName])
         rmSync(join(directory, name), { recursive: true, force: true });
     } finally {
       await lock.release();

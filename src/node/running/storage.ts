@@ -81,12 +81,13 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
   return { directory, disk, lock, old, log: undefined, archive, history, release };
 }
 
-/** Errors: MK_PARTS_DIFFER, and those of `claimParts`. */
+/** Errors: MK_PARTS_DIFFER, and those of `claimParts` and `demandOwnFolder`. */
 async function ownDirectory(data: string, part: NodePart | undefined): Promise<string> {
   if (part === undefined && !existsSync(join(data, partsName))) return data;
-  const { claimParts, partDirectory, readParts } = await import("../places/parts-directory.ts");
+  const { claimParts, demandOwnFolder, partDirectory, readParts } = await import("../places/parts-directory.ts");
   if (part === undefined) throw partsDiffer(`the node in ${data}`, readParts(data)!.count, 1);
   claimParts(data, part.node, part.count);
+  demandOwnFolder(data, part.node, part.index);
   return partDirectory(data, part.index);
 }
 
