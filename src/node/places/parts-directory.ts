@@ -136,7 +136,7 @@ function make(directory: string, name: string, count: number): StoredParts {
     const stranger = readdirSync(directory).find((each) => !beginnings.test(each));
     if (stranger !== undefined)
       throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${directory} has no node, but other files, such as ${stranger}`, {
-        remedy: "Give --data a directory that is empty or does not exist.",
+        remedy: `Give --data a directory that is empty or does not exist. If it has lost its file ${partsName}, write that again: {"name":"${name}","parts":${count}}.`,
       });
     synced(temporary, "wx", (file) => writeSync(file, `${JSON.stringify({ name, parts: count })}\n`));
     try {
