@@ -67,7 +67,7 @@ export async function GET(): Promise<Response> {
   assert.equal((await call("cancel", [1], "ben")).status, 409);
   await isRejected();
 
-  project.edit("lib/shop.ts", "item, state: ", "item: `green ${item}`, state: ");
+  project.edit("lib/shop.ts", "  item,", "  item: `green ${item}`,");
   project.edit("lib/shop.ts", "name an item", "which item?");
   await project.until("the new code runs", async () => /which/.test(await (await call("place", [""], "ann")).text()));
   assert.equal(await (await call("place", ["cake"], "ann")).json(), 2);
