@@ -6,8 +6,11 @@ import { fork, spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { performance } from "node:perf_hooks";
 import { after } from "node:test";
+import { clearTimeout, setTimeout } from "node:timers";
 import { fileURLToPath } from "node:url";
+import { patienceMs } from "../lib/until.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const main = join(root, "dist/bundle/main.js");
@@ -164,12 +167,15 @@ export class Started {
   }
 
   async until(pattern: RegExp, where: "stdout" | "stderr" = "stdout"): Promise<RegExpExecArray> {
-    for (;;) {
+    for (const endMs = performance.now() + patienceMs; ; ) {
       const found = pattern.exec(this[where]);
       if (found !== null) return found;
       if (this.child.exitCode !== null || this.child.signalCode !== null)
         throw new Error(`ended without ${String(pattern)}: ${this.stdout}${this.stderr}`);
-      await new Promise<void>((wake) => (this.#wake = wake));
+      if (performance.now() > endMs) throw new Error(`no ${String(pattern)} in time: ${this.stdout}${this.stderr}`);
+      let timer: NodeJS.Timeout | undefined;
+      await new Promise<void>((wake) => (timer = setTimeout((this.#wake = wake), endMs - performance.now())));
+      clearTimeout(timer);
     }
   }
 

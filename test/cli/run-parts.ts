@@ -1,6 +1,7 @@
 /** For the tests of `maceken run --parts`: an app of counters, its node as processes, and clients that never repeat a request. */
 import assert from "node:assert/strict";
 import { Agent, request } from "node:http";
+import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/index.js";
 import { until } from "../lib/until.ts";
@@ -61,6 +62,7 @@ export class Adders {
   #isOver = false;
 
   constructor(url: string, keys: readonly string[]) {
+    after(() => void (this.#isOver = true));
     this.#url = url;
     this.#added = new Map(keys.map((key) => [key, 0]));
     this.#lanes = keys.flatMap((key) =>

@@ -4,7 +4,7 @@ import { performance } from "node:perf_hooks";
 import { setTimeout as delay } from "node:timers/promises";
 
 /** What never comes fails the test. It says nothing about how fast something has to be. */
-const patienceMs = 120_000;
+export const patienceMs = 120_000;
 
 /** `more`: what else somebody wants to know who sees that it did not come. */
 export async function until(what: string, holds: () => unknown, more: () => string = () => ""): Promise<void> {

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
+import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/base/part.js";
 import { type Machine, machinesOf } from "#maceken/node/places/machines-table.js";
@@ -47,8 +48,14 @@ export class Machines {
   readonly #clients: Promise<void>[] = [];
   #isLoaded = false;
   #longestMs = 0;
+  #isOver = false;
 
-  constructor(log: string, name: string, count: number) {
+  constructor(t: TestContext, log: string, name: string, count: number) {
+    t.after(async () => {
+      this.#isLoaded = false;
+      this.#isOver = true;
+      await Promise.allSettled([...this.#clients, ...this.#living().map((parent) => this.kill(parent))]);
+    });
     this.#log = log;
     this.#name = name;
     this.#count = count;
@@ -63,6 +70,10 @@ export class Machines {
     const parent = { process, url: `http://127.0.0.1:${port}` };
     this.#parents.push(parent);
     return parent;
+  }
+
+  #living(): Parent[] {
+    return this.#parents.filter(({ process: { child } }) => (child.exitCode ?? child.signalCode) === null);
   }
 
   /** Like a power cut. */
@@ -106,7 +117,8 @@ export class Machines {
     const headers = { "content-type": "application/json", "idempotency-key": `"${key}"` };
     let [tries, answer, last]: [number, unknown, string] = [0, undefined, ""];
     const isAnswered = async (): Promise<boolean> => {
-      const living = this.#parents.filter(({ process: { child } }) => (child.exitCode ?? child.signalCode) === null);
+      assert.ok(!this.#isOver, "the test is over");
+      const living = this.#living();
       const url = living[tries++ % living.length]?.url;
       const got = await fetch(url + path, { method: "POST", headers, body: "[]" })
         .then(async (response) => ({ status: response.status, text: await response.text() }))

@@ -18,7 +18,7 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
   after(() => Promise.all([pair.primary.remove(), pair.replica.remove()]));
 
   test("a deployment is tried on all parts first, moves all of them, and can be taken back", async (t) => {
-    const machines = new Machines(pair.url, "deployed", 4);
+    const machines = new Machines(t, pair.url, "deployed", 4);
     const old = await machines.start("1");
     await machines.shared(old);
     machines.load();
@@ -42,8 +42,8 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     await machines.end();
   });
 
-  test("if the only new machine dies in a deployment, the operator is told what to do", async () => {
-    const machines = new Machines(pair.url, "halfway", 4);
+  test("if the only new machine dies in a deployment, the operator is told what to do", async (t) => {
+    const machines = new Machines(t, pair.url, "halfway", 4);
     const old = await machines.start("1");
     await machines.shared(old);
     machines.load();
@@ -55,15 +55,15 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     await machines.end();
   });
 
-  test("a machine beyond the number of parts follows one", async () => {
-    const machines = new Machines(pair.url, "few", 2);
+  test("a machine beyond the number of parts follows one", async (t) => {
+    const machines = new Machines(t, pair.url, "few", 2);
     const three = await Promise.all([machines.start("1"), machines.start("1"), machines.start("1")]);
     await machines.shared(...three);
     await machines.end();
   });
 
   test("machines join, die and leave, and the database fails over", async (t) => {
-    const machines = new Machines(pair.url, "lively", 4);
+    const machines = new Machines(t, pair.url, "lively", 4);
     const waited = (what: string): void => t.diagnostic(`${what}: clients waited ${machines.longestMs()} ms at most`);
     const first = await machines.start("1");
     await machines.shared(first);

@@ -38,8 +38,8 @@ export class MachineNotes {
         this.#info(`a machine has joined ${this.#name}: ${named(machine)}`);
     for (const machine of before) {
       if (others.some(({ id }) => id === machine.id)) continue;
-      if (machine.isLeaving && !rows.some(({ id }) => id === machine.id))
-        this.#info(`a machine has left ${this.#name}: ${named(machine)}`);
+      // A machine removes its row when it leaves. That may be over between two views, above all after an outage of the database.
+      if (!rows.some(({ id }) => id === machine.id)) this.#info(`a machine has left ${this.#name}: ${named(machine)}`);
       else this.#onNote({ level: "warn", message: `a machine of ${this.#name} is lost: ${named(machine)}` });
     }
   }

@@ -36,7 +36,7 @@ export interface Placing {
 export async function placeParts(options: PlacingOptions): Promise<Placing> {
   const table = new MachinesTable(options.url, options.name);
   try {
-    for (const machine of (await table.read()).machines) if (hasEndedHere(machine)) await table.remove(machine.id);
+    for (const machine of (await table.read()).machines) if (hasEndedHere(machine)) await table.markLost(machine.id);
     const machine = new OwnMachine(options, table, await admit(options, options.processes.count, table));
     // A machine that is told to stop must not begin a deployment.
     if (!options.signal.aborted) await machine.join();

@@ -8,7 +8,7 @@ import { hostName, processOf, withSession } from "../../database/claim.ts";
 import { errorStateOf, unavailable } from "../../database/failures.ts";
 import { type LogUrl, parseLogUrl } from "../../database/log-url.ts";
 import { DatabaseSession, type Row } from "../../database/session.ts";
-import { hintTableError, rowsIfThere } from "./hint-tables.ts";
+import { answerMs as hintMs, hintTableError, rowsIfThere } from "./hint-tables.ts";
 
 /** What a machine says about itself. The lists have indexes of parts. */
 export interface MachineState {
@@ -72,6 +72,14 @@ const read = `SELECT machine, state::text, ${silence} AS silent_ms, NULL AS part
 const beat = `INSERT INTO maceken_machines (node, machine, beat, state) VALUES ($1, $2, clock_timestamp(), $3)
   ON CONFLICT (node, machine) DO UPDATE SET beat = excluded.beat, state = excluded.state`;
 
+/** The row stays just long enough for the other machines to see that it is lost. */
+const markLost = `UPDATE maceken_machines SET beat = least(beat, clock_timestamp() - interval '${forgottenMs - lostMs} ms')
+  WHERE node = $1 AND machine = $2`;
+
+const sessionName = "maceken machine";
+
+const waitingBeats = `SELECT FROM pg_stat_activity WHERE application_name = '${sessionName}' AND wait_event = 'SyncRep'`;
+
 const signs = `SELECT node, concat_ws(' ', epoch, seq, beat) AS sign FROM maceken_nodes WHERE node = ANY($2::text[]) AND starts_with(node, $1)`;
 
 const noteVersion = `INSERT INTO maceken_versions AS old (node, part, version) SELECT $1, unnest($2::int[]), $3
@@ -79,12 +87,16 @@ const noteVersion = `INSERT INTO maceken_versions AS old (node, part, version) S
 
 /**
  * The machines of a node, with those that were lost lately. Empty if it has never run with `maceken run --parts`.
- * Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE.
+ * The time for which beats have been waiting for a replica makes no machine lost. Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE.
  */
 export async function machinesOf(url: string, node: string): Promise<readonly Machine[]> {
   return withSession(parseLogUrl(url), 0, async (session) => {
-    const rows = await rowsIfThere(session, read, [node]);
-    return publishedIn(rows).machines.filter(({ silentMs }) => silentMs <= forgottenMs);
+    const { machines } = publishedIn(await rowsIfThere(session, read, [node]));
+    if (machines.every(({ isLost }) => isLost) && (await session.query(waitingBeats, [], hintMs)).rows.length > 0) {
+      const waitMs = Math.min(...machines.map(({ silentMs }) => silentMs));
+      return machines.map((each) => ({ ...each, isLost: each.silentMs - waitMs > lostMs }));
+    }
+    return machines.filter(({ silentMs }) => silentMs <= forgottenMs);
   });
 }
 
@@ -145,6 +157,10 @@ export class MachinesTable {
   }
 
   /** A machine that still lives comes back with its next beat. */
+  async markLost(id: string): Promise<void> {
+    await this.#ask(markLost, id);
+  }
+
   async remove(id: string): Promise<void> {
     await this.#ask("DELETE FROM maceken_machines WHERE node = $1 AND machine = $2", id);
   }
@@ -162,7 +178,7 @@ export class MachinesTable {
 
   async #ask(text: string, ...values: unknown[]): Promise<readonly Row[]> {
     try {
-      const session = (this.#session ??= await DatabaseSession.open(this.#url, "maceken machine"));
+      const session = (this.#session ??= await DatabaseSession.open(this.#url, sessionName));
       if (this.#isClosed) throw new Error("the connection is closed");
       const ask = async (): Promise<readonly Row[]> =>
         (await session.query(text, [this.#node, ...values], answerMs)).rows;
