@@ -25,6 +25,14 @@ describe("a mistake in the kernel is found", () => {
   }
 });
 
+test("a kernel that asks for steps without end, and runs no turn, ends the run", async () => {
+  const tampering: InternalOptions["tampering"] = {
+    kernel: ({ queue }) => void Object.defineProperty(queue, "hasReady", { value: true }),
+  };
+  const options: InternalOptions = { seeds: 1, tampering, shrink: false };
+  assert.match((await simulate(shops(), options)).violation?.what ?? "", /one step after another/);
+});
+
 test("a mistake in an app is found, and the run is made smaller", async (t) => {
   const { violation } = await simulate(hastyShops(), { seeds: 60 });
   assert.equal(violation?.property, "what is sold is paid");

@@ -124,7 +124,7 @@ export class DeadlyInputs implements InputFilter {
     const { ledger, executed, lastId } = this.#ports;
     if (!("id" in input) || input.id <= this.#durableId || ledger.uncleanStops < 2) return false;
     this.#waitsFor = executed;
-    this.#nextDurableId = lastId;
+    this.#nextDurableId = Math.max(lastId, input.id);
     return true;
   }
 

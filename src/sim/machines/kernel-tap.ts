@@ -71,6 +71,9 @@ export interface TapPorts {
   readonly listener: TapListener;
 }
 
+/** Virtual time hardly passes in such ticks, so the run would never end. */
+const mostIdleTicks = 1_000;
+
 export class KernelTap {
   readonly #kernel: Kernel;
   readonly #listener: TapListener;
@@ -122,9 +125,14 @@ export class KernelTap {
       note(request);
       addRequest(request);
     };
+    let idleTicks = 0;
     kernel.step = (input: KernelInput, time: TimeOfStep): KernelEffect[] => {
       if (input.kind === "request") note(input);
+      const { turns } = kernel.counters;
       const effects = step(input, time);
+      if (kernel.counters.turns > turns) idleTicks = 0;
+      else if (input.kind === "tick" && effects.some(({ kind }) => kind === "again"))
+        assert(++idleTicks < mostIdleTicks, "a kernel that asks for one step after another runs a turn");
       this.#settle();
       return effects;
     };
