@@ -17,7 +17,7 @@ export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
 
 /** Each is followed by a number: that of a request, unless it says otherwise. */
 export const passed = {
-  /** The sender takes requests. Its secret for tickets follows. */
+  /** The sender takes requests, and its process began after this turn. Its secret for tickets follows. */
   ready: 1,
   request: 2,
   /** An operator's command, as JSON. */
@@ -27,7 +27,7 @@ export const passed = {
   changed: 5,
   /** The sender has taken so many requests and commands on this connection, and takes no more. */
   leaving: 6,
-  /** Each request that the sender has taken is answered, or waits in its stored state. */
+  /** Each request that the sender has taken is answered, or waits in its stored state, whose last turn is this. */
   left: 7,
 } as const;
 

@@ -62,13 +62,17 @@ const unsent = 0;
 /** An earlier process of the other part has taken the request, and a later one answers it. */
 const stored = -1;
 
+type Answer = readonly [number, Outcome<unknown>];
+
 /** What is between this part and another one, over all their connections. */
 interface Link {
   readonly index: number;
   /** This part's requests, by number. */
   readonly waiting: Map<number, Waiting>;
   /** Answers for which there was no connection. */
-  answers: (readonly [number, Outcome<unknown>])[];
+  answers: Answer[];
+  /** The last turn of the process that has left, and has stored requests. */
+  leftAtTurn: number;
   line: Line | undefined;
   awaySinceMs: number;
   patience: Scheduled | undefined;
@@ -87,6 +91,8 @@ interface Line {
   phase: "greeting" | "ready" | "leaving" | "left";
   sent: number;
   taken: number;
+  /** The answers of the last write, and all since the other part began to leave: its process may end before it reads them. */
+  answers: Answer[];
 }
 
 export class PassedRequests {
@@ -96,6 +102,8 @@ export class PassedRequests {
   readonly #ports: PassingPorts;
   readonly #links: readonly Link[];
   readonly #lines = new Map<number, Line>();
+  /** The last turn of the process before this one. */
+  readonly #recoveredTurn: number;
   #waiting = 0;
   #isLeaving = false;
   #isWatched = false;
@@ -103,10 +111,12 @@ export class PassedRequests {
   constructor(part: NodePart, ports: PassingPorts) {
     this.#part = part;
     this.#ports = ports;
+    this.#recoveredTurn = ports.kernel.durable;
     this.#links = Array.from({ length: part.count }, (_, index) => ({
       index,
       waiting: new Map(),
       answers: [],
+      leftAtTurn: 0,
       line: undefined,
       awaySinceMs: ports.scheduler.nowMs(),
       patience: undefined,
@@ -222,7 +232,10 @@ export class PassedRequests {
     this.#watchAbsence(link);
   }
 
-  #sendAnswer({ output }: Line, number: number, outcome: Outcome<unknown>): void {
+  #sendAnswer(line: Line, number: number, outcome: Outcome<unknown>): void {
+    const { output } = line;
+    if (line.phase === "ready" && output.length === 0) line.answers = [];
+    line.answers.push([number, outcome]);
     const at = beginFrame(output, passed.answer, number);
     writeOutcome(output, outcome);
     endFrame(output, at);
@@ -261,13 +274,14 @@ export class PassedRequests {
   opened(connection: number, index: number): void {
     const link = this.#links[index]!;
     if (link.line !== undefined) this.closed(link.line.connection);
-    const line: Line = { link, connection, output: new Writer(4096), phase: "greeting", sent: 0, taken: 0 };
+    const output = new Writer(4096);
+    const line: Line = { link, connection, output, phase: "greeting", sent: 0, taken: 0, answers: [] };
     link.line = line;
     this.#lines.set(connection, line);
     if (this.#isLeaving) return;
-    const at = beginFrame(line.output, passed.ready, 0);
-    line.output.string(this.#ports.ticketSecret?.() ?? "");
-    endFrame(line.output, at);
+    const at = beginFrame(output, passed.ready, this.#recoveredTurn);
+    output.string(this.#ports.ticketSecret?.() ?? "");
+    endFrame(output, at);
     this.#ports.wantsFlush();
   }
 
@@ -279,6 +293,7 @@ export class PassedRequests {
     link.line = undefined;
     if (phase === "greeting") return;
     if (phase === "ready") link.awaySinceMs = this.#ports.scheduler.nowMs();
+    else link.answers = link.answers.concat(line.answers);
     for (const [number, waiting] of link.waiting) {
       const { asked, place } = waiting;
       if (place === unsent) continue;
@@ -314,7 +329,7 @@ export class PassedRequests {
     switch (kind) {
       case passed.ready:
         link.ticketSecret = reader.string();
-        return this.#ready(line);
+        return this.#ready(line, number);
       case passed.request:
       case passed.command:
         if (this.#isLeaving) return;
@@ -338,16 +353,20 @@ export class PassedRequests {
         return this.#watchAbsence(link);
       case passed.left:
         line.phase = "left";
+        link.leftAtTurn = number;
     }
   }
 
-  #ready(line: Line): void {
+  #ready(line: Line, recoveredTurn: number): void {
     const { link } = line;
     line.phase = "ready";
     this.#ports.scheduler.cancel(link.patience);
     link.patience = undefined;
     for (const [number, outcome] of link.answers.splice(0)) this.#sendAnswer(line, number, outcome);
-    for (const [number, waiting] of [...link.waiting]) if (waiting.place === unsent) this.#send(line, number, waiting);
+    for (const [number, waiting] of [...link.waiting])
+      if (waiting.place === unsent) this.#send(line, number, waiting);
+      // A process in between, which this part has not met, may have had the answer.
+      else if (recoveredTurn > link.leftAtTurn) this.#lose(link, number);
     this.#changed();
   }
 
@@ -390,7 +409,8 @@ export class PassedRequests {
 
   /** Call it if all requests that were taken have had their turns, and all answers have been given. */
   left(): void {
-    if (this.#isLeaving) for (const line of this.#lines.values()) this.#say(line, passed.left);
+    const { executed } = this.#ports.kernel;
+    if (this.#isLeaving) for (const line of this.#lines.values()) this.#say(line, passed.left, executed);
     this.flush();
   }
 
