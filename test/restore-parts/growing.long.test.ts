@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { test } from "node:test";
 import { app, type Messages, partOf, ref, type Reply, Service, startNode } from "maceken";
+import { manifestName, unfinishedName } from "#maceken/log/disk/manifest.js";
 import { call } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
@@ -210,7 +211,9 @@ test("`upgrade --dry-run` and `verify` give one result for all parts", async (t)
   assert.match(await site.refusal("backup", "data", "backup"), /part 3: /);
 });
 
-test("in a database", { skip: findPostgres() === undefined && process.env["CI"] === undefined }, async (t) => {
+const skip = findPostgres() === undefined && process.env["CI"] === undefined;
+
+test("in a database", { skip }, async (t) => {
   const site = new Site(t);
   const server = await PostgresServer.create({ fsync: "off" });
   t.after(() => server.remove());
@@ -249,4 +252,43 @@ test("in a database", { skip: findPostgres() === undefined && process.env["CI"] 
   await demandChains(node);
   assert.deepEqual(await site.json("dead", "ls", ...inLog), []);
   await node.stop();
+});
+
+test("a restore into a database that is interrupted does not start, and can be repeated", { skip }, async (t) => {
+  const site = new Site(t);
+  const server = await PostgresServer.create({ fsync: "off" });
+  t.after(() => server.remove());
+  const log = `${server.url}?copies=1`;
+  const addToAll = async (place: string, parts: number): Promise<number[]> => {
+    await using node = await site.start(place, { parts });
+    return [...new Set(await Promise.all(keys.map((key) => node.client(key).add(1))))];
+  };
+  await addToAll(log, 2);
+  await site.json("backup", "accounts", "--log", log, "backup");
+  await addToAll(log, 2);
+  const restore = ["restore", "backup", "accounts", "--log", log, "--parts", "4", "--keep-old", "old"];
+  // The command takes the error for an outage, and tries again until it is killed.
+  await server.run(
+    "CREATE SEQUENCE tries",
+    "CREATE FUNCTION fail() RETURNS trigger AS $$ BEGIN RAISE 'try %', nextval('tries'); END $$ LANGUAGE plpgsql",
+  );
+  for (const [node, file] of [
+    ["accounts.1", unfinishedName],
+    ["accounts.1", manifestName],
+    ["accounts", manifestName],
+  ]) {
+    await server.run(`CREATE TRIGGER fail BEFORE INSERT OR UPDATE ON maceken_files FOR EACH ROW
+      WHEN (NEW.node = '${node}' AND NEW.name = '${file}') EXECUTE FUNCTION fail()`);
+    const restoring = site.folder.start(restore, { TMPDIR: site.folder.path });
+    const hasTried = async (): Promise<boolean> => (await server.run("SELECT FROM tries WHERE is_called")).length > 0;
+    await until(`the restore writes ${file} of ${node}`, hasTried, () => restoring.stderr);
+    await restoring.kill("SIGKILL");
+    await server.run("DROP TRIGGER fail ON maceken_files", "ALTER SEQUENCE tries RESTART");
+    for (const parts of [1, 2, 4])
+      await assert.rejects(addToAll(log, parts), ({ code }) => /^MK_(COPY_UNFINISHED|PARTS_DIFFER)$/.test(code));
+  }
+  await site.json(...restore);
+  assert.deepEqual(await addToAll(log, 4), [2]);
+  await site.json("restore", "old", "before");
+  assert.deepEqual(await addToAll("before", 2), [3]);
 });
