@@ -104,6 +104,8 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     const first = await machines.start("1");
     await first.process.url();
     machines.load();
+    const wrong = await (await new Machines(t, url, "pair", 4).start("1")).process.ended;
+    assert.match(wrong.stderr, /^MK_PARTS_DIFFER: /, "it is refused before it joins");
     const second = await machines.start("1");
     await first.process.until(/a machine has joined pair/, "stderr");
     await until("the second machine has loaded a part", async () => (await machines.rowOf(second))?.follows.length);

@@ -8,6 +8,7 @@ import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
 import { hostName } from "../../database/claim.ts";
 import { isOutage } from "../../database/failures.ts";
 import { type Machine, MachinesTable, type MachineState, type Published } from "../../node/places/machines-table.ts";
+import { claimPartsInDatabase, partsInDatabase } from "../../node/places/parts-table.ts";
 import { admit, type Deployment } from "./deployment.ts";
 import { MachineNotes } from "./machines-notes.ts";
 import { Stepper, type Steps } from "./machines-steps.ts";
@@ -32,12 +33,16 @@ export interface Placing {
   close(): Promise<void>;
 }
 
-/** Resolves when this machine has joined. Errors: those of `admit`, MK_DATABASE_UNAVAILABLE; then it has started nothing. */
+/** Resolves when this machine has joined. Errors: those of `admit`, MK_PARTS_DIFFER, MK_DATABASE_UNAVAILABLE; then it has started nothing. */
 export async function placeParts(options: PlacingOptions): Promise<Placing> {
-  const table = new MachinesTable(options.url, options.name);
+  const { url, name, processes } = options;
+  // The first part would refuse too, but by then the other machines would count on this one.
+  const stored = await partsInDatabase(url, name);
+  if (stored !== undefined) await claimPartsInDatabase(url, name, processes.count);
+  const table = new MachinesTable(url, name);
   try {
     for (const machine of (await table.read()).machines) if (hasEndedHere(machine)) await table.markLost(machine.id);
-    const machine = new OwnMachine(options, table, await admit(options, options.processes.count, table));
+    const machine = new OwnMachine(options, table, await admit(options, processes.count, table));
     // A machine that is told to stop must not begin a deployment.
     if (!options.signal.aborted) await machine.join();
     return machine;
