@@ -407,6 +407,10 @@ export async function systemOf(given: object, settings: SystemSettings = {}): Pr
   const system =
     given instanceof WorldDefinition ? { nodes: given.nodes, definition: given } : { nodes: nodesIn(given) };
   const { effects = {}, from = {}, parts = {}, now } = settings;
+  if (typeof parts !== "object")
+    throw new MaceKenError("MK_USAGE", "`parts` has a number for each node", {
+      remedy: "Name the node, as in `parts: { carts: 2 }`.",
+    });
   const unknown = [effects, from, parts].flatMap(Object.keys).find((name) => !system.nodes.has(name));
   if (unknown !== undefined) throw noNode(unknown, [...system.nodes.keys()]);
   // A test runner may have a Date of its own.

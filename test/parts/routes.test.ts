@@ -197,6 +197,7 @@ test("a start with other parts than the data have is refused, and so are options
     [{ data: divided }, "MK_PARTS_DIFFER", /is in 2 parts, not in one piece/],
     [{ data: divided, part: "3/4" }, "MK_PARTS_DIFFER", /is in 2 parts, not in 4 parts/],
     [{ data: join(divided!, "part-0") }, "MK_PARTS_DIFFER", /carts is in 2 parts, not in one piece/],
+    [{ data: join(divided!, "part-1"), part: "1/2" }, "MK_PARTS_DIFFER", /is the folder of one part/],
     [{ data: whole, part: "1/2" }, "MK_PARTS_DIFFER", /is in one piece, not in 2 parts/],
     [{ data: divided, parts: 2, name: "shop" }, "MK_DIRECTORY_OTHER_NODE", /belongs to the node carts/],
     [{ data, parts: 2 }, "MK_DIRECTORY_FOREIGN", /other files/],

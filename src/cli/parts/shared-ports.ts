@@ -125,9 +125,10 @@ export class SharedPorts {
     const isStandby = (): boolean => this.#children.runs.some((run) => run?.state === "following");
     const why = (): string => {
       if (this.#isClosed) return "the node is stopping";
-      return isStandby()
-        ? `this machine is a standby: the parts of ${this.#name} run elsewhere`
-        : "the node is not ready";
+      if (isStandby()) return `this machine is a standby: the parts of ${this.#name} run elsewhere`;
+      return this.isEarly || this.#children.expectsOwner
+        ? "the node is not ready"
+        : `no part of ${this.#name} runs on this machine`;
     };
     this.#refusing ??= import("../../node/server/refusing-server.ts").then(({ refusingServer }) =>
       refusingServer(this.#name, why, isStandby),

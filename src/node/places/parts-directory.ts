@@ -15,7 +15,7 @@ import {
   rmSync,
   writeSync,
 } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { demandPartCount, nameOfPart, partsDiffer } from "../../base/part.ts";
 import { partsName, readManifest, unfinished } from "../../log/disk/data-directory.ts";
@@ -55,7 +55,13 @@ export function readParts(directory: string): StoredParts | undefined {
 
 /** Makes the directory if there is no node in it. Errors: MK_PARTS_DIFFER, MK_DIRECTORY_OTHER_NODE, MK_DIRECTORY_FOREIGN, MK_DIRECTORY_UNUSABLE. */
 export function claimParts(directory: string, name: string, count: number): void {
-  if (existsSync(join(directory, manifestName))) throw partsDiffer(`the node in ${directory}`, 1, count);
+  if (existsSync(join(directory, manifestName))) {
+    const whole = dirname(directory);
+    if (readParts(whole) === undefined) throw partsDiffer(`the node in ${directory}`, 1, count);
+    throw new MaceKenError("MK_PARTS_DIFFER", `${directory} is the folder of one part`, {
+      remedy: `Give the directory of the whole node, ${whole}: each part finds its folder there.`,
+    });
+  }
   const stored = readParts(directory) ?? make(directory, name, count);
   if (stored.name !== name)
     throw new MaceKenError(

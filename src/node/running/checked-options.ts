@@ -140,7 +140,10 @@ function partIn({ name, part: text, peers, durable }: NodeOptions<unknown>, app:
         remedy: "Parts divide keys: write app(…).keyed((key) => new Cart(key)), or run the node in one piece.",
       },
     );
-  if (durable === false) throw new MaceKenError("MK_USAGE", "a node without durability cannot run in parts");
+  if (durable === false)
+    throw new MaceKenError("MK_USAGE", "a node without durability cannot run in parts", {
+      remedy: "Run it in one piece, or with durability.",
+    });
   if (!isName(nameOfPart(name, part.count - 1)) && isName(name))
     throw new MaceKenError("MK_USAGE", `the name ${name} is too long for a node in parts`);
   const taken = Object.keys(peers ?? {}).find((peer) => indexOfPart(part, peer) !== undefined);
