@@ -80,11 +80,10 @@ describe("several machines", { skip: findPostgres() === undefined && process.env
     await delay(lostMs + 1_000);
     await pair.primary.start();
     await machines.shared(second, third);
-    machines.longestMs();
     assert.equal((await second.process.kill("SIGTERM")).code, exitCode.ok);
     await third.process.until(/a machine has left lively/, "stderr");
     await machines.shared(third);
-    waited("a machine leaves");
+    waited("the database is away, and a machine leaves before its replica is back");
 
     await pair.primary.stop();
     pair.replica.promote();
