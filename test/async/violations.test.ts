@@ -4,71 +4,48 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Rejection, Service, type Messages } from "maceken";
-import { call, check, world } from "maceken/check";
+import { Rejection } from "maceken";
+import { call, check, world, type ClientCall } from "maceken/check";
 import { simulate } from "maceken/sim";
+import { appOf, script, Scripted } from "../lib/services.ts";
 
-class Clerk extends Service {
-  static readonly messages: Messages<Clerk> = {
-    forgets: true,
-    keeps: true,
-    keepsAtOnce: true,
-    refuses: true,
-    tires: true,
-  };
-  tool: unknown = null;
+const forgets = script(() => {
+  throw new TypeError("nothing there");
+});
+const keeps = script((self) => void (self.kept = function* () {}));
+const refuses = script(() => {
+  throw new Rejection("closed");
+});
+const tires = script(({ turn }) => turn.within(1, turn.sleep(2)));
 
-  async forgets(): Promise<void> {
-    await this.turn.sleep(1);
-    this.#stumble();
-  }
-  async keeps(): Promise<void> {
-    await this.turn.sleep(1);
-    this.keepsAtOnce();
-  }
-  keepsAtOnce(): void {
-    this.tool = function* () {};
-  }
-  async refuses(): Promise<void> {
-    await this.turn.sleep(1);
-    throw new Rejection("closed");
-  }
-  async tires(): Promise<void> {
-    await this.turn.within(1, this.turn.sleep(2));
-  }
-  #stumble(): never {
-    throw new TypeError("nothing there");
-  }
-}
-
-const worldOf = (method: keyof typeof Clerk.messages) =>
-  world({
-    nodes: { office: app({ version: 1 }).service("clerk", () => new Clerk()) },
-    clients: { ann: [call<Clerk>("office/clerk")[method]()] },
-    properties: [],
-  });
+const clerk = call<Scripted>("office/clerk");
+const worldOf = (made: ClientCall) =>
+  world({ nodes: { office: appOf({ clerk: Scripted }) }, clients: { ann: [made] } });
 
 for (const [name, find] of Object.entries({
-  "a search": async (method: keyof typeof Clerk.messages) => (await check(worldOf(method))).violation,
-  "a simulation": async (method: keyof typeof Clerk.messages) =>
-    (await simulate(worldOf(method), { seed: 1, seeds: 1, faults: [], shrink: false })).violation,
+  "a search": async (made: ClientCall) => (await check(worldOf(made))).violation,
+  "a simulation": async (made: ClientCall) =>
+    (await simulate(worldOf(made), { seed: 1, seeds: 1, faults: [], shrink: false })).violation,
 })) {
   test(`${name} finds what a handler throws after it has waited`, async () => {
-    const violation = await find("forgets");
+    const violation = await find(clerk.runAfter(1, forgets));
     assert.equal(violation?.property, "no handler throws");
-    assert.match(violation.what, /TypeError: nothing there[^]*forgets.*violations\.test\.ts/);
+    assert.match(violation.what, /TypeError: nothing there[^]*violations\.test\.ts[^]*runAfter.*services\.ts/);
   });
 
-  for (const method of ["keeps", "keepsAtOnce"] as const) {
-    test(`${name} names what cannot be stored: ${method}`, async () => {
-      const violation = await find(method);
+  for (const [when, made] of Object.entries({
+    "after a wait": clerk.runAfter(1, keeps),
+    "at once": clerk.run(keeps),
+  })) {
+    test(`${name} names what cannot be stored: ${when}`, async () => {
+      const violation = await find(made);
       assert.equal(violation?.property, "no handler throws");
-      assert.match(violation.what, /clerk\.tool is a function/);
+      assert.match(violation.what, /clerk\.kept is a function/);
     });
   }
 
   test(`${name} takes a Rejection for an answer, and a time limit for nobody's mistake`, async () => {
-    assert.equal(await find("refuses"), undefined);
-    assert.equal(await find("tires"), undefined);
+    assert.equal(await find(clerk.runAfter(1, refuses)), undefined);
+    assert.equal(await find(clerk.runAfter(1, tires)), undefined);
   });
 }

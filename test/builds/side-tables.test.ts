@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
+import { script } from "../lib/services.ts";
 
 function started(source: string): TestNode {
   return new TestWorld().node("n", programVersion(source));
@@ -56,15 +57,11 @@ test("entries that a function makes for a constructor are state as well", () => 
       constructor(cents) { setUp(this, cents); sum(this); }
       get cents() { return sum(this); }
     }
-    class Till extends Service {
-      static messages = { show: true };
-      coin = new Money(5);
-      show() { return this.coin.cents; }
-    }
-    exports.default = app({ version: 1 }).service("till", () => new Till());`);
-  assert.equal(node.value("till.show"), 5);
+    exports.default = app({ version: 1 }).service("till", () => new Scripted(new Money(5)));`);
+  const cents = script(({ kept }) => kept.cents);
+  assert.equal(node.value("till.run", cents), 5);
   node.restart();
-  assert.equal(node.value("till.show"), 5);
+  assert.equal(node.value("till.run", cents), 5);
 });
 
 test("a write to such an entry outside of a turn is refused", () => {

@@ -17,6 +17,7 @@ import {
 } from "#maceken/check/check.js";
 import { codeOf } from "../lib/test-world.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";
+import { appOf, script, Scripted } from "../lib/services.ts";
 
 test("two-phase commit as services is right in every order of its turns", async (t) => {
   for (const participants of [2, 3, 4]) {
@@ -253,19 +254,15 @@ test("deferred and forwarded replies reach the client, across nodes too", async 
 });
 
 test("a constraint bounds a world that grows for ever", async () => {
-  class Growing extends Service {
-    static readonly messages: Messages<Growing> = { grow: true };
-    size = 0;
-    grow() {
-      this.size++;
-      this.turn.send(this.grow);
-    }
-  }
+  const grow: number = script((self) => {
+    self.kept++;
+    self.turn.send(self.run, grow);
+  });
   const result = await check(
     world({
-      nodes: { a: app({ version: 1 }).service("growing", () => new Growing()) },
-      clients: { x: [call<Growing>("a/growing").grow()] },
-      constraint: (world) => world.service<Growing>("a/growing")!.size < 10,
+      nodes: { a: app({ version: 1 }).service("growing", () => new Scripted(0)) },
+      clients: { x: [call<Scripted>("a/growing").run(grow)] },
+      constraint: (world) => world.service<Scripted<number>>("a/growing")!.kept < 10,
     }),
   );
   assert.deepEqual([result.end, result.states], ["complete", 11]);
@@ -320,51 +317,33 @@ test("numbers of calls come back, so an app that goes in circles has finitely ma
 
 test("a turn that does two things on one state is named, with what differs", async () => {
   let calls = 0;
-  class Leaky extends Service {
-    static readonly messages: Messages<Leaky> = { touch: true, tell: true };
-    seen = 0;
-    touch() {
-      this.seen = ++calls;
-    }
-    tell() {
-      return ++calls;
-    }
-  }
-  const leaky = app({ version: 1 }).service("leaky", () => new Leaky());
-  const run = (call: ClientCall) => check(world({ nodes: { a: leaky }, clients: { x: [call] } }));
-  await assert.rejects(run(call<Leaky>("a/leaky").touch()), {
+  const touch = script((self) => void (self.kept = ++calls));
+  const tell = script(() => ++calls);
+  const run = (script: number) =>
+    check(world({ nodes: { a: appOf({ leaky: Scripted }) }, clients: { x: [call<Scripted>("a/leaky").run(script)] } }));
+  await assert.rejects(run(touch), {
     code: "MK_NONDETERMINISTIC",
-    message: /a: leaky\.touch\(\) from client x did two different things on the same state: leaky\.seen: 1 -> 2/,
+    message: /a: leaky\.run\(\d+\) from client x did two different things on the same state: leaky\.kept: 1 -> 2/,
   });
-  await assert.rejects(run(call<Leaky>("a/leaky").tell()), {
+  await assert.rejects(run(tell), {
     code: "MK_NONDETERMINISTIC",
     message: /what it answered/,
   });
 });
 
 test("time and chance behind the turn's back are the world's; what no world can give is named with its line", async () => {
-  class Peeper extends Service {
-    static readonly messages: Messages<Peeper> = { now: true, draw: true, wait: true };
-    drawn: number[] = [];
-    now() {
-      return [Date.now() === this.turn.now(), new Date().getTime() === this.turn.now()];
-    }
-    draw() {
-      this.drawn.push(Math.random());
-    }
-    wait() {
-      setTimeout(() => {}, 1);
-    }
-  }
-  const peeper = app({ version: 1 }).service("peeper", () => new Peeper());
-  const at = call<Peeper>("a/peeper");
-  const run = (each: ClientCall, ...properties: Property[]) =>
-    check(world({ nodes: { a: peeper }, clients: { x: [each] }, properties }));
+  const readClock = script(({ turn }) => [Date.now() === turn.now(), new Date().getTime() === turn.now()]);
+  const draw = script((self) => void (self.kept = Math.random()));
+  const wait = script(() => void setTimeout(() => {}, 1));
+  const peeper = appOf({ peeper: Scripted });
+  const at = call<Scripted>("a/peeper");
+  const run = (script: number, ...properties: Property[]) =>
+    check(world({ nodes: { a: peeper }, clients: { x: [at.run(script)] }, properties }));
   const now = Date.now;
   assert.equal(
     (
       await run(
-        at.now(),
+        readClock,
         always("it is the turn's time", (view) =>
           view.answers("x").every((answer) => answer.ok && (answer.value as boolean[]).every(Boolean)),
         ),
@@ -372,11 +351,11 @@ test("time and chance behind the turn's back are the world's; what no world can 
     ).violation,
     undefined,
   );
-  assert.ok((await run(at.draw())).states > 2, "chance is tried in all its values");
-  await assert.rejects(run(at.wait()), {
+  assert.ok((await run(draw)).states > 2, "chance is tried in all its values");
+  await assert.rejects(run(wait), {
     code: "MK_NONDETERMINISTIC",
     message:
-      /a: peeper\.wait\(\) from client x: a handler used setTimeout, which differs from run to run \(at .*apps\.test\.ts:\d+/,
+      /a: peeper\.run\(\d+\) from client x: a handler used setTimeout, which differs from run to run \(at .*apps\.test\.ts:\d+/,
   });
   assert.equal(Date.now, now, "afterwards all is as it was");
 });

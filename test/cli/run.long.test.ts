@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, withoutSlowTurns } from "./harness.ts";
+import { Scripted } from "../lib/services.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];
 /** One node for all tests that leave it running. */
@@ -104,20 +105,15 @@ test("notes name the user's line, on stderr only", async () => {
 
 test("a handler that uses setTimeout is told what to use instead", async () => {
   const folder = new Folder();
-  folder.write(
+  // The first script has the number 0.
+  folder.writeApp(
     "later.ts",
-    `import { app, Service, type Messages } from "maceken";
-class Shop extends Service {
-  static readonly messages: Messages<Shop> = { hold: true };
-  held = 0;
-  hold(): void { this.held++; setTimeout(() => this.held--, 50); }
-}
-export default app({ version: 1 }).service("shop", () => new Shop());
-`,
+    { shop: Scripted },
+    "services.script((shop) => { shop.kept = 1; setTimeout(() => shop.kept--, 50); });",
   );
   const node = folder.start(["run", "later.ts", "--name", "shop", "--data", "later", "--http", "0"]);
   // On a busy machine the process may end before it answers.
-  await call(await node.url(), "/shop/hold").catch(() => undefined);
+  await call(await node.url(), "/shop/run", 0).catch(() => undefined);
   const ended = await node.ended;
   assert.equal(ended.code, exitCode.uncaught, ended.stderr);
   assert.match(ended.stderr, /^MK_UNCAUGHT: .*changed outside of a turn[^]*remedy: .*this\.turn\.schedule/m);

@@ -7,103 +7,72 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { app, Service, startNode, type Messages, type Timer } from "#maceken/index.js";
+import { app, startNode } from "#maceken/index.js";
 import type { NodeDisk as NodeDiskType } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { until } from "../lib/until.ts";
+import { Clock, script, Scripted } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-clock-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-class Clock extends Service {
-  static readonly messages: Messages<Clock> = {
-    many: true,
-    once: true,
-    each: true,
-    rivals: true,
-    zero: true,
-    selfish: true,
-  };
-  count = 0;
-  readonly fired: string[] = [];
-  times: number[] = [];
-  rival: Timer | null = null;
-  own: Timer | null = null;
-
-  /** Due from `delayMs` on, spread over so many ms. */
-  many(count: number, delayMs: number, spreadMs: number): void {
-    for (let i = 0; i < count; i++) this.turn.schedule(this.tick, delayMs + (i % spreadMs));
-  }
-  private tick(): void {
-    this.count++;
-  }
-  once(delayMs: number): number {
-    return this.turn.schedule(this.ring, delayMs, "once").dueAt;
-  }
-  each(periodMs: number): void {
-    this.turn.every(this.ring, periodMs, "each");
-  }
-  private ring(what: string): void {
-    this.fired.push(what);
-    this.times.push(this.turn.now());
-  }
-  /** Two due at the same instant: the first to fire cancels the other. */
-  rivals(): void {
-    this.turn.schedule(this.first, 10);
-    this.rival = this.turn.schedule(this.ring, 10, "rival");
-  }
-  private first(): void {
-    this.rival!.cancel();
-    this.fired.push("first");
-  }
-  selfish(): void {
-    this.own = this.turn.every(this.last, 10);
-    this.turn.schedule(this.ring, 5, "set and cancelled at once").cancel();
-  }
-  private last(): void {
-    this.own!.cancel();
-    this.fired.push("last");
-  }
-  zero(delayMs: number): void {
-    if (delayMs === 0) this.turn.schedule(this.ring, 0, "at once");
-    else this.turn.every(this.ring, 0, "never");
-  }
-}
-
-const clockApp = app({ version: 1 }).service("clock", () => new Clock());
+const clockApp = app({ version: 1 })
+  .service("clock", () => new Clock())
+  .service("timers", () => new Scripted({ count: 0, fired: [] }));
 const clockOf = (node: TestNode): Clock => node.service<Clock>("clock");
+const keptBy = (node: TestNode): any => node.service<Scripted>("timers").kept;
+const namesOf = ({ fired }: Clock): string[] => fired.map(({ name }) => name);
 
 test("F22: a million timers: those that are due fire once each, over a crash in their midst, the others stay", () => {
   const test = new TestWorld();
   const a = test.node("a", clockApp);
-  for (let i = 0; i < 10; i++) a.call("clock.many", [95_000, 1e9, 1e6]);
-  a.call("clock.many", [50_000, 1_000, 500]);
+  const tick = script(({ kept }) => kept.count++);
+  // Due from `delayMs` on, spread over so many ms.
+  const many = script(({ turn, run }, count, delayMs, spreadMs) => {
+    for (let i = 0; i < count; i++) turn.schedule(run, delayMs + (i % spreadMs), tick);
+  });
+  for (let i = 0; i < 10; i++) a.call("timers.run", [many, 95_000, 1e9, 1e6]);
+  a.call("timers.run", [many, 50_000, 1_000, 500]);
   assert.equal(a.kernel.state.timers.size, 1_000_000);
   const before = test.world.nowMs;
   test.pass(1_200);
-  const { count } = clockOf(a);
+  const { count } = keptBy(a);
   assert.ok(count > 1_000 && count < 50_000, `${count} have fired`);
   test.world.crash(a.node, "first");
   test.world.start(a.node);
   test.pass(5_000);
   assert.ok(test.world.nowMs - before < 10_000);
-  assert.equal(clockOf(a).count, 50_000);
+  assert.equal(keptBy(a).count, 50_000);
   assert.equal(a.kernel.state.timers.size, 950_000);
 });
 
 test("F22: a delay of 0 fires once, a period of 0 is refused; what a firing turn cancels does not fire", () => {
   const test = new TestWorld();
   const a = test.node("a", clockApp);
-  a.call("clock.zero", [0]);
-  assert.equal(codeOf(a.call("clock.zero", [1])), "MK_TIMER_PERIOD");
-  a.call("clock.rivals");
-  test.pass(100);
-  a.call("clock.selfish");
-  test.pass(100);
+  const ring = script(({ kept }, name) => kept.fired.push(name));
+  const cancel = script((self, name) => {
+    self.kept.timer.cancel();
+    self.run(ring, name);
+  });
+  // Two due at the same instant: the first to fire cancels the other.
+  const rivals = script(({ kept, turn, run }) => {
+    turn.schedule(run, 10, cancel, "first");
+    kept.timer = turn.schedule(run, 10, ring, "rival");
+  });
+  const selfish = script(({ kept, turn, run }) => {
+    kept.timer = turn.every(run, 10, cancel, "last");
+    turn.schedule(run, 5, ring, "set and cancelled at once").cancel();
+  });
+  a.call("clock.schedule", [0, "at once"]);
+  assert.equal(codeOf(a.call("clock.every", [0])), "MK_TIMER_PERIOD");
+  for (const begin of [rivals, selfish]) {
+    a.call("timers.run", [begin]);
+    test.pass(100);
+  }
   a.restart({ downMs: 1_000 });
   test.pass(1_000);
-  assert.deepEqual(clockOf(a).fired, ["at once", "first", "last"]);
+  assert.deepEqual([namesOf(clockOf(a)), keptBy(a).fired], [["at once"], ["first", "last"]]);
   assert.equal(a.kernel.state.timers.size, 0);
 });
 
@@ -137,17 +106,17 @@ const yearMs = 365 * 24 * 3_600_000;
 
 test("F23: the wall clock jumps a year either way: timers do not notice, now() does not jump", () => {
   for (const jump of [yearMs, -yearMs]) {
-    const hands = new Hands((node) => void (node.value("clock.once", 1_200), node.call("clock.each", [400])));
+    const hands = new Hands((node) => void (node.value("clock.schedule", 1_200), node.call("clock.every", [400])));
     const clock = clockOf(hands.node);
     const start = hands.node.kernel.clock.now;
     hands.pass(10, jump);
-    assert.deepEqual(clock.fired, [], `a jump of ${jump} fires nothing`);
+    assert.deepEqual(namesOf(clock), [], `a jump of ${jump} fires nothing`);
     for (let i = 0; i < 9; i++) hands.pass(100, i === 4 ? -jump : 100);
-    assert.deepEqual(clock.fired, ["each", "each"]);
+    assert.deepEqual(namesOf(clock), ["tick", "tick"]);
     hands.pass(300);
-    assert.deepEqual(clock.fired, ["each", "each", "once", "each"]);
+    assert.deepEqual(namesOf(clock), ["tick", "tick", "once", "tick"]);
     assert.ok(
-      clock.times.every((at) => at >= start && at < start + 2_000),
+      clock.fired.every(({ at }) => at >= start && at < start + 2_000),
       "now() kept to the time that went by",
     );
   }
@@ -156,7 +125,7 @@ test("F23: the wall clock jumps a year either way: timers do not notice, now() d
 test("F23: eight hours of suspend, whether the monotonic clock stood still or not: one tick on resume, no storm, and the phase is kept", () => {
   const hours = 8 * 3_600_000;
   for (const monotonicMs of [0, hours]) {
-    const hands = new Hands((node) => void node.call("clock.each", [1_000]));
+    const hands = new Hands((node) => void node.call("clock.every", [1_000]));
     const clock = clockOf(hands.node);
     hands.pass(1_000);
     assert.equal(clock.fired.length, 1);
@@ -166,7 +135,7 @@ test("F23: eight hours of suspend, whether the monotonic clock stood still or no
     const ticks = clock.fired.length;
     for (let i = 0; i < 5; i++) hands.pass(1_000);
     assert.equal(clock.fired.length, ticks + 5);
-    const [first, last] = [clock.times[0]!, clock.times.at(-1)!];
+    const [first, last] = [clock.fired[0]!.at, clock.fired.at(-1)!.at];
     assert.ok((last - first) % 1_000 < 100 || (last - first) % 1_000 > 900, `phase ${(last - first) % 1_000}`);
   }
 });
@@ -190,7 +159,7 @@ test("F14: while a sync takes long, timers run, what they answer waits for the d
     let answered = 0;
     const asked = Array.from({ length: 200 }, () =>
       nodeInternals(node)
-        .submit({ service: "clock", method: "once", args: [100], via: "client" })
+        .submit({ service: "clock", method: "schedule", args: [100], via: "client" })
         .finally(() => answered++),
     );
     await until("all timers have fired although nothing of it is durable", () => clock.fired.length === 200);
@@ -203,7 +172,7 @@ test("F14: while a sync takes long, timers run, what they answer waits for the d
     assert.ok(outcomes.every(({ ok }) => ok));
     const due = outcomes.map(({ value }) => value as number);
     assert.ok(
-      clock.times.every((at, i) => at >= due[i]!),
+      clock.fired.every(({ at }, i) => at >= due[i]!),
       "never early",
     );
   } finally {

@@ -6,88 +6,40 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import type { Outcome } from "#maceken/index.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { upTo } from "../lib/services.ts";
+import { appOf, Echo, Relay, script, Scripted, Talker, upTo } from "../lib/services.ts";
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = {
-    tell: true,
-    tellMany: true,
-    hear: true,
-    echo: true,
-    ask: true,
-    heardCount: true,
-    startTelling: true,
-    tellLater: true,
-    tellAfter: true,
-  };
-  heard: number[] = [];
-  refused: string[] = [];
-  answers = 0;
-  told = 0;
-  other: Ref<Talker>;
-
-  constructor(other: string) {
-    super();
-    this.other = ref<Talker>(`${other}/talker`);
-  }
-  tell(bytes: number) {
-    this.other.hear(++this.told, "x".repeat(bytes));
-    return this.told;
-  }
-  async tellLater(bytes: number) {
-    await this.other.hear(++this.told, "x".repeat(bytes));
-  }
-  async tellAfter(ms: number, bytes: number) {
-    await this.turn.sleep(ms);
-    return this.tell(bytes);
-  }
-  /** As many as fit: the handler decides what a full outbox means to it. */
-  tellMany(count: number, bytes: number) {
-    for (let i = 0; i < count; i++) {
-      try {
-        this.other.hear(this.told + 1, "x".repeat(bytes));
-        this.told++;
-      } catch (error) {
-        this.refused.push((error as { code: string }).code);
-        return i;
-      }
+/** The scripts keep the talker of their node. */
+const tell = script(({ kept: talker }, node: string) => talker.tell(node, 1, 900));
+/** Returns how many fitted, and the error that stopped it: the handler decides what a full outbox means to it. */
+const tellMany = script((self, node: string) => {
+  for (let i = 0; i < 1000; i++) {
+    try {
+      self.run(tell, node);
+    } catch (error) {
+      // The talker has counted the message that was refused.
+      self.kept.told--;
+      return [i, (error as { code: string }).code];
     }
-    return count;
   }
-  hear(number: number, _text: string) {
-    this.heard.push(number);
-  }
-  echo(text: string) {
-    return text;
-  }
-  ask(bytes: number) {
-    this.turn.when(this.other.echo("x".repeat(bytes)), this.onAnswer);
-  }
-  private onAnswer(outcome: Outcome<unknown>) {
-    if (outcome.ok) this.answers++;
-  }
-  private tellOne(bytes: number) {
-    this.tell(bytes);
-  }
-  heardCount() {
-    return this.heard.length;
-  }
-  /** Work that comes from the node itself, every 10 ms. */
-  startTelling(bytes: number) {
-    this.turn.every(this.tellOne, 10, bytes);
-  }
-}
+  return [1000];
+});
 
 const limits = { outboxQuotaBytes: 20_000, retryDelaysMs: [1] };
 const softBytes = 10_000;
-const talker = (other: string) => app({ version: 1 }).service("talker", () => new Talker(other));
+const talkers = appOf({ talker: Talker, relay: Relay, echo: Echo }).service(
+  "scripts",
+  ({ talker }) => new Scripted(talker),
+);
+/** The arguments of `Talker.tell` for one long message. */
+const toA = ["a", 1, 900];
+const toB = ["b", 1, 900];
 
 function world() {
   const test = new TestWorld();
-  const a = test.node("a", talker("b"), ["b"], limits);
-  const b = test.node("b", talker("a"), ["a"], limits);
+  const a = test.node("a", talkers, ["b"], limits);
+  const b = test.node("b", talkers, ["a"], limits);
   test.pass(50);
   return { test, a, b };
 }
@@ -107,9 +59,9 @@ describe("a peer that never acknowledges", () => {
     const { test, a, b } = world();
     away(test, b);
     let taken = 0;
-    while (taken < 100 && codeOf(a.call("talker.tell", [900])) === "ok") taken++;
+    while (taken < 100 && codeOf(a.call("talker.tell", toB)) === "ok") taken++;
     assert.ok(taken >= 9 && taken <= 12, `${taken} requests were taken`);
-    const refusal = a.call("talker.tell", [900]) as Extract<Outcome<unknown>, { ok: false }>;
+    const refusal = a.call("talker.tell", toB) as Extract<Outcome<unknown>, { ok: false }>;
     assert.equal(codeOf(refusal), "MK_OUTBOX_FULL");
     assert.match(refusal.error.message, /^b\/talker.hear: too many messages are waiting for b/);
     assert.equal((refusal.error as { retriable?: boolean }).retriable, true);
@@ -120,17 +72,21 @@ describe("a peer that never acknowledges", () => {
     );
     const told = () => a.service<Talker>("talker").told;
     assert.equal(told(), taken, "the refused turn is undone");
-    assert.equal(codeOf(a.call("talker.tellLater", [900])), "MK_OUTBOX_FULL", "an async handler's too");
-    assert.equal(codeOf(a.call("talker.tell", [900], { key: "kept" })), "MK_OUTBOX_FULL");
-    assert.equal(codeOf(a.call("talker.heardCount")), "ok");
+    assert.equal(
+      codeOf(a.call("relay.call", ["b/talker.hear", 0, "x".repeat(900)])),
+      "MK_OUTBOX_FULL",
+      "an async handler's too",
+    );
+    assert.equal(codeOf(a.call("talker.tell", toB, { key: "kept" })), "MK_OUTBOX_FULL");
+    assert.equal(codeOf(a.call("talker.look")), "ok");
     assert.equal(a.kernel.heldBack, undefined);
     // A restart does not open the gate.
     a.restart();
-    assert.equal(codeOf(a.call("talker.tell", [900])), "MK_OUTBOX_FULL");
-    assert.equal(codeOf(a.call("talker.heardCount")), "ok");
+    assert.equal(codeOf(a.call("talker.tell", toB)), "MK_OUTBOX_FULL");
+    assert.equal(codeOf(a.call("talker.look")), "ok");
     back(test, b);
     test.pass(5_000);
-    assert.equal(a.call("talker.tell", [900], { key: "kept" }).value, taken + 1);
+    assert.equal(a.call("talker.tell", toB, { key: "kept" }).value, taken + 1);
     test.pass(5_000);
     assert.deepEqual(b.service<Talker>("talker").heard, upTo(taken + 1));
     assert.match(a.node.notes.at(-1)!.message, /accepted again/);
@@ -139,9 +95,9 @@ describe("a peer that never acknowledges", () => {
   it("F28: makes a send throw at the whole quota, inside the turn, and what one turn sends counts together", () => {
     const { test, a, b } = world();
     away(test, b);
-    const fitted = a.value("talker.tellMany", 1000, 900) as number;
+    const [fitted, code] = a.value("scripts.run", tellMany, "b") as [number, string];
     assert.ok(fitted >= 18 && fitted <= 22, `${fitted} messages fitted`);
-    assert.deepEqual(a.service<Talker>("talker").refused, ["MK_OUTBOX_FULL"]);
+    assert.equal(code, "MK_OUTBOX_FULL");
     back(test, b);
     test.pass(10_000);
     assert.deepEqual(b.service<Talker>("talker").heard, upTo(fitted));
@@ -150,9 +106,9 @@ describe("a peer that never acknowledges", () => {
   it("F28: leaves what the node has taken on the other half: a call that waited sends, and is answered", () => {
     const { test, a, b } = world();
     away(test, b);
-    const waiting = a.ask("talker.tellAfter", [100, 900]);
+    const waiting = a.ask("scripts.runAfter", [100, tell, "b"]);
     test.pass(50);
-    while (codeOf(a.call("talker.tell", [900])) === "ok");
+    while (codeOf(a.call("talker.tell", toB)) === "ok");
     test.pass(100);
     assert.equal(codeOf(a.answerOf(waiting)!), "ok");
     const { length } = a.kernel.channels.get("b")!.outbox;
@@ -163,10 +119,10 @@ describe("a peer that never acknowledges", () => {
 
   it("F28: lets a call that waited stay where it was while the whole quota is used, and go on when there is room", () => {
     const { test, a, b } = world();
-    const waiting = a.ask("talker.tellAfter", [100, 900]);
+    const waiting = a.ask("scripts.runAfter", [100, tell, "b"]);
     test.pass(50);
     away(test, b);
-    const fitted = a.value("talker.tellMany", 1000, 900) as number;
+    const [fitted] = a.value("scripts.run", tellMany, "b") as [number];
     test.pass(5_000);
     assert.equal(a.answerOf(waiting), undefined);
     back(test, b);
@@ -177,23 +133,23 @@ describe("a peer that never acknowledges", () => {
 
   it("lets requests wait at the peer that sends them while a node has no memory for them; answers are heard", () => {
     const { test, a, b } = world();
-    b.ask("talker.ask", [10]);
+    b.ask("relay.ask", ["a/echo.echo", "x"]);
     test.world.lackMemory(b.node, "it is full");
     test.pass(50);
-    assert.equal(b.service<Talker>("talker").answers, 1);
-    for (let i = 0; i < 5; i++) assert.equal(codeOf(a.call("talker.tell", [900])), "ok");
-    const refused = b.call("talker.heardCount") as Extract<Outcome<unknown>, { ok: false }>;
+    assert.deepEqual(b.service<Relay>("relay").outcomes.map(codeOf), ["ok"]);
+    for (let i = 0; i < 5; i++) assert.equal(codeOf(a.call("talker.tell", toB)), "ok");
+    const refused = b.call("talker.look") as Extract<Outcome<unknown>, { ok: false }>;
     assert.deepEqual([codeOf(refused), refused.error.message], ["MK_HELD_BACK", "it is full"]);
     assert.deepEqual(b.service<Talker>("talker").heard, []);
     test.world.lackMemory(b.node, undefined);
     test.pass(50);
     assert.deepEqual(b.service<Talker>("talker").heard, upTo(5));
-    assert.equal(b.value("talker.heardCount"), 5);
+    assert.equal((b.value("talker.look") as Talker).heard.length, 5);
   });
 
   it("F28: never grows beyond the quota, whatever the node does by itself, and loses nothing that it took", () => {
     const { test, a, b } = world();
-    a.call("talker.startTelling", [900]);
+    a.call("scripts.run", [script(({ turn, run }) => void turn.every(run, 10, tell, "b"))]);
     away(test, b);
     for (let i = 0; i < 10; i++) test.pass(500);
     const { weightBytes } = a.kernel.channels.get("b")!.outbox;
@@ -211,13 +167,13 @@ describe("a peer that never acknowledges", () => {
   it("F28: is heard all the same: two nodes that are full for each other drain each other, answers are exempt", () => {
     const { test, a, b } = world();
     away(test, b);
-    a.call("talker.tellMany", [1000, 900]);
+    a.call("scripts.run", [tellMany, "b"]);
     a.restart();
     away(test, a);
     back(test, b);
-    b.call("talker.ask", [5_000]);
-    b.call("talker.tellMany", [1000, 900]);
-    assert.equal(codeOf(b.call("talker.tell", [900])), "MK_OUTBOX_FULL");
+    b.call("relay.ask", ["a/echo.echo", "x".repeat(5_000)]);
+    b.call("scripts.run", [tellMany, "a"]);
+    assert.equal(codeOf(b.call("talker.tell", toA)), "MK_OUTBOX_FULL");
     back(test, a);
     test.pass(20_000);
     for (const node of [a, b]) {
@@ -226,6 +182,6 @@ describe("a peer that never acknowledges", () => {
       assert.deepEqual(heard, upTo(heard.length));
       assert.equal(node.kernel.outboxes.crowded.size, 0);
     }
-    assert.equal(b.service<Talker>("talker").answers, 1);
+    assert.deepEqual(b.service<Relay>("relay").outcomes.map(codeOf), ["ok"]);
   });
 });

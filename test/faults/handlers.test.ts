@@ -20,6 +20,7 @@ import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/state/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { helloFrame, written } from "../lib/written.ts";
+import { appOf, Counter, Relay, script, Scripted } from "../lib/services.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
 
@@ -77,26 +78,11 @@ function pair() {
 
 const logOf = (node: TestNode): string[] => node.service<Desk>("desk").log;
 
-class Thrower extends Service {
-  static readonly messages: Messages<Thrower> = { fling: true, tries: true, pass: true };
-  static thrown: unknown;
-  count = 0;
-  fling(): void {
-    throw Thrower.thrown;
-  }
-  pass(): void {
-    (ref<Thrower>("b/thrower") as Ref<Thrower>).fling();
-  }
-  tries(): number {
-    return ++this.count;
-  }
-}
-
 test("F16: whatever a handler throws is told in words, and the node goes on", () => {
   const test = new TestWorld();
-  const thrower = () => app({ version: 1 }).service("thrower", () => new Thrower());
-  const a = test.node("a", thrower(), ["b"], { retryDelaysMs: [1] });
-  const b = test.node("b", thrower(), [], { retryDelaysMs: [1] });
+  const thrower = appOf({ thrower: Scripted, relay: Relay, counter: Counter });
+  const a = test.node("a", thrower, ["b"], { retryDelaysMs: [1] });
+  const b = test.node("b", thrower, [], { retryDelaysMs: [1] });
   test.pass(50);
   const longest: unknown[] = [];
   longest.length = 2 ** 32 - 1;
@@ -119,13 +105,15 @@ test("F16: whatever a handler throws is told in words, and the node goes on", ()
     unwilling,
   ];
   for (const [i, thing] of things.entries()) {
-    Thrower.thrown = thing;
-    assert.equal(codeOf(a.call("thrower.fling")), "MK_HANDLER_FAILED");
-    a.call("thrower.pass");
+    const fling = script(() => {
+      throw thing;
+    });
+    assert.equal(codeOf(a.call("thrower.run", [fling])), "MK_HANDLER_FAILED");
+    a.call("relay.tell", ["b/thrower.run", fling]);
     test.pass(5_000);
     assert.equal(b.kernel.state.dead.size, i + 1);
     for (const { error } of b.kernel.state.dead.values()) assert.equal(typeof error, "string");
-    assert.deepEqual([a.value("thrower.tries"), b.value("thrower.tries")], [i + 1, i + 1]);
+    assert.deepEqual([a.value("counter.add"), b.value("counter.add")], [i + 1, i + 1]);
   }
 });
 

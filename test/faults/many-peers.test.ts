@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { hubApp, HubNode, nameOf, usedBytes, type Hub } from "../lib/hub.ts";
+import { hubApp, HubNode, nameOf, usedBytes } from "../lib/hub.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
+import type { Counter } from "../lib/services.ts";
 
 describe("ten thousand peers", () => {
   it("F33: with one message each: at most 4 KB are kept of a peer, and idle connections close", () => {
@@ -18,8 +19,8 @@ describe("ten thousand peers", () => {
       node.connect(peer, 1);
       node.say(peer, 1);
     }
-    const hub = node.kernel.state.services.get("hub") as Hub;
-    assert.equal(hub.heard, peers);
+    const hub = node.kernel.state.services.get("hub") as Counter;
+    assert.equal(hub.count, peers);
     node.closed = 0;
     node.pass(defaultLimits.idleConnectionMs / 2, 4);
     assert.equal(node.closed, 0, "not yet idle for long");
@@ -31,12 +32,19 @@ describe("ten thousand peers", () => {
     const keptBytes = (usedBytes() - before) / peers;
     console.log(`# ${Math.round(keptBytes)} bytes kept of a peer`);
     assert.ok(keptBytes <= 4096, `${keptBytes} bytes a peer`);
-    node.step({ kind: "request", request: 1, service: "hub", method: "tell", args: [nameOf(3)], via: "client" });
+    node.step({
+      kind: "request",
+      request: 1,
+      service: "relay",
+      method: "tell",
+      args: [`${nameOf(3)}/hub.add`],
+      via: "client",
+    });
     assert.deepEqual(node.dialled, [nameOf(3)], "who has something to hear is dialled at once");
     node.connect(4, 1, 1);
     node.say(4, 1);
     assert.equal(
-      hub.heard,
+      hub.count,
       peers + 1,
       "what comes again after the rest is a duplicate; only the talker's second counts",
     );
@@ -102,7 +110,7 @@ describe("an idle connection", () => {
     const a = test.node("a", hubApp, ["b"], limits);
     const b = test.node("b", hubApp, ["a"], limits);
     test.pass(100);
-    a.call("hub.tell", ["b"]);
+    a.call("relay.tell", ["b/hub.add"]);
     test.pass(3_000);
     assert.equal(test.world.openConnections, 0);
     test.pass(60_000);
@@ -112,18 +120,18 @@ describe("an idle connection", () => {
       [b, a],
       [a, b],
     ] as const) {
-      const { heard } = to.service<Hub>("hub");
-      from.call("hub.tell", [to.node.name]);
+      const { count } = to.service<Counter>("hub");
+      from.call("relay.tell", [`${to.node.name}/hub.add`]);
       test.pass(100);
-      assert.equal(to.service<Hub>("hub").heard, heard + 1);
+      assert.equal(to.service<Counter>("hub").count, count + 1);
       test.pass(3_000);
       assert.equal(test.world.openConnections, 0);
     }
     // A node that restarts greets whom it knows.
     b.restart();
-    a.call("hub.tell", ["b"]);
+    a.call("relay.tell", ["b/hub.add"]);
     test.pass(1_000);
-    assert.equal(b.service<Hub>("hub").heard, 4);
+    assert.equal(b.service<Counter>("hub").count, 4);
   });
 
   it("F33: stays open when only the other side can dial: nothing could reach it otherwise", () => {
@@ -132,8 +140,8 @@ describe("an idle connection", () => {
     const b = test.node("b", hubApp, [], limits);
     test.pass(30_000);
     assert.equal(test.world.openConnections, 1);
-    b.call("hub.tell", ["a"]);
+    b.call("relay.tell", ["a/hub.add"]);
     test.pass(100);
-    assert.equal(a.service<Hub>("hub").heard, 1);
+    assert.equal(a.service<Counter>("hub").count, 1);
   });
 });

@@ -4,11 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Service, type Messages, app, startNode, volatile } from "#maceken/index.js";
+import { app, startNode, volatile } from "#maceken/index.js";
 import { checksumOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 import { temporaryDirectory, removeDirectory } from "../lib/consumer-project.ts";
+import { script, Scripted } from "../lib/services.ts";
 
 class Account {
   balance = 1;
@@ -145,25 +146,15 @@ describe("the audit", () => {
   });
 });
 
-class Shelf extends Service {
-  static readonly messages: Messages<Shelf> = { put: true, poke: true, count: true };
-  items = { n: 1 };
-  put(n: number) {
-    this.items.n = n;
-  }
-  poke(n: number) {
-    unseen("root.n = value")(this.items, n);
-  }
-  count() {
-    return this.items.n;
-  }
-}
+const put = script(({ kept }, n) => void (kept.n = n));
+const poke = script(({ kept }, n) => unseen("root.n = value")(kept, n));
+const count = script(({ kept }) => kept.n);
 
 describe("a node's audit", () => {
   it("full: ends the node in the turn that wrote unseen; rolling: notes it, counts it, and logs it with the next turn", async (context) => {
     const directory = temporaryDirectory("audit");
     context.after(() => removeDirectory(directory));
-    const shelf = app({ version: 1 }).service("shelf", () => new Shelf());
+    const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 1 }));
     let fatal: unknown;
     const full = await startNode({
       app: shelf,
@@ -171,11 +162,14 @@ describe("a node's audit", () => {
       data: `${directory}/full`,
       onFatal: (error) => void (fatal = error),
     });
-    await (full.client("shelf") as any).put(2);
-    void (full.client("shelf") as any).poke(3).catch(() => undefined);
+    await full.client("shelf").run(put, 2);
+    void full
+      .client("shelf")
+      .run(poke, 3)
+      .catch(() => undefined);
     for (let i = 0; fatal === undefined && i < 500; i++) await new Promise((next) => setTimeout(next, 10));
     assert.equal((fatal as { code?: string }).code, "MK_HEAP_UNTRACKED_WRITE");
-    assert.match(String(fatal), /shelf\.items\.n/);
+    assert.match(String(fatal), /shelf\.kept\.n/);
     await full.stop();
 
     const notes: string[] = [];
@@ -188,19 +182,19 @@ describe("a node's audit", () => {
     };
     let node = await startNode(options);
     const { kernel } = nodeInternals(node);
-    await (node.client("shelf") as any).put(2);
+    await node.client("shelf").run(put, 2);
     while (kernel.audit(100));
-    await (node.client("shelf") as any).poke(3);
+    await node.client("shelf").run(poke, 3);
     while (kernel.audit(100));
     assert.equal(kernel.counters.untrackedWrites, 1);
-    await (node.client("shelf") as any).count();
+    await node.client("shelf").run(count);
     assert.ok(
-      notes.some((note) => /^MK_HEAP_UNTRACKED_WRITE .*shelf\.items/.test(note)),
+      notes.some((note) => /^MK_HEAP_UNTRACKED_WRITE .*shelf\.kept/.test(note)),
       notes.join(),
     );
     await node.stop();
     node = await startNode(options);
-    assert.equal(await (node.client("shelf") as any).count(), 3);
+    assert.equal(await node.client("shelf").run(count), 3);
     await node.stop();
   });
 });

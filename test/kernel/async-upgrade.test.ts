@@ -5,7 +5,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { programVersion, type Modules } from "../lib/program-version.ts";
+import { programVersion } from "../lib/program-version.ts";
+import { appOf, Relay } from "../lib/services.ts";
 
 const program = (body: string, options = "{ version: 1 }"): string => `
   class Bank extends Service {
@@ -111,9 +112,7 @@ describe("a new version, while a call waits", () => {
   });
 
   it("may leave the service out", () => {
-    const other = (options: string): Modules => ({
-      "shop/other": `class Other extends Service {} exports.default = app(${options}).service("other", () => new Other());`,
-    });
+    const other = (options: string): string => `exports.default = app(${options}).service("other", () => new Idle());`;
     const { a } = waiting();
     assert.throws(() => a.restart({ app: programVersion(other('{ version: 2, removed: ["bank"] }')) }), {
       code: "MK_METHOD_MISSING",
@@ -131,21 +130,18 @@ describe("a new version, while a call waits", () => {
 it("a node that drains finishes what waits, refuses clients and keeps peers' messages for the next version", () => {
   const slow =
     'class Bank extends Service { static messages = { slow: true, quick: true }; async inner(n) { await this.turn.sleep(100); return n; } async slow(n) { await this.turn.sleep(1000); return (await this.turn.send(this.inner, n)) + 1; } quick() { return 0; } } exports.default = app({ version: 1 }).service("bank", () => new Bank());';
-  const asking =
-    'class Shop extends Service { static messages = { ask: true }; async ask(n) { return await ref("a/bank").slow(n); } } exports.default = app({ version: 1 }).service("shop", () => new Shop());';
   const test = new TestWorld();
-  const shopApp = programVersion(asking);
-  const b = test.node("b", shopApp, ["a"]);
+  const b = test.node("b", appOf({ relay: Relay }), ["a"]);
   const bankApp = programVersion(slow);
   const a = test.node("a", bankApp, []);
   test.pass(50);
-  const first = b.ask("shop.ask", [1]);
+  const first = b.ask("relay.call", ["a/bank.slow", 1]);
   test.pass(100);
   (a.node.options as { drains?: boolean }).drains = true;
   a.restart();
   assert.equal(codeOf(a.call("bank.slow", [5])), "MK_HELD_BACK");
   assert.equal(a.value("bank.quick"), 0);
-  const second = b.ask("shop.ask", [2]);
+  const second = b.ask("relay.call", ["a/bank.slow", 2]);
   test.pass(3000);
   assert.deepEqual(
     [b.answerOf(first), b.answerOf(second), a.kernel.state.suspended!.size, a.kernel.state.deferred.size],

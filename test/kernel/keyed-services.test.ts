@@ -10,7 +10,7 @@ import { always, call, check, world as declare } from "#maceken/check/check.js";
 import { simulate } from "#maceken/sim/sim.js";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { Random } from "../lib/random.ts";
-import { appOf } from "../lib/services.ts";
+import { appOf, script, Scripted } from "../lib/services.ts";
 
 class Cart extends Service {
   static readonly messages: Messages<Cart> = {
@@ -143,31 +143,23 @@ test("what only reads, is refused or fails leaves no service behind", () => {
   assert.deepEqual(keys(), ["ann", "bob", "cy"], "a timer, a message and a write are all something");
 });
 
-class Shop extends Service {
-  static readonly messages: Messages<Shop> = { sell: true, look: true, ask: true };
-  sell(key: string, item: string): void {
-    ref<Cart>("carts", key).add(item);
-  }
-  async look(key: string): Promise<string[]> {
-    return ref<Cart>("carts", key).list();
-  }
-  async ask(name: string): Promise<unknown> {
-    return peer<typeof carts>("carts")[name]!.list();
-  }
-}
+const shops = appOf({ shop: Scripted });
+const sell = script((_, key, item) => void ref<Cart>("carts", key).add(item));
+const look = script((_, key) => ref<Cart>("carts", key).list());
+const lookByName = script((_, name) => peer<typeof carts>("carts")[name]!.list());
 
 test("other nodes send to keys, exactly once over crashes of both", () => {
   const { world, node, keys } = start();
-  const shop = world.node("shop", appOf({ shop: Shop }), ["carts"]);
+  const shop = world.node("shop", shops, ["carts"]);
   for (const item of ["a", "b", "c"]) {
-    shop.call("shop.sell", ["ann@example.org", item]);
+    shop.call("shop.run", [sell, "ann@example.org", item]);
     node.restart();
     shop.restart();
   }
   world.pass(5_000);
-  const asked = shop.ask("shop.look", ["ann@example.org"]);
-  const empty = shop.ask("shop.look", ["bob"]);
-  const wrong = shop.ask("shop.ask", ["a.-61"]);
+  const asked = shop.ask("shop.run", [look, "ann@example.org"]);
+  const empty = shop.ask("shop.run", [look, "bob"]);
+  const wrong = shop.ask("shop.run", [lookByName, "a.-61"]);
   world.pass(5_000);
   assert.deepEqual(shop.answerOf(asked), { ok: true, value: ["a", "b", "c"] });
   assert.deepEqual(shop.answerOf(empty), { ok: true, value: [] });
@@ -274,12 +266,11 @@ test("an upgrade adds `keyed` to named services, and stored keys are never dropp
 });
 
 test("an app has one `keyed`, and its data go on with the same kind of services", () => {
-  const named = app({ version: 1 }).service("shop", () => new Shop());
   assert.throws(() => carts.keyed((key) => new Cart(key)), { code: "MK_SERVICE_INVALID" });
   const { world, node } = start();
-  const shop = world.node("shop", named);
+  const shop = world.node("shop", shops);
   world.pass(50);
-  assert.throws(() => node.restart({ app: named }), { code: "MK_APP_INVALID", message: /for each key/ });
+  assert.throws(() => node.restart({ app: shops }), { code: "MK_APP_INVALID", message: /for each key/ });
   assert.throws(() => shop.restart({ app: carts }), { code: "MK_APP_INVALID", message: /names its services/ });
 });
 
@@ -301,9 +292,9 @@ test("an upgrade reaches every service", () => {
 
 test("the simulator and the model checker know them", async () => {
   const small = declare({
-    nodes: { carts, shop: app({ version: 1 }).service("shop", () => new Shop()) },
+    nodes: { carts, shop: shops },
     clients: {
-      a: [call<Shop>("shop/shop").sell("ann", "apples"), call<Shop>("shop/shop").sell("bob", "figs")],
+      a: [call<Scripted>("shop/shop").run(sell, "ann", "apples"), call<Scripted>("shop/shop").run(sell, "bob", "figs")],
       b: [call<Cart>("carts/ann").add("pears"), call<Cart>("carts/ann").finish()],
     },
     properties: [

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Service, type Messages, type Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
@@ -12,27 +11,7 @@ import type { KernelOptions, Peering } from "#maceken/kernel/contract/kernel-opt
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import { helloFrame } from "../lib/written.ts";
 import { codeOf } from "../lib/test-world.ts";
-
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { add: true, keep: true, say: true };
-  n = 0;
-  kept: unknown;
-  add(): number {
-    return ++this.n;
-  }
-  say(): void {
-    this.turn.log.info("plain");
-    this.turn.log.warn("with facts", { n: this.n });
-  }
-  keep(value: unknown): void {
-    // One whose outcome nobody has asked for yet.
-    this.kept = this.turn.send(this.add);
-    this.turn.when(this.turn.send(this.add), this.onAdded, (() => value) as unknown);
-  }
-  private onAdded(_: Outcome<number>, what: unknown): void {
-    this.kept = what;
-  }
-}
+import { appOf, Counter, script, Scripted } from "../lib/services.ts";
 
 const listed: Peering = {
   key: "key of a",
@@ -45,7 +24,7 @@ const listed: Peering = {
 function newKernel(options: Partial<KernelOptions> = {}) {
   const kernel = new Kernel({
     name: "a",
-    app: app({ version: 1 }).service("counter", () => new Counter()) as never,
+    app: appOf({ counter: Counter, scripted: Scripted }) as never,
     peering: listed,
     random: () => 0.5,
     newIncarnation: () => "a-1",
@@ -60,10 +39,10 @@ function newKernel(options: Partial<KernelOptions> = {}) {
   return { kernel, step, born };
 }
 
-const request = (number: number, method = "add", ...args: unknown[]): KernelInput => ({
+const request = (number: number, service = "counter", method = "add", ...args: unknown[]): KernelInput => ({
   kind: "request",
   request: number,
-  service: "counter",
+  service,
   method,
   args,
   via: "http",
@@ -120,10 +99,16 @@ test("without durability there are no records, and nothing waits for them", () =
 
 test("what a handler logs comes out as it was said, with its facts", () => {
   const { step } = newKernel();
-  const notes = step(request(1, "say")).flatMap((effect) => (effect.kind === "note" ? [effect.note] : []));
+  const say = script(({ turn }) => {
+    turn.log.info("plain");
+    turn.log.warn("with facts", { n: 0 });
+  });
+  const notes = step(request(1, "scripted", "run", say)).flatMap((effect) =>
+    effect.kind === "note" ? [effect.note] : [],
+  );
   assert.deepEqual(notes, [
-    { level: "info", service: "counter", message: "plain" },
-    { level: "warn", service: "counter", message: "with facts", fields: { n: 0 } },
+    { level: "info", service: "scripted", message: "plain" },
+    { level: "warn", service: "scripted", message: "with facts", fields: { n: 0 } },
   ]);
 });
 
@@ -134,7 +119,7 @@ test("the rolling audit finds what was written unseen, and says so once; without
   for (let rounds = 0; kernel.audit(5); rounds++) assert.ok(rounds < 1_000);
   const counter = kernel.state.services.get("counter") as Counter;
   // Code that nobody compiled.
-  (new Function("counter", "counter.n = 77") as (counter: Counter) => void)(counter);
+  (new Function("counter", "counter.count = 77") as (counter: Counter) => void)(counter);
   for (let rounds = 0; kernel.audit(5); rounds++) assert.ok(rounds < 1_000);
   const notes = step({ kind: "tick" }).flatMap((effect) => (effect.kind === "note" ? [effect.note.code] : []));
   assert.deepEqual([notes, kernel.counters.untrackedWrites], [["MK_HEAP_UNTRACKED_WRITE"], 1]);
@@ -188,8 +173,14 @@ test("of two connections between nodes that prove no keys, both keep the one tha
 
 test("F19: a value that cannot persist is told by the continuation that holds it", () => {
   const { step, kernel } = newKernel();
-  const effects = [...step(request(1, "keep", "x")), ...step({ kind: "durable", turn: kernel.executed })];
+  const idle = script(() => {});
+  const keep = script((self) => {
+    // One whose outcome nobody has asked for yet.
+    self.kept = self.turn.send(self.run, idle);
+    self.turn.when(self.turn.send(self.run, idle), self.onOutcome, idle, () => {});
+  });
+  const effects = [...step(request(1, "scripted", "run", keep)), ...step({ kind: "durable", turn: kernel.executed })];
   const [answer] = answersOf(effects);
   assert.equal(codeOf(answer!.outcome), "MK_VALUE_NOT_PERSISTENT");
-  assert.match((answer!.outcome.error as Error).message, /callback onAdded .* is a function/);
+  assert.match((answer!.outcome.error as Error).message, /callback onOutcome .* is a function/);
 });

@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nodeOf, ref, Service, serviceOf, type Messages } from "#maceken/index.js";
+import { nodeOf, ref, serviceOf } from "#maceken/index.js";
 import { timerReports } from "#maceken/observe/state/timers.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { appOf, Clock } from "../lib/services.ts";
+import { appOf, Clock, script, Scripted } from "../lib/services.ts";
 import { nextTime } from "#maceken/turn/state/timetable.js";
 
 function clockAt(start: string): {
@@ -160,14 +160,13 @@ test("a named timer that is set again stays, with its phase; another schedule re
 });
 
 test("a handler can say where it runs", () => {
-  class Diary extends Service {
-    static readonly messages: Messages<Diary> = { where: true };
-    where(): unknown {
-      return { ...this.turn.self, node2: nodeOf(ref(this)), service2: serviceOf(this.turn.self.address) };
-    }
-  }
-  const node = new TestWorld().node("a", appOf({ diary: Diary }));
-  assert.deepEqual(node.value("diary.where"), {
+  const where = script((self) => ({
+    ...self.turn.self,
+    node2: nodeOf(ref(self)),
+    service2: serviceOf(self.turn.self.address),
+  }));
+  const node = new TestWorld().node("a", appOf({ diary: Scripted }));
+  assert.deepEqual(node.value("diary.run", where), {
     node: "a",
     service: "diary",
     address: "a/diary",

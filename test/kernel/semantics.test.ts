@@ -17,10 +17,9 @@ import {
   type Outcome,
   type Ref,
   type Reply,
-  type Timer,
 } from "#maceken/index.js";
-import { codeOf, TestWorld } from "../lib/test-world.ts";
-import { appOf, Counter, Relay } from "../lib/services.ts";
+import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
+import { appOf, Clock, Counter, Relay, script, Scripted } from "../lib/services.ts";
 
 /** Not durable. */
 const waitFor = async (reply: PromiseLike<unknown>): Promise<unknown> => await reply;
@@ -543,65 +542,24 @@ describe("what is easily written", () => {
   });
 });
 
-class Clock extends Service {
-  static readonly messages: Messages<Clock> = {
-    at: true,
-    each: true,
-    stop: true,
-    log: true,
-    now: true,
-    trouble: true,
-    bad: true,
-  };
-  fired: [string, number][] = [];
-  timers: Timer[] = [];
-  at(delayMs: number, name: string) {
-    this.timers.push(this.turn.schedule(this.ring, delayMs, name));
-    return this.timers.at(-1)!.dueAt;
-  }
-  each(periodMs: number, name: string) {
-    this.timers.push(this.turn.every(this.ring, periodMs, name));
-  }
-  stop(index: number) {
-    this.timers[index]!.cancel();
-  }
-  #count = 0;
-  private ring(name: string) {
-    this.#count++;
-    this.fired.push([name, this.turn.now()]);
-  }
-  log() {
-    return this.fired;
-  }
-  now() {
-    return this.turn.now();
-  }
-  trouble(period: number) {
-    this.turn.every(this.stumble, period);
-  }
-  private stumble() {
-    this.fired.push(["undone", 0]);
-    throw this.turn.now() % 2 === 0 ? new Rejection("not now") : new Error("broken");
-  }
-  bad(delay: number, period: number) {
-    if (delay !== 0) this.turn.schedule(this.ring, delay, "x");
-    this.turn.every(this.ring, period, "y");
-  }
-}
-
 describe("timers", () => {
-  const clockApp = app({ version: 1 }).service("clock", () => new Clock());
+  const clockApp = app({ version: 1 })
+    .service("clock", () => new Clock())
+    .service("ticker", () => new Scripted({ ticks: [] }));
+  const firedAt = (a: TestNode) => a.service<Clock>("clock").fired.map(({ name, at }) => [name, at] as const);
+  const ticksAt = (a: TestNode): number[] => a.service<Scripted<{ ticks: number[] }>>("ticker").kept.ticks;
+  const every = script(({ kept, turn, run }, periodMs, tick) => void (kept.timer = turn.every(run, periodMs, tick)));
 
   it("F22: fire once, never early, also after a restart, and also when due while the node was down", () => {
     const test = new TestWorld();
     const a = test.node("a", clockApp);
-    const due = a.value("clock.at", 1000, "one") as number;
-    const late = a.value("clock.at", 5000, "two") as number;
+    const due = a.value("clock.schedule", 1000, "one") as number;
+    const late = a.value("clock.schedule", 5000, "two") as number;
     test.pass(990);
-    assert.deepEqual(a.value("clock.log"), [["one", due]].slice(0, a.test.world.nowMs >= due ? 1 : 0));
+    assert.deepEqual(firedAt(a), [["one", due]].slice(0, a.test.world.nowMs >= due ? 1 : 0));
     a.restart({ downMs: 10_000 });
     test.pass(100);
-    const fired = a.value("clock.log") as [string, number][];
+    const fired = firedAt(a);
     assert.deepEqual(
       fired.map(([name]) => name),
       ["one", "two"],
@@ -609,7 +567,7 @@ describe("timers", () => {
     assert.ok(fired[0]![1] >= due && fired[1]![1] >= late);
     a.restart({ downMs: 10_000 });
     test.pass(10_000);
-    assert.equal((a.value("clock.log") as unknown[]).length, 2);
+    assert.equal(firedAt(a).length, 2);
     assert.equal(a.kernel.state.timers.size, 0);
   });
 
@@ -617,29 +575,33 @@ describe("timers", () => {
     const test = new TestWorld();
     const a = test.node("a", clockApp);
     const start = a.value("clock.now") as number;
-    a.call("clock.each", [1000, "tick"]);
+    a.call("ticker.run", [every, 1000, script(({ kept, turn }) => kept.ticks.push(turn.now()))]);
     test.pass(2_500);
     a.restart({ downMs: 10_300 });
     test.pass(2_000);
-    const fired = a.value("clock.log") as [string, number][];
+    const fired = ticksAt(a);
     assert.ok(fired.length >= 4 && fired.length <= 6, `${fired.length} ticks`);
-    const phases = fired.map(([, at]) => (at - start) % 1000);
+    const phases = fired.map((at) => (at - start) % 1000);
     assert.ok(
       Math.max(...phases.filter((_, i) => i !== 2)) - Math.min(...phases.filter((_, i) => i !== 2)) <= 60,
       `phases ${phases.join()}`,
     );
-    a.call("clock.stop", [0]);
-    const count = (a.value("clock.log") as unknown[]).length;
+    a.call("ticker.run", [script(({ kept }) => kept.timer.cancel())]);
+    const count = ticksAt(a).length;
     test.pass(5_000);
-    assert.equal((a.value("clock.log") as unknown[]).length, count);
+    assert.equal(ticksAt(a).length, count);
   });
 
   it("every: goes on after a tick that was rejected or parked", () => {
     const test = new TestWorld();
     const a = test.node("a", clockApp, [], { retryDelaysMs: [1] });
-    a.call("clock.trouble", [999]);
+    const stumble = script(({ kept, turn }) => {
+      kept.ticks.push("undone");
+      throw turn.now() % 2 === 0 ? new Rejection("not now") : new Error("broken");
+    });
+    a.call("ticker.run", [every, 999, stumble]);
     test.pass(4_500);
-    assert.deepEqual(a.value("clock.log"), []);
+    assert.deepEqual(ticksAt(a), []);
     assert.equal(a.kernel.state.timers.size, 1, "the timer is still set");
     assert.ok(a.kernel.counters.failures > 0 || a.kernel.counters.records > 3, "it ticked");
     const { records } = a.kernel.counters;
@@ -650,14 +612,14 @@ describe("timers", () => {
   it("F22, F23: long delays work, senseless ones are refused, now() never goes back", () => {
     const test = new TestWorld();
     const a = test.node("a", clockApp);
-    a.call("clock.at", [2 ** 31 * 3, "far"]);
+    a.call("clock.schedule", [2 ** 31 * 3, "far"]);
     test.pass(2 ** 31 * 3 + 1000);
-    assert.equal((a.value("clock.log") as unknown[]).length, 1);
-    assert.equal(codeOf(a.call("clock.bad", [-1, 1])), "MK_TIMER_PERIOD");
-    assert.equal(codeOf(a.call("clock.bad", [NaN, 1])), "MK_TIMER_PERIOD");
-    assert.equal(codeOf(a.call("clock.bad", [0, 0])), "MK_TIMER_PERIOD");
+    assert.equal(firedAt(a).length, 1);
+    assert.equal(codeOf(a.call("clock.schedule", [-1])), "MK_TIMER_PERIOD");
+    assert.equal(codeOf(a.call("clock.schedule", [NaN])), "MK_TIMER_PERIOD");
+    assert.equal(codeOf(a.call("clock.every", [0])), "MK_TIMER_PERIOD");
     // Of what a turn that wrote has seen; a turn that only read leaves no record of when it was.
-    const before = (a.value("clock.at", 1e9, "later") as number) - 1e9;
+    const before = (a.value("clock.schedule", 1e9, "later") as number) - 1e9;
     a.restart({ downMs: -(365 * 24 * 3600 * 1000) });
     assert.ok((a.value("clock.now") as number) >= before);
   });

@@ -118,8 +118,7 @@ describe("fields that are new", () => {
   it("of ancestors come before those of heirs, and #private ones of both are kept apart", () => {
     const classes = (base: string, heir: string): string => `
       class Base { ${base} } class Heir extends Base { ${heir} }
-      class Bank extends Service { heir = new Heir(); static messages = { read: true }; read() { return this.heir.read(); } }
-      exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+      ${service("heir = new Heir(); static messages = { read: true }; read() { return this.heir.read(); }")}`;
     const { a } = node(
       classes("#x = 1; baseX() { return this.#x; }", "read() { return [this.baseX()]; }"),
       classes(
@@ -148,8 +147,7 @@ describe("fields that are new", () => {
     const classes = (point: string): string => `
       const { volatile } = require("maceken");
       class Point { ${point} constructor() { this.x = 1; Object.freeze(this); } }
-      class Bank extends Service { point = new Point(); seen = volatile(() => this.point.y ?? "none"); }
-      exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+      ${service(`point = new Point(); seen = volatile(() => this.point.y ?? "none");`)}`;
     const { a } = node(classes(""), classes("y = 2;"));
     assert.equal(bank(a).point.y, 2);
     assert.ok(Object.isFrozen(bank(a).point));
@@ -212,8 +210,7 @@ describe("fields that are gone", () => {
       .match(/#\w+/g)!
       .map((name) => `this.${name}`)
       .join(" + ")}; } }
-      class Bank extends Service { items = [new Item(), new Item()]; last = "l"; static messages = { all: true }; all() { return this.items.map((item) => item.all()).join() + this.last; } }
-      exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+      ${service(`items = [new Item(), new Item()]; last = "l"; static messages = { all: true }; all() { return this.items.map((item) => item.all()).join() + this.last; }`)}`;
     const { a } = node(item(`#a = "a"; #b = "b";`), item(`#b = "B"; #c = "c"; #d = "d";`));
     assert.equal(a.value("bank.all"), "bcd,bcdl");
     a.test.world.takeSnapshot(a.node);
@@ -224,10 +221,8 @@ describe("fields that are gone", () => {
 
 describe("classes under another name", () => {
   const account = `class Account { #n = 1; more() { return ++this.#n; } }`;
-  const uses = (
-    name: string,
-  ): string => `class Bank extends Service { account = new ${name}(); static messages = { more: true }; more() { return this.account.more(); } }
-    exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+  const uses = (name: string): string =>
+    service(`account = new ${name}(); static messages = { more: true }; more() { return this.account.more(); }`);
   const v1: Modules = { "shop/account": `${account} exports.Account = Account;`, "shop/bank": uses("Account") };
 
   for (const [what, v2] of Object.entries<Modules>({
@@ -267,8 +262,7 @@ describe("classes under another name", () => {
 
   it("an ancestor that moved keeps its part of the #private fields", () => {
     const heir = "class Heir extends Account { #m = 10; both() { return this.more() + this.#m; } }";
-    const rest = `${heir} class Bank extends Service { account = new Heir(); static messages = { both: true }; both() { return this.account.both(); } }
-      exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+    const rest = `${heir} ${service("account = new Heir(); static messages = { both: true }; both() { return this.account.both(); }")}`;
     const { a } = node(
       { "shop/account": `${account} exports.Account = Account;`, "shop/bank": rest },
       { "shop/other": `${account} exports.Account = Account;`, "shop/bank": rest },
@@ -298,8 +292,7 @@ describe("classes under another name", () => {
 
 describe("classes that are gone", () => {
   const v1 = `class Old { x = { n: 1 }; } class Other {}
-    class Bank extends Service { list = [new Old(), new Old()]; map = new Map([["k", new Other()]]); static messages = { clear: true }; clear() { this.list = []; this.map.clear(); } }
-    exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+    ${service(`list = [new Old(), new Old()]; map = new Map([["k", new Other()]]); static messages = { clear: true }; clear() { this.list = []; this.map.clear(); }`)}`;
   const v2 = service(
     "list = []; map = new Map(); static messages = { size: true }; size() { return this.list.length + this.map.size; }",
     "{ version: 2 }",
@@ -548,8 +541,9 @@ describe("values of a class that was declared with `persistent`", () => {
   const money = (decode = "(text) => new Money(Number(text))", call = "persistent"): string =>
     `class Money { constructor(n) { this.n = n; } } ${call}(Money, { encode: (money) => String(money.n), decode: ${decode} }); exports.Money = Money;`;
   const bankOf = (fields = "total = new Money(5);"): string =>
-    `class Bank extends Service { ${fields} static messages = { more: true }; more() { this.total = new Money(this.total.n + 1); return this.total.n; } }
-    exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+    service(
+      `${fields} static messages = { more: true }; more() { this.total = new Money(this.total.n + 1); return this.total.n; }`,
+    );
   const v1: Modules = { "shop/money": money(), "shop/bank": bankOf() };
 
   it("a start without that call is refused, and names it", () => {

@@ -1,7 +1,6 @@
 /** A kernel with as many peers as wanted, made by hand: they greet, say one thing and acknowledge the answer. And what memory holds after a collection. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
@@ -9,22 +8,12 @@ import { frameType } from "#maceken/protocol/frame.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { encodeArguments, requestPayload } from "#maceken/turn/state/payload.js";
 import { helloFrame, written } from "./written.ts";
+import { appOf, Counter, Relay } from "./services.ts";
 
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
 
-export class Hub extends Service {
-  static readonly messages: Messages<Hub> = { hear: true, tell: true };
-  heard = 0;
-  hear(): number {
-    return ++this.heard;
-  }
-  tell(peer: string): void {
-    ref<Hub>(`${peer}/hub`).hear();
-  }
-}
-
-export const hubApp = app({ version: 1 }).service("hub", () => new Hub()) as unknown as AppDefinition;
+export const hubApp = appOf({ hub: Counter, relay: Relay }) as unknown as AppDefinition;
 export const nameOf = (peer: number): string => `peer-${peer}`;
 
 /** A kernel with that many peers, each of which it could dial. */
@@ -97,7 +86,7 @@ export class HubNode {
   say(peer: number, number: number): void {
     const connection = this.#open.get(nameOf(peer))!;
     // Long enough to be kept in a piece for many.
-    const payload = requestPayload("hub", "hear", encodeArguments(["x".repeat(100)], "x"), number);
+    const payload = requestPayload("hub", "add", encodeArguments([1, "x".repeat(100)], "x"), number);
     this.step({
       kind: "frames",
       connection,

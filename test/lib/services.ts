@@ -1,6 +1,6 @@
 /**
- * The services that tests use when they need some service, and not a particular one. A test declares its own class when the class is its
- * subject: its text, its fields, its guards, the order of its steps.
+ * The services that tests use when they need some service, and not a particular one. If its subject is a few lines of a handler, a test
+ * gives them to `Scripted`. It declares its own class when the class is its subject: its text, its fields, its guards, the order of its steps.
  *
  * This file imports only the public interface, so that `Folder.writeApp` of test/cli/harness.ts can copy it into a program, and only what
  * 0.1.0 has, because tests of compatibility run it on every release.
@@ -16,6 +16,7 @@ import {
   type Outcome,
   type Reply,
   type Schedule,
+  type Turn,
 } from "#maceken/index.js";
 
 /** An app with one service of each class: `appOf({ counter: Counter })`. */
@@ -295,6 +296,43 @@ export class EffectUser extends Service {
   #run(effect: Effect, args: unknown[]): Reply<unknown> {
     return (this.turn as any).outside(effect, ...args);
   }
+}
+
+/** Runs a handler that the test supplies: `run(script((self, name) => …), "ann")`. */
+export class Scripted<T = unknown> extends Service<any> {
+  static readonly messages: Messages<Scripted> = { run: true, runAfter: true };
+  /** The state of the scripts. */
+  kept: T;
+
+  constructor(kept = null as T) {
+    super();
+    this.kept = kept;
+  }
+  run(script: number, ...args: unknown[]): any {
+    return scripts[script]!(this as any, ...args);
+  }
+  /** Sleeps first, and awaits what the script returns. */
+  async runAfter(time: Duration, script: number, ...args: unknown[]): Promise<any> {
+    await this.turn.sleep(time);
+    return await this.run(script, ...args);
+  }
+  /** For `turn.when`: the script gets the outcome first. */
+  protected onOutcome(outcome: Outcome<unknown>, script: number, ...args: unknown[]): void {
+    this.run(script, outcome, ...args);
+  }
+}
+
+/** What `this` is in a method of `Scripted`. */
+export type Self = Scripted & {
+  kept: any;
+  readonly turn: Turn<Record<string, (args: any[]) => unknown>>;
+  readonly onOutcome: Scripted["onOutcome"];
+};
+const scripts: ((self: Self, ...args: any[]) => unknown)[] = [];
+
+/** Returns a number that stands for `body` in this process, because a function can be neither sent nor stored. `body` must not be async. */
+export function script(body: (typeof scripts)[number]): number {
+  return scripts.push(body) - 1;
 }
 
 function valueOrCode(outcome: Outcome<unknown>): unknown {

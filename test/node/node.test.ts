@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync, mkdirSync, readdirSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { app, Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
+import { app, startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { appOf, Counter, Recorder, Relay } from "../lib/services.ts";
@@ -125,14 +125,9 @@ describe("a node", () => {
   });
 
   it("whose birth fails rejects, holds nothing, and can be born later", async () => {
-    class Broken extends Service {
-      static readonly messages: Messages<Broken> = {};
-      constructor() {
-        super();
-        throw new Error("not today");
-      }
-    }
-    const broken = app({ version: 1 }).service("bank", () => new Broken());
+    const broken = app({ version: 1 }).service("bank", (): Recorder => {
+      throw new Error("not today");
+    });
     await assert.rejects(startNode({ app: broken, name: "bank", data: join(root, "stillborn") }), /not today/);
     const bank = await startBank("stillborn");
     assert.equal(await bank.client("bank").put(["x", 1]), 1);

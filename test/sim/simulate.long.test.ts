@@ -30,7 +30,7 @@ import { World } from "#maceken/sim/world.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { shops } from "./worlds.ts";
-import { appOf, Clock, Counter, EffectUser, Relay } from "../lib/services.ts";
+import { appOf, Clock, Counter, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
 import { RecordedChoices, ReplayedChoices } from "./recorded-choices.ts";
 
 const campaignSeeds = 40;
@@ -315,48 +315,32 @@ describe("a handler that looks behind the world's back", () => {
     fetch: () => void fetch("http://localhost:1"),
     queueMicrotask: () => queueMicrotask(() => {}),
   };
-  class Peeper extends Service {
-    static readonly messages: Messages<Peeper> = { peep: true, look: true, count: true };
-    seen: unknown[] = [];
-    peep(what: string): void {
-      doings[what]!();
-    }
-    look(): void {
-      this.seen.push(Date.now(), new Date().getTime(), Math.random(), new Date(5).getTime());
-    }
-    count(): number {
-      return ++outside;
-    }
-  }
-  const worldOf = (method: "peep" | "look" | "count", what: string) =>
+  const look = script(
+    ({ kept }) => void kept.push(Date.now(), new Date().getTime(), Math.random(), new Date(5).getTime()),
+  );
+  const count = script(() => ++outside);
+  const worldOf = (script: number) =>
     world({
-      nodes: { only: app({ version: 1 }).service("peeper", () => new Peeper()) },
-      clients: {
-        ann: Array.from({ length: 5 }, () => ({
-          node: "only",
-          service: "peeper",
-          method,
-          args: method === "peep" ? [what] : [],
-        })),
-      },
+      nodes: { only: app({ version: 1 }).service("peeper", () => new Scripted([])) },
+      clients: { ann: Array.from({ length: 5 }, () => call<Scripted>("only/peeper").run(script)) },
     });
 
-  for (const what of Object.keys(doings)) {
+  for (const [what, does] of Object.entries(doings)) {
     test(`is told that ${what} is not the world's, with its line`, async () => {
-      const { violation } = await simulate(worldOf("peep", what), { seeds: 1, faults: [] });
+      const { violation } = await simulate(worldOf(script(() => void does())), { seeds: 1, faults: [] });
       assert.equal(violation?.property, "MK_NONDETERMINISTIC");
-      assert.match(violation.what, /only: peeper\.peep: a handler used .*simulate\.long\.test\.ts:\d+/);
+      assert.match(violation.what, /only: peeper\.run: a handler used .*simulate\.long\.test\.ts:\d+/);
     });
   }
 
   test("gets the world's time and chance", async () => {
-    const first = await simulate(worldOf("look", ""), { seed: 3, seeds: 2 });
+    const first = await simulate(worldOf(look), { seed: 3, seeds: 2 });
     assert.equal(first.violation, undefined, first.violation?.what);
-    assert.equal(first.traceHash, (await simulate(worldOf("look", ""), { seed: 3, seeds: 2 })).traceHash);
+    assert.equal(first.traceHash, (await simulate(worldOf(look), { seed: 3, seeds: 2 })).traceHash);
   });
 
   test("is found out when what it keeps outside of the heap changes what it answers", async () => {
-    const { violation } = await simulate(worldOf("count", ""), { seeds: 1, faults: [] });
+    const { violation } = await simulate(worldOf(count), { seeds: 1, faults: [] });
     assert.equal(violation?.property, "a run with failures is like one without");
   });
 

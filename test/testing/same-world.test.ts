@@ -5,12 +5,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { app, Service, startNode, type Messages } from "maceken";
+import { app, startNode } from "maceken";
 import { check } from "maceken/check";
 import { always, call, eventually, everyStep, leadsTo, simulate, sometimes, world, type WorldView } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { appOf, Counter } from "../lib/services.ts";
+import { appOf, Counter, Scripted } from "../lib/services.ts";
 
 describe("nodes that are not born yet, or are restarting", () => {
   const counters = appOf({ counter: Counter });
@@ -62,15 +62,6 @@ describe("nodes that are not born yet, or are restarting", () => {
   });
 });
 
-class Theatre extends Service {
-  static readonly messages: Messages<Theatre> = {};
-  readonly seats: unknown;
-
-  constructor(seats: unknown) {
-    super();
-    this.seats = seats;
-  }
-}
 class Plan {
   rows = [1, 2];
 }
@@ -80,7 +71,7 @@ describe("one object for two nodes", () => {
   const folder = temporaryDirectory("same-world");
   after(() => removeDirectory(folder));
   let directories = 0;
-  const hallWith = (seats: () => unknown) => app({ version: 1 }).service("hall", () => new Theatre(seats()));
+  const hallWith = (seats: () => unknown) => app({ version: 1 }).service("hall", () => new Scripted(seats()));
   type Halls = ReturnType<typeof hallWith>;
   const start = (name: string, halls: Halls) =>
     startNode({ name, app: halls, data: join(folder, String(directories++)), onNote() {} });
@@ -99,7 +90,7 @@ describe("one object for two nodes", () => {
       for (const seats of [[1], { row: 1 }, new Map([[1, 2]]), new Plan()]) {
         await assert.rejects(run(hallWith(() => seats)), {
           code: "MK_VALUE_NOT_PERSISTENT",
-          message: /^hall\.seats is an object that another node in this process has stored.*a copy of its own$/,
+          message: /^hall\.kept is an object that another node in this process has stored.*a copy of its own$/,
           remedy: /structuredClone/,
         });
         await run(hallWith(() => structuredClone(seats)));

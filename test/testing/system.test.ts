@@ -6,35 +6,23 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, mock, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, effect, Service, startNode, type MaceKenError, type Messages } from "maceken";
+import { app, effect, startNode, type MaceKenError } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { hallWith } from "./hall.ts";
 import hallBefore from "./hall.v1.ts";
 import { ann as user, carts, orders, ordersOf, stock, type Stock } from "./shop.ts";
-import { appOf, Clock, EffectUser, Relay } from "../lib/services.ts";
+import { appOf, Clock, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
 
-class Watch extends Service {
-  static readonly messages: Messages<Watch> = { read: true, draw: true, sleep: true, breaks: true, breakLater: true };
-  read(): string[] {
-    return [new Date(this.turn.now()).toISOString(), new Date().toISOString()];
-  }
-  draw(): number {
-    return this.turn.random();
-  }
-  async sleep(time: `${number} ${"ms" | "min"}`): Promise<string> {
-    await this.turn.sleep(time);
-    return "awake";
-  }
-  breakLater(): void {
-    this.turn.schedule(this.breaks, "1 min");
-  }
-  breaks(): void {
-    throw new TypeError("the spring is broken");
-  }
-}
-const clocksThat = (failure: "answer" | "hold") => app({ version: 1, failure }).service("clock", () => new Watch());
+const readTime = script(({ turn }) => [new Date(turn.now()).toISOString(), new Date().toISOString()]);
+const breaks = script(() => {
+  throw new TypeError("the spring is broken");
+});
+const clocksThat = (failure: "answer" | "hold") =>
+  app({ version: 1, failure })
+    .service("clock", () => new Clock())
+    .service("watch", () => new Scripted());
 const clocks = clocksThat("answer");
 
 const folder = temporaryDirectory("testing");
@@ -115,11 +103,11 @@ test("faked timers of the runner stop neither a node nor a system", async () => 
   mock.timers.enable();
   try {
     await using node = await startNode({ app: clocks, name: "clock", data: join(folder, "clock") });
-    assert.equal(await node.client("clock").sleep("5 ms"), "awake");
+    await node.client("clock").sleep("5 ms");
     await using system = await startSystem({ clock: clocks });
     const sleeping = system.client("clock/clock").sleep("3 min");
     await system.advance("3 min");
-    assert.equal(await sleeping, "awake");
+    await sleeping;
     assert.equal(Date.now(), 0, "the test's time stands still");
   } finally {
     mock.timers.reset();
@@ -156,7 +144,7 @@ describe("what a test can ask for", () => {
 
   test("time is the system's: for the test, for services, and at the start", async () => {
     await using system = await startSystem({ clock: clocks }, { now: new Date("2026-12-24T18:00Z") });
-    const read = () => system.client("clock/clock").read();
+    const read = () => system.client("clock/watch").run(readTime);
     assert.deepEqual(await read(), ["2026-12-24T18:00:00.000Z", "2026-12-24T18:00:00.000Z"]);
     await system.advance("1.5 h");
     assert.equal(system.now(), Date.UTC(2026, 11, 24, 19, 30));
@@ -169,7 +157,7 @@ describe("what a test can ask for", () => {
   test("the seed decides chance", async () => {
     const drawn = async (seed: number) => {
       await using system = await startSystem({ clock: clocks }, { seed });
-      return system.client("clock/clock").draw();
+      return system.client("clock/watch").run(script(({ turn }) => turn.random()));
     };
     assert.equal(await drawn(1), await drawn(1));
     assert.notEqual(await drawn(1), await drawn(2));
@@ -239,7 +227,7 @@ describe("what a test can ask for", () => {
   test("a request over HTTP that changes nothing is answered too", async () => {
     await using system = await startSystem({ clocks });
     const headers = { "content-type": "application/json" };
-    const request = new Request("http://clocks/clock/read", { method: "POST", headers, body: "[]" });
+    const request = new Request("http://clocks/clock/look", { method: "POST", headers, body: "[]" });
     const response = await system.fetch("clocks", request);
     assert.equal(response.status, 200, await response.text());
   });
@@ -313,7 +301,7 @@ describe("a mistake is named", () => {
     });
     const later = system.client("clock/clock").sleep("3 min");
     await system.advance("3 min");
-    assert.equal(await later, "awake");
+    await later;
     await assert.rejects(
       system.waitUntil(() => false),
       {
@@ -331,7 +319,7 @@ describe("a mistake is named", () => {
     for (const end = performance.now() + 1_500; performance.now() < end; );
     await delay(1);
     await system.advance("3 min");
-    assert.equal(await sleeping, "awake");
+    await sleeping;
   });
 
   test("a node that waits for one that is not there, or out of reach, names it", async () => {
@@ -392,10 +380,10 @@ describe("a mistake is named", () => {
 
   test("a call may fail long before the test waits for it, and is not forgotten if it never does", async () => {
     const system = await startSystem({ clock: clocks });
-    const broken = system.client("clock/clock").breaks();
+    const broken = system.client("clock/watch").run(breaks);
     await system.advance("1 s");
     await assert.rejects(broken, /the spring is broken/);
-    void system.client("clock/clock").breaks();
+    void system.client("clock/watch").run(breaks);
     await system.advance("1 s");
     await assert.rejects(system.stop(), /the spring is broken/);
   });
@@ -403,7 +391,10 @@ describe("a mistake is named", () => {
   test("dead letters fail the test, unless it asks for them", async () => {
     const start = async () => {
       const system = await startSystem({ clock: clocks });
-      await system.client("clock/clock").breakLater();
+      await system.client("clock/watch").runAfter(
+        0,
+        script(({ turn, run }) => void turn.schedule(run, "1 min", breaks)),
+      );
       await system.advance("1 min");
       return system;
     };
@@ -411,14 +402,14 @@ describe("a mistake is named", () => {
     await assert.rejects(forgotten.stop(), (error: Error) => {
       assert.match(
         error.message,
-        /there is a dead letter that the test does not know of:\n {2}clock: clock\.breaks: TypeError: the spring is broken/,
+        /there is a dead letter that the test does not know of:\n {2}clock: watch\.run: TypeError: the spring is broken/,
       );
-      assert.match((error.cause as Error).stack!, /breaks .*system\.test\.ts/);
+      assert.match((error.cause as Error).stack!, /is broken\n +at .*system\.test\.ts/);
       return true;
     });
     const known = await start();
     assert.deepEqual(known.deadLetters("clock"), [
-      { what: "clock.breaks", error: "TypeError: the spring is broken", attempts: 4 },
+      { what: "watch.run", error: "TypeError: the spring is broken", attempts: 4 },
     ]);
     await known.stop();
   });
@@ -426,7 +417,7 @@ describe("a mistake is named", () => {
   for (const failure of ["answer", "hold"] as const)
     test(`a handler that throws rejects the call, with the error and its line: failure ${failure}`, async () => {
       await using system = await startSystem({ clock: clocksThat(failure) });
-      await assert.rejects(system.client("clock/clock").breaks(), (error: Error) => {
+      await assert.rejects(system.client("clock/watch").run(breaks), (error: Error) => {
         assert.match(error.message, /the spring is broken/);
         assert.match((error.cause as Error).stack!, /system\.test\.ts/);
         return true;
@@ -447,7 +438,7 @@ describe("a mistake is named", () => {
     await assert.rejects(buyer.place("apples", 2), { message: "never more than three: it does not hold" });
     await system.stop();
     await using clock = await startSystem(world({ nodes: { clock: clocks } }));
-    await assert.rejects(clock.client("clock/clock").breaks!(), { message: /no handler throws: clock: clock\.breaks/ });
+    await assert.rejects(clock.client("clock/watch").run!(breaks), { message: /no handler throws: clock: watch\.run/ });
   });
 
   test("names and times that there are not", async () => {

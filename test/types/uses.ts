@@ -68,22 +68,16 @@ export class CoolDepot extends Depot {
 }
 export const asParent: Ref<Depot> = null! as Ref<CoolDepot>;
 
-export class WrongSchema extends Service {
-  // @ts-expect-error the schema does not fit the parameter
-  static readonly messages: Messages<WrongSchema> = { take: { args: [z.number()] } };
+export class Shelf extends Service {
   take(item: string) {}
 }
-export class TooManySchemas extends Service {
-  // @ts-expect-error two schemas, one parameter
-  static readonly messages: Messages<TooManySchemas> = { take: { args: [z.string(), z.string()] } };
-  take(item: string) {}
-}
-export class Unlisted extends Service {
-  // @ts-expect-error a public method is not listed
-  static readonly messages: Messages<Unlisted> = { take: true };
-  take(item: string) {}
-  peek() {}
-}
+// @ts-expect-error the schema does not fit the parameter
+export const wrongSchema: Messages<Shelf> = { take: { args: [z.number()] } };
+// @ts-expect-error two schemas, one parameter
+export const tooManySchemas: Messages<Shelf> = { take: { args: [z.string(), z.string()] } };
+export const oneSchema: Messages<Shelf> = { take: { args: [z.string()] } };
+// @ts-expect-error a public method is not listed
+export const unlisted: Messages<Depot> = { add: true, move: true, count: true };
 
 // ---------------------------------------------------------------------------------------- async handlers
 
@@ -134,12 +128,8 @@ export class Patient
     await this.depot.sell(shelf);
   }
 }
-export class Misspelt extends Service {
-  static readonly messages: Messages<Misspelt> = { take: true };
-  // @ts-expect-error no message of this name
-  static readonly exclusive: Exclusive<Misspelt> = ["tke"];
-  async take() {}
-}
+// @ts-expect-error no message of this name
+export const misspelt: Exclusive<Patient> = ["tke"];
 declare const patient: Ref<Patient>;
 export const taken: Reply<{ left: number; label: string }> = patient.take("bolt", 1);
 export const settling: (item: string) => Promise<number> = durable(async (item: string) => await patient.count(item));
@@ -219,14 +209,6 @@ export class Forwarder extends Service {
 declare const forwarder: Ref<Forwarder>;
 export const forwarded: Reply<string> = forwarder.ask();
 
-export class Later extends Service {
-  async work() {
-    return 1;
-  }
-}
-declare const later: Ref<Later>;
-export const awaited: Reply<number> = later.work();
-
 export class Table<K, V> extends Service {
   static readonly messages: Messages<Table<any, any>> = { put: { args: [z.string(), z.number()] }, same: true };
   rows = new Map<K, V>();
@@ -253,6 +235,9 @@ export class Answers extends Service {
     throw 1;
   }
   whatever(): any {}
+  async later() {
+    return 1;
+  }
   soonOrNow(): Deferred<number> | number {
     return 1;
   }
@@ -264,6 +249,7 @@ export const maybe: Reply<number | undefined> = answers.maybe();
 export const either: Reply<boolean> = answers.either();
 export const never: Reply<never> = answers.never();
 export const whatever: Reply<any> = answers.whatever();
+export const awaited: Reply<number> = answers.later();
 export const soonOrNow: Reply<number> = answers.soonOrNow();
 
 // ---------------------------------------------------------------------------------------- addresses

@@ -5,9 +5,10 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import fc from "fast-check";
-import { app, ref, Service, startNode, type Messages } from "maceken";
+import { app, ref, startNode } from "maceken";
 import { clockwise, keyOf, LeafSet, nearestOf, type Place } from "maceken/services";
 import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import { script, Scripted } from "../../lib/services.ts";
 
 const place = (name: string): Place => ({ key: keyOf(name), ref: ref<object>(`${name}/overlay`) });
 
@@ -39,28 +40,20 @@ test("the nearest on either side, whatever came when and went", () => {
   );
 });
 
-class Holder extends Service {
-  static readonly messages: Messages<Holder> = { add: true, names: true };
-  readonly leaves = new LeafSet(place("own"), 2);
-  add(name: string): boolean {
-    return this.leaves.add(place(name));
-  }
-  names(): readonly string[] {
-    return this.leaves.members.map(({ ref: { address } }) => address).sort();
-  }
-}
+const add = script(({ kept }, name) => kept.add(place(name)));
+const members = script(({ kept }) => kept.members.map(({ ref: { address } }: Place) => address).sort());
 
 const data = temporaryDirectory("leaf-set");
 after(() => removeDirectory(data));
 
 test("the library's classes are known to the heap", async () => {
-  const holder = app({ version: 1 }).service("holder", () => new Holder());
+  const holder = app({ version: 1 }).service("holder", () => new Scripted(new LeafSet(place("own"), 2)));
   for (const [name, names] of [
     ["a", ["a/overlay"]],
     ["b", ["a/overlay", "b/overlay"]],
   ] as const) {
     await using node = await startNode({ app: holder, name: "node", data });
-    assert.equal(await node.client("holder").add(name), true);
-    assert.deepEqual(await node.client("holder").names(), names);
+    assert.equal(await node.client("holder").run(add, name), true);
+    assert.deepEqual(await node.client("holder").run(members), names);
   }
 });

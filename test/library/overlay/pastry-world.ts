@@ -2,7 +2,7 @@
  * Worlds of the library's Pastry for the model checker: founders, nodes that join, nodes that depart, and nodes that others take for gone
  * although they are there, each at any time; and what must hold.
  */
-import { app, Service, type Messages } from "maceken";
+import { app } from "maceken";
 import { call, eventually, eventuallyAlways, world, type WorldView } from "maceken/check";
 import {
   clockwise,
@@ -11,27 +11,15 @@ import {
   keyOf,
   Pastry,
   type Key,
-  type Overlay,
   type OverlayApi,
   type PastryOptions,
 } from "maceken/services";
 import { ringNames } from "./chord-world.ts";
 import { Finder, type Answer } from "./finder.ts";
+import { script, Scripted } from "../../lib/services.ts";
 
-/** A failure detector that is wrong when it is told to be. */
-class Verdicts extends Service {
-  static readonly messages: Messages<Verdicts> = { fall: true };
-  readonly overlay: Overlay;
-
-  constructor(overlay: Overlay) {
-    super();
-    this.overlay = overlay;
-  }
-
-  fall(key: Key) {
-    this.overlay.declareGone(key);
-  }
-}
+/** Stands for a failure detector that is wrong. */
+const declareGone = script(({ kept: overlay }, key: Key) => void overlay.declareGone(key));
 
 /** Begins with one neighbour. */
 export class NarrowPastry extends Pastry {
@@ -144,7 +132,7 @@ export function pastryWorld({
         name,
         app({ version: 1 })
           .service("overlay", () => make({ founders: founding, ...options }))
-          .service("verdicts", ({ overlay }) => new Verdicts(overlay))
+          .service("verdicts", ({ overlay }) => new Scripted(overlay))
           .service("finder", ({ overlay }) => new Finder(overlay)),
       ]),
     ),
@@ -156,7 +144,10 @@ export function pastryWorld({
       ...departures.map((at) => [`departure ${at}`, [call<OverlayApi>(`${names[at]!}/overlay`).depart()]] as const),
       ...verdicts.map(
         ([by, of]) =>
-          [`verdict of ${by} on ${of}`, [call<Verdicts>(`${names[by]!}/verdicts`).fall(keyOf(names[of]!))]] as const,
+          [
+            `verdict of ${by} on ${of}`,
+            [call<Scripted>(`${names[by]!}/verdicts`).run(declareGone, keyOf(names[of]!))],
+          ] as const,
       ),
       ...lookups.map(
         ([at, of]) => [`lookup at ${at}`, [call<Finder>(`${names[at]!}/finder`).find(keyOf(names[of]!))]] as const,

@@ -4,25 +4,22 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, ref, Service, type Messages } from "maceken";
+import { app, ref } from "maceken";
 import { Chord, foundersOf } from "maceken/services";
 import { TestWorld, type TestNode } from "../../lib/test-world.ts";
+import { script, Scripted } from "../../lib/services.ts";
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { fill: true, hear: true };
-  /** Until not even the shortest message fits. */
-  fill(...others: string[]) {
-    for (const other of others)
-      for (let length = 64_000; length >= 1; ) {
-        try {
-          ref<Talker>(`${other}/talker`).hear("x".repeat(length));
-        } catch {
-          length = Math.floor(length / 2);
-        }
-      }
+/** Sends to a node until not even the shortest message fits. */
+const fill = script((_, other: string) => {
+  for (let length = 64_000; length >= 1; ) {
+    try {
+      ref<Scripted>(`${other}/talker`).run(ignore, "x".repeat(length));
+    } catch {
+      length = Math.floor(length / 2);
+    }
   }
-  hear(_text: string) {}
-}
+});
+const ignore = script(() => {});
 
 const names = ["a", "b", "c"];
 
@@ -34,7 +31,7 @@ function ring(goneAfterMs: number) {
       "overlay",
       () => new Chord({ founders, successors: 2, periodMs: 1_000, fingerMs: Number.POSITIVE_INFINITY, goneAfterMs }),
     )
-    .service("talker", () => new Talker());
+    .service("talker", () => new Scripted());
   const nodes = names.map((name) =>
     world.node(
       name,
@@ -85,7 +82,7 @@ test("a neighbour for which nothing more may wait is asked later, and no handler
   const { world, asking, others } = made;
   const before = successorsOf(asking);
   stop(made);
-  asking.value("talker.fill", "b", "c");
+  for (const other of ["b", "c"]) asking.value("talker.run", fill, other);
   world.pass(10_000);
   assert.equal(asking.kernel.counters.failures, 0);
   for (const { node } of others) {

@@ -2,24 +2,13 @@
  * Worlds of many nodes for the simulator, where crashes are masked and departures are not: nodes find a random tree, values change, and the
  * root's summary is held against the nodes themselves.
  */
-import { app, Service, type Messages } from "maceken";
+import { app } from "maceken";
 import { always, call, eventuallyAlways, world, type WorldDefinition, type WorldView } from "maceken/sim";
 import { RandTree, Summaries, summaryOf } from "maceken/services";
 import { hasCircle, treeProblem } from "./tree-properties.ts";
+import { script, Scripted } from "../../lib/services.ts";
 
-export class Sensor extends Service {
-  static readonly messages: Messages<Sensor> = { read: true };
-  readonly sum: Summaries;
-
-  constructor(sum: Summaries) {
-    super();
-    this.sum = sum;
-  }
-
-  read(value: number) {
-    this.sum.value = summaryOf(value);
-  }
-}
+const read = script(({ kept: sum }, value: number) => void (sum.value = summaryOf(value)));
 
 export interface ForestOptions {
   readonly nodes: number;
@@ -41,13 +30,13 @@ export function forestWorld({ nodes, roots, maxChildren, readings }: ForestOptio
         app({ version: 1 })
           .service("tree", () => new RandTree(options))
           .service("sum", ({ tree }) => new Summaries({ tree, value: summaryOf(at), delayMs: 100 }))
-          .service("sensor", ({ sum }) => new Sensor(sum)),
+          .service("sensor", ({ sum }) => new Scripted(sum)),
       ]),
     ),
     clients: Object.fromEntries(
       Array.from({ length: readings }, (_, at) => [
         `reader ${at}`,
-        [call<Sensor>(`${names[(at * 7919) % nodes]!}/sensor`).read(1_000 + at)],
+        [call<Scripted>(`${names[(at * 7919) % nodes]!}/sensor`).run(read, 1_000 + at)],
       ]),
     ),
     properties: [
