@@ -116,8 +116,10 @@ test("a node grows in place, an interrupted restore does not start, and the node
   await site.json("restore", "backup", "data", "--parts", "2", "--keep-old", "old");
   assert.equal(await add(2), 2);
 
+  // With this file, a start would not try the upgrade of the restored data.
+  writeFileSync(site.at("data/maceken.version"), "2\n");
   await site.json("restore", "old", "data", "--keep-old", "parts");
-  assert.equal(existsSync(site.at("data/part-0")), false);
+  for (const name of ["part-0", "maceken.version"]) assert.equal(existsSync(site.at(`data/${name}`)), false, name);
   assert.equal(await add(1), 2);
   assert.equal((await site.json("restore", "parts", "--dry-run")).parts.length, 2);
 });

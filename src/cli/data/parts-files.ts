@@ -2,18 +2,19 @@
 import { type Disk, pathIn, writeWholeFile } from "../../log/disk/disk.ts";
 import { partsName } from "../../log/disk/data-directory.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
+import { textOfParts, versionName } from "../../node/places/parts-directory.ts";
 
 /** Whether an entry of such a directory is there because the node has parts. */
 export function isOfParts(entry: string): boolean {
-  return /^(?:part-\d+|places)$/.test(entry) || entry.startsWith(partsName);
+  return /^(?:part-\d+|places)$/.test(entry) || entry.startsWith(partsName) || entry === versionName;
 }
 
 /** Call it when all parts are complete. Durable on return. */
-export function writePartsFile(disk: Disk, directory: string, name: string, parts: number): void {
+export function writePartsFile(disk: Disk, directory: string, name: string, count: number): void {
   const temporary = pathIn(directory, `${partsName}.copy.tmp`);
   withLogErrors(() => {
     if (disk.kind(temporary) !== null) disk.unlink(temporary);
-    writeWholeFile(disk, temporary, [Buffer.from(`${JSON.stringify({ name, parts })}\n`)]);
+    writeWholeFile(disk, temporary, [Buffer.from(textOfParts({ name, count }))]);
     disk.rename(temporary, pathIn(directory, partsName));
     disk.syncDirectoryNow(directory);
   });

@@ -170,7 +170,7 @@ export async function allPages<T extends Numbered>(
   }
 }
 
-export function partAt(directory: string, index?: number): AskedPart {
+function partAt(directory: string, index?: number): AskedPart {
   return {
     index,
     ask: (request, app) => ask(directory, request, app),

@@ -15,6 +15,7 @@ import {
   partDirectory,
   readParts,
   unclaimParts,
+  versionName,
 } from "../../node/places/parts-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -23,8 +24,6 @@ import type { PartChildren } from "./part-processes.ts";
 import type { SharedPorts } from "./shared-ports.ts";
 import { awaitNewParent, FormerParent } from "./two-parents.ts";
 
-/** The version of the app with which all parts have run last. Only a hint: without it, the next start is tried first. */
-const versionName = "maceken.version";
 /** How long a part waits for a process that is left of an earlier parent, and a new parent for the old one's lock. */
 const leftOverSeconds = 30;
 

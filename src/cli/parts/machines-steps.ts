@@ -7,7 +7,7 @@ import { lostMs, type Machine, type MachineState, type Published } from "../../n
 import { nearness, place, type PlacedPart } from "./placement.ts";
 
 /** Parts move for fairness only when no machine has come or gone for this time, so that machines may start together, or restart. */
-export const calmMs = 5_000;
+const calmMs = 5_000;
 /** A log that does not change for this time has no owner. The first beat of a new one may take five seconds. */
 const silentMs = 6_000;
 /** A part that is without an owner for this time is not just between two of them, although processes write to its log. */

@@ -30,6 +30,9 @@ export interface StoredParts {
   readonly count: number;
 }
 
+/** The version of the app with which all parts have run last. Only a hint: without it, the next start is tried first. */
+export const versionName = "maceken.version";
+
 /** What may be there before the file is. `maceken key` makes the key. */
 const beginnings = /^(?:lost\+found|part-\d+|maceken\.identity|maceken\.parts(?:\.\w+\.tmp)?)$/;
 
@@ -133,6 +136,10 @@ function moveKey(from: string, to: string): void {
   }
 }
 
+export function textOfParts({ name, count }: StoredParts): string {
+  return `${JSON.stringify({ name, parts: count })}\n`;
+}
+
 function make(directory: string, name: string, count: number): StoredParts {
   const path = join(directory, partsName);
   const temporary = `${path}.${Math.random().toString(36).slice(2)}.tmp`;
@@ -144,7 +151,7 @@ function make(directory: string, name: string, count: number): StoredParts {
       throw new MaceKenError("MK_DIRECTORY_FOREIGN", `${directory} has no node, but other files, such as ${stranger}`, {
         remedy: `Give --data a directory that is empty or does not exist. If it has lost its file ${partsName}, write that again: {"name":"${name}","parts":${count}}.`,
       });
-    synced(temporary, "wx", (file) => writeSync(file, `${JSON.stringify({ name, parts: count })}\n`));
+    synced(temporary, "wx", (file) => writeSync(file, textOfParts({ name, count })));
     try {
       // Unlike a rename, this leaves the file of a faster process.
       linkSync(temporary, path);
