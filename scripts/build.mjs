@@ -11,6 +11,7 @@ import { setTimeout } from "node:timers/promises";
 import remapping from "@jridgewell/remapping";
 import { transformSync } from "oxc-transform";
 import { rolldown } from "rolldown";
+import { describeStartScript } from "./start-script.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const dist = join(root, "dist");
@@ -20,6 +21,9 @@ const dist = join(root, "dist");
  * `maceken` by its name. `start`: what a node loads to start, with all that they import; `runsWhenLoaded` stays out of its file, which others load too.
  */
 const bundleEntries = JSON.parse(readFileSync(join(root, "scripts/bundle-entries.json"), "utf8"));
+
+/** The only package that a start needs. As a module of its own, it would be found and compiled again in each start, for 4 ms. */
+const croner = fileURLToPath(import.meta.resolve("croner"));
 
 const stamp = join(dist, ".built-from");
 await waitForOthers();
@@ -57,6 +61,7 @@ function fingerprint() {
     "tsconfig.page.json",
     "scripts/build.mjs",
     "scripts/bundle-entries.json",
+    "scripts/start-script.mjs",
   ])
     hash.update(readFileSync(join(root, name)));
   return withFiles(hash, join(root, "src")).digest("hex");
@@ -178,7 +183,8 @@ async function buildDashboard() {
 async function bundle() {
   const outdir = join(dist, "bundle");
   rmSync(outdir, { recursive: true, force: true });
-  await bundleInto(outdir, bundleEntries.shared, true);
+  const chunks = await bundleInto(outdir, bundleEntries.shared, true);
+  describeStartScript(outdir, chunks.find(({ name }) => name === "start").fileName);
   for (const entries of bundleEntries.alone) await bundleInto(outdir, entries, false);
   await bundleCommonJs(outdir);
   // Next.js makes each module asynchronous that imports an ES module from outside, and does not let CommonJS require one.
@@ -199,8 +205,11 @@ async function bundleCommonJs(outdir) {
   await bundled.close();
 }
 
-function isForeign(id) {
-  return !id.startsWith(".") && !id.startsWith(dist);
+function isForeign(id, importer) {
+  // These prepare the code cache, and then load the shared files.
+  if (importer === builtFile("cli/maceken") && id === "./main.js") return true;
+  if (importer === builtFile("cli/run/part-entry") && id === "./part-node.js") return true;
+  return !id.startsWith(".") && !id.startsWith(dist) && id !== "croner" && id !== croner;
 }
 
 /** `shared`: what a node loads to start goes into one file, `start-….js`, and the rest into pieces by who needs it. */
@@ -209,6 +218,10 @@ async function bundleInto(outdir, entries, shared) {
   const runsWhenLoaded = new Set(bundleEntries.runsWhenLoaded.map(builtFile));
   const findStart = {
     name: "what a start loads",
+    transform: {
+      filter: { id: /croner/ },
+      handler: (code) => `/*! croner:\n${readFileSync(join(croner, "../../LICENSE"), "utf8")}*/\n${code}`,
+    },
     buildEnd() {
       const next = bundleEntries.start.map(builtFile);
       for (let file = next.pop(); file !== undefined; file = next.pop()) {
@@ -216,7 +229,7 @@ async function bundleInto(outdir, entries, shared) {
         const imported = this.getModuleInfo(file)?.importedIds;
         if (imported === undefined) throw new Error(`${file} is not in the bundle`);
         start.add(file);
-        next.push(...imported.filter((each) => each.startsWith(dist)));
+        next.push(...imported.filter((each) => !isForeign(each)));
       }
     },
   };
@@ -224,11 +237,12 @@ async function bundleInto(outdir, entries, shared) {
     input: Object.fromEntries(entries.map((entry) => [basename(entry), builtFile(entry)])),
     platform: "node",
     external: isForeign,
+    makeAbsoluteExternalsRelative: false,
     preserveEntrySignatures: "allow-extension",
     checks: { ineffectiveDynamicImport: false },
     plugins: shared ? [findStart] : [],
   });
-  await bundled.write({
+  const { output } = await bundled.write({
     dir: outdir,
     format: "esm",
     entryFileNames: "[name].js",
@@ -239,6 +253,7 @@ async function bundleInto(outdir, entries, shared) {
       : entries.length > 1,
   });
   await bundled.close();
+  return output;
 }
 
 function builtFile(entry) {

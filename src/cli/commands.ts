@@ -1,10 +1,12 @@
 /** Every command of `maceken`, in the order of its help. The file of a command is only loaded when that command is used. */
 import type { CommandSpec } from "./command/command.ts";
+// The bundle has this one in the file that all commands load.
+import { command as run } from "./run/run.ts";
 
 export const commands: Readonly<Record<string, () => Promise<{ readonly command: CommandSpec }>>> = {
   new: () => import("./run/new.ts"),
   dev: () => import("./run/dev.ts"),
-  run: () => import("./run/run.ts"),
+  run: async () => ({ command: run }),
   key: () => import("./run/key.ts"),
   inspect: () => import("./operate/inspect.ts"),
   query: () => import("./operate/query.ts"),

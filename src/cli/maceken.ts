@@ -1,11 +1,16 @@
 #!/usr/bin/env node
 /**
- * The file that the name `maceken` starts. It loads main.ts if this version of Node can run it. It imports nothing
+ * The file that the name `maceken` starts. It loads main.ts if this version of Node can run it. It imports little
  * else, because an older Node fails as soon as it links a module that imports something it lacks, and its message then
  * names one of our files instead of the cause.
  */
-if (process.features.require_module) await import("./main.ts");
-else {
+import { loadWithCodeCache } from "../compile/loader/code-cache.ts";
+
+if (process.features.require_module) {
+  // Other commands write no cache, and should not create its folder.
+  if (["run", "compile"].includes(process.argv[2] ?? "")) loadWithCodeCache();
+  await import("./main.ts");
+} else {
   const needed = "Node.js 20.19 or later, but not 21 or 22.0 to 22.11";
   console.error(`maceken needs ${needed}. This is ${process.version} (${process.execPath}).`);
   process.exitCode = 1;

@@ -13,7 +13,7 @@ import { fileURLToPath } from "node:url";
 import { patienceMs } from "../lib/until.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const main = join(root, "dist/bundle/main.js");
+const main = join(root, "dist/bundle/maceken.js");
 const oneProcess = fileURLToPath(new URL("one-process.mjs", import.meta.url));
 /** They load no program, so that one process can run them again and again. */
 const asking = [

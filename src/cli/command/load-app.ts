@@ -5,8 +5,10 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, extname, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { installRuntime } from "../../async/install.ts";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { installLoader } from "../../compile/loader/loader.ts";
 import { AppDefinition, notAnApp } from "../../service/app.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { buildUrl } from "../../base/package-place-node.ts";
@@ -64,7 +66,8 @@ export async function loadApp(file: string): Promise<AppDefinition> {
 export async function loadDefault(file: string): Promise<unknown> {
   const path = demandFile(file);
   // The loader must be installed before the module is imported.
-  await import("../../node/register.ts");
+  installRuntime();
+  installLoader();
   try {
     return ((await import(pathToFileURL(path).href)) as { default?: unknown }).default;
   } catch (error) {

@@ -4,9 +4,11 @@ import { relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { compileAhead } from "../../compile/loader/ahead-of-time.ts";
 import { cacheDirectory } from "../../compile/loader/cache.ts";
+import { keepCodeCache } from "../../compile/loader/code-cache-keeper.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
+import { warmUp } from "./warm-up.ts";
 
 export const command: CommandSpec = {
   name: "compile",
@@ -36,6 +38,9 @@ async function run(input: CommandInput): Promise<number> {
   // A file that was named is certainly part of the program.
   const named = failed.find(({ filename }) => starts.includes(filename));
   if (named !== undefined) throw named.error;
+  await warmUp();
+  // As that of a birth: a node that can write the cache makes a better one at its first restart.
+  keepCodeCache("birth");
   const others = failed.map(({ filename }) => relative(process.cwd(), filename));
   if (input.flags["json"] === true) await printJson({ directory, modules, failed: others, warnings });
   else {

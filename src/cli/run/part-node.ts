@@ -13,6 +13,7 @@ import { loadRetired } from "../../node/running/retired-modules.ts";
 import type { NodeHttp } from "../../node/server/node-http.ts";
 import { useParentPorts } from "../../node/server/parent-ports.ts";
 import type { SocketHandle } from "../../node/server/paused-connections.ts";
+import { ownProcess, Watchdog } from "../../node/watching/watchdog.ts";
 import { notesToStderr } from "../../observe/words/notes.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { demandFile, loadApp } from "../command/load-app.ts";
@@ -200,6 +201,9 @@ async function waitAsSpare({ input }: SpareOrder): Promise<RunOrder> {
   });
   // Before the app: once the loader's hooks are installed, each import takes longer.
   await warmUp();
+  // Otherwise the first turn starts the thread, which all nodes of the process share.
+  ownProcess(input.flags["json"] === true);
+  if (input.numbers["max-turn-ms"] !== 0) new Watchdog(0).start();
   const loaded = loadApp(input.arguments["APP"]!).then(() => tell({ say: "waiting" }));
   const message = await Promise.race([ordered, loaded.then(() => ordered)]);
   if (message?.say !== "run") process.exit();

@@ -5,6 +5,7 @@
 import { isName } from "../../base/address.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
+import { keepCodeCache } from "../../compile/loader/code-cache-keeper.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
@@ -22,6 +23,8 @@ const megabyte = 1024 * 1024;
 const mostMegabytes = 9_999_999;
 /** How long a standby may need to remove its copy of the data. */
 const longestEndMs = 5_000;
+/** By then the requests that have waited for the start are answered, and the cache gets their functions too. */
+const codeCacheAfterMs = 1_000;
 
 export const command: CommandSpec = {
   name: "run",
@@ -231,7 +234,7 @@ export async function runNode(
   demandFile(file);
   if (child === undefined && ((input.numbers["parts"] ?? 1) > 1 || input.flags["spare"] === true)) {
     const { runParts } = await import("../parts/parent.ts");
-    const entry = new URL("./part-node.js", import.meta.url);
+    const entry = new URL("./part-entry.js", import.meta.url);
     return runParts({ input, entry, http, admin, hidden, stopping, onReady });
   }
 
@@ -298,6 +301,7 @@ export async function runNode(
   }
   if (child === undefined) printReady(node, nodeInternals(node).isNew, input);
   onReady(node);
+  setTimeout(keepCodeCache, codeCacheAfterMs, nodeInternals(node).isNew ? "birth" : "recovery");
   // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
   // does.
   setInterval(() => {}, 2 ** 30);

@@ -1,5 +1,5 @@
 /**
- * Lets a spare process go through a start, a recovery and a request once, with an empty node in a temporary directory. The engine
+ * Lets a spare process, or one that writes the code cache, go through a start, a recovery and a request once, with an empty node in a temporary directory. The engine
  * compiles a function when it is first called, and that is most of the time of a real start. Runs no code of the program.
  */
 import { once } from "node:events";

@@ -9,8 +9,10 @@
  * more than `maxEntries`, the first write of a process removes the oldest ones.
  */
 import {
+  closeSync,
   lstatSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -29,6 +31,8 @@ export interface CacheEntry {
 
 const magic = "maceken-compiled-2";
 const maxEntries = 50_000;
+/** Those of code-cache.ts: about a megabyte for each version of MaceKen and of Node. */
+const maxCodeCaches = 16;
 const staleTemporaryMs = 3_600_000;
 
 export class CompileCache {
@@ -44,13 +48,8 @@ export class CompileCache {
 
   /** `key` is a file name. */
   read(key: string, source: string): CacheEntry | undefined {
-    if (this.#directory === undefined) return undefined;
-    let bytes: Buffer;
-    try {
-      bytes = readFileSync(join(this.#directory, key));
-    } catch {
-      return undefined;
-    }
+    const bytes = this.readBytes(key);
+    if (bytes === undefined) return undefined;
     const start = bytes.indexOf(10) + 1;
     if (start === 0 || start > 200 || start % 4 !== 0) return undefined;
     const [name, format, sourceBytes, codeBytes, sum] = bytes.toString("latin1", 0, start - 1).split(" ");
@@ -64,6 +63,26 @@ export class CompileCache {
 
   /** `key` is a file name. Returns false if nothing could be written. */
   write(key: string, source: string, { format, code }: CacheEntry): boolean {
+    if (this.#isReadOnly) return false;
+    const texts = [Buffer.from(source, "utf8"), Buffer.from(code === source ? "" : code, "utf8")];
+    const body = Buffer.concat(texts);
+    const head = `${magic} ${format} ${texts[0]!.length} ${texts[1]!.length} ${checksum(body, 0)}`;
+    // The texts begin at a multiple of four bytes, because the checksum reads words.
+    const padded = `${head.padEnd(Math.ceil((head.length + 1) / 4) * 4 - 1)}\n`;
+    return this.writeBytes(key, () => Buffer.concat([Buffer.from(padded, "latin1"), body]));
+  }
+
+  /** The file as it is: the caller checks it. */
+  readBytes(key: string): Buffer | undefined {
+    try {
+      return this.#directory === undefined ? undefined : readFileSync(join(this.#directory, key));
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Calls `make` only if a file can be created. Returns false if nothing could be written. */
+  writeBytes(key: string, make: () => Buffer): boolean {
     if (this.#directory === undefined || this.#isReadOnly) return false;
     const temporary = join(this.#directory, `${key}.${process.pid}.${Math.random().toString(36).slice(2)}.tmp`);
     try {
@@ -71,12 +90,12 @@ export class CompileCache {
         makeDirectory(this.#directory, 0o755);
         this.#prune(this.#directory);
       }
-      const texts = [Buffer.from(source, "utf8"), Buffer.from(code === source ? "" : code, "utf8")];
-      const body = Buffer.concat(texts);
-      const head = `${magic} ${format} ${texts[0]!.length} ${texts[1]!.length} ${checksum(body, 0)}`;
-      // The texts begin at a multiple of four bytes, because the checksum reads words.
-      const padded = `${head.padEnd(Math.ceil((head.length + 1) / 4) * 4 - 1)}\n`;
-      writeFileSync(temporary, Buffer.concat([Buffer.from(padded, "latin1"), body]), { flag: "wx" });
+      const file = openSync(temporary, "wx");
+      try {
+        writeFileSync(file, make());
+      } finally {
+        closeSync(file);
+      }
       renameSync(temporary, join(this.#directory, key));
       return true;
     } catch {
@@ -86,22 +105,26 @@ export class CompileCache {
     }
   }
 
-  /**
-   * Runs at the first write of a process. Removes temporary files that killed processes left and, if there are more
-   * than `maxEntries`, all entries except the newest half of that number.
-   */
+  /** Runs at the first write of a process. Removes temporary files that killed processes left, and entries if there are too many. */
   #prune(directory: string): void {
     const names = readdirSync(directory);
     for (const name of names) {
       if (name.endsWith(".tmp") && Date.now() - modified(join(directory, name)) > staleTemporaryMs)
         remove(join(directory, name));
     }
-    if (names.length <= maxEntries) return;
-    const byAge = names
-      .map((name) => ({ path: join(directory, name), at: modified(join(directory, name)) }))
-      .sort((a, b) => a.at - b.at);
-    for (const { path } of byAge.slice(0, byAge.length - maxEntries / 2)) remove(path);
+    const codeCaches = names.filter((name) => name.endsWith(".code"));
+    removeOldest(directory, codeCaches, maxCodeCaches);
+    removeOldest(directory, names, maxEntries);
   }
+}
+
+/** If there are more than `most`, keeps the newest half of that number. */
+function removeOldest(directory: string, names: readonly string[], most: number): void {
+  if (names.length <= most) return;
+  const byAge = names
+    .map((name) => ({ path: join(directory, name), at: modified(join(directory, name)) }))
+    .sort((a, b) => a.at - b.at);
+  for (const { path } of byAge.slice(0, byAge.length - most / 2)) remove(path);
 }
 
 /**

@@ -11,7 +11,8 @@ import { barrierName } from "../writes/barrier-contract.ts";
 import { CompileCache } from "./cache.ts";
 import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
 import { isRuntimeFile } from "./runtime-files.ts";
-import { SourceCompiler, type SourceCompilerOptions, withoutWarnings } from "./source-compiler.ts";
+import { SourceCompiler, type SourceCompilerOptions } from "./source-compiler.ts";
+import { withoutWarnings } from "./without-warnings.ts";
 
 let compiler: SourceCompiler;
 

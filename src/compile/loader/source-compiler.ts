@@ -14,6 +14,7 @@ import { earlierMapOf, mapChecksum } from "../text/earlier-map.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
 import { isMisread } from "../text/source-encoding.ts";
 import type { CompileCache } from "./cache.ts";
+import { withoutWarnings } from "./without-warnings.ts";
 
 type Compiler = typeof import("./compiler.ts");
 
@@ -102,20 +103,6 @@ export class SourceCompiler {
 
 function loadCompiler(): Compiler {
   return withoutWarnings(() => createRequire(import.meta.url)("./compiler.js") as Compiler);
-}
-
-/**
- * `require` of ES modules works in every version of Node that we support, but some versions warn that it is
- * experimental. The warning is suppressed.
- */
-export function withoutWarnings<T>(load: () => T): T {
-  const emitWarning = process.emitWarning;
-  process.emitWarning = () => undefined;
-  try {
-    return load();
-  } finally {
-    process.emitWarning = emitWarning;
-  }
 }
 
 /** Distinguishes most versions of a file, so that they do not take each other's place in the cache. */

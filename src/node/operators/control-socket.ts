@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { isAbsolute, join, resolve as absolute } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { setImmediate, delay } from "../../base/timers-node.ts";
+import { contentHash } from "../../compile/text/content-hash.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { type ErrorCode, errorCodes } from "../../base/error-codes.ts";
@@ -362,8 +363,7 @@ function listen(path: string, connected: (socket: Socket) => void): Promise<Serv
  * own socket there.
  */
 function socketPath(temporary: string, directory: string): string {
-  const { createHash } = process.getBuiltinModule("node:crypto");
-  const name = createHash("sha256").update(directory).digest("hex").slice(0, nameLength);
+  const name = contentHash(directory).slice(0, nameLength);
   if (process.platform === "win32") return `\\\\.\\pipe\\maceken-control-${name}`;
   const folder = join(temporary, userFolder);
   // Check the length before anything is created there.
