@@ -17,8 +17,9 @@ import { largeCase } from "./large.ts";
 import { liveCase } from "./live.ts";
 import { microCase } from "./micro.ts";
 import { pairsCase } from "./pairs.ts";
-import { recoveryCase, restartCase, spareCase } from "./restart.ts";
+import { recoveryCase, restartCase } from "./restart.ts";
 import { simulationCase } from "./simulation.ts";
+import { spareCase } from "./spare.ts";
 import { startCase } from "./start.ts";
 import { tracedCase } from "./traced.ts";
 

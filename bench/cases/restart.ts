@@ -4,24 +4,27 @@
  * startNode takes until a node of 10^5 objects has them again.
  */
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync } from "node:fs";
-import { connect, createServer, type AddressInfo } from "node:net";
-import { join } from "node:path";
+import { cpSync, mkdirSync, mkdtempSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { releases } from "../../test/fixtures/releases.ts";
+import { installedProject, packInto } from "../../test/lib/consumer-project.ts";
 import { pause, type Case, type CaseContext } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure } from "../lib/figure.ts";
+import { firstAnswer, freePort } from "../lib/first-answer.ts";
+import { summarise } from "../lib/statistics.ts";
 
 const shelf = new URL("../nodes/shelf.ts", import.meta.url);
 const notes = fileURLToPath(new URL("../nodes/note-app.ts", import.meta.url));
-const command = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
+const bareServer = fileURLToPath(new URL("../programs/bare-server.mjs", import.meta.url));
 const littleItems = 100;
 const manyItems = 50_000;
 const sync = "fdatasync a group";
 const mustFromUpMs = 100;
-const mustSpareMs = 70;
-const answerWithinMs = 30_000;
+/** A node writes its code cache a second after its start. */
+const untilCachedMs = 1_300;
 
 interface Restart {
   readonly fromSpawnMs: number;
@@ -31,118 +34,90 @@ interface Restart {
   readonly readyMs: number;
 }
 
+interface Program {
+  readonly cwd: string;
+  readonly args: readonly string[];
+  readonly restarts: Restart[];
+}
+
 export const restartCase: Case = {
   name: "restart",
   title: "restart of a node with little state",
   async run(context) {
-    const data = mkdtempSync(join(context.directory, "notes-"));
     const port = await freePort();
-    // The first one is the birth, the second fills the compiler's cache if it must; neither counts.
-    await startAndKill(data, port, `/notes/fill [${littleItems}]`);
-    await startAndKill(data, port, "/notes/size []", littleItems);
-    const runs: Restart[] = [];
+    const release = releases().at(-1)!;
+    const now = installed(join(context.directory, "now"), packInto, port);
+    const released = installed(join(context.directory, "released"), (folder) => release.packageInto(folder), port);
+    const bare: Program = { cwd: context.directory, args: [bareServer, String(port), `${littleItems}`], restarts: [] };
+    // The birth and the first restart fill the caches, and do not count.
+    for (const program of [now, released]) {
+      await startAndKill(program, port, "fill");
+      await startAndKill(program, port, "size", untilCachedMs);
+    }
+    // In turns, because the machine's speed changes.
     for (let run = 0; run < context.runs * 2; run++) {
       context.progress(`restart ${run + 1}`);
-      runs.push(await startAndKill(data, port, "/notes/size []", littleItems));
+      for (const program of [now, released, bare]) program.restarts.push(await startAndKill(program, port, "size"));
     }
+    const fromUp = ({ restarts }: Program): number[] => restarts.map(({ fromSpawnMs, bootMs }) => fromSpawnMs - bootMs);
+    const times = { unit: "ms", better: "lower", sync } as const;
+    const floor = { what: "a bare node:http server", value: summarise(fromUp(bare)).median };
     return [
+      figure(fromUp(now), {
+        ...times,
+        name: "restart.from-up",
+        floor,
+        must: { of: "value", bound: mustFromUpMs },
+        note: "from the moment Node has started to the first HTTP answer",
+      }),
+      figure(fromUp(released), { ...times, name: "restart.released", note: `the same with ${release.version}` }),
       figure(
-        runs.map(({ fromSpawnMs, bootMs }) => fromSpawnMs - bootMs),
-        {
-          name: "restart.from-up",
-          unit: "ms",
-          better: "lower",
-          sync,
-          must: { of: "value", bound: mustFromUpMs },
-          note: "from the moment Node has started to the first HTTP answer",
-        },
+        now.restarts.map((run) => run.fromSpawnMs),
+        { ...times, name: "restart.from-spawn" },
       ),
       figure(
-        runs.map((run) => run.fromSpawnMs),
-        { name: "restart.from-spawn", unit: "ms", better: "lower", sync },
+        now.restarts.map((run) => run.bootMs),
+        { ...times, name: "restart.boot", sync: "none", note: "Node alone, until its process is up" },
       ),
       figure(
-        runs.map((run) => run.bootMs),
-        {
-          name: "restart.boot",
-          unit: "ms",
-          better: "lower",
-          sync: "none",
-          note: "Node alone, until its process is up",
-        },
-      ),
-      figure(
-        runs.map((run) => run.readyMs - run.bootMs),
-        {
-          name: "restart.ready",
-          unit: "ms",
-          better: "lower",
-          sync,
-          note: "from the same moment until it prints that it is ready",
-        },
+        now.restarts.map((run) => run.readyMs - run.bootMs),
+        { ...times, name: "restart.ready", note: "from the same moment until it prints that it is ready" },
       ),
     ];
   },
 };
 
-/** One life of a node: `maceken run`, the first answer to `request`, and SIGKILL. */
-async function startAndKill(data: string, port: number, request: string, expected?: number): Promise<Restart> {
-  const [path = "", body = ""] = request.split(" ");
+/** A project with the app and a package of MaceKen. */
+function installed(folder: string, packInto: (folder: string) => { readonly file: string }, port: number): Program {
+  const cwd = resolve(folder);
+  mkdirSync(cwd);
+  installedProject(cwd, packInto(cwd));
+  cpSync(notes, join(cwd, "notes.ts"));
+  const options = ["--name", "notes", "--data", "data", "--http", `127.0.0.1:${port}`, "--json"];
+  return { cwd, args: ["node_modules/.bin/maceken", "run", "notes.ts", ...options], restarts: [] };
+}
+
+/** One run of a process: its start, the first answer, and SIGKILL. */
+async function startAndKill(program: Program, port: number, message: "fill" | "size", stayMs = 20): Promise<Restart> {
   const spawnedAt = performance.now();
-  const child = spawn(
-    process.execPath,
-    [command, "run", notes, "--name", "notes", "--data", data, "--http", `127.0.0.1:${port}`, "--json"],
-    { stdio: ["ignore", "pipe", "inherit"] },
-  );
+  const child = spawn(process.execPath, program.args, { cwd: program.cwd, stdio: ["ignore", "pipe", "inherit"] });
   const ended = new Promise((resolve) => child.once("exit", resolve));
   const ready = new Promise<{ ms: number; bootMs: number }>((resolve) =>
     createInterface(child.stdout).once("line", (line) => resolve(JSON.parse(line))),
   );
   try {
-    const answer = await firstAnswer(port, path, body);
+    const answer = await firstAnswer(port, `/notes/${message}`, message === "fill" ? `[${littleItems}]` : "[]");
     const fromSpawnMs = performance.now() - spawnedAt;
-    if (expected !== undefined && answer !== String(expected))
-      throw new Error(`the restarted node answered ${answer} instead of ${expected}`);
+    if (message === "size" && answer !== String(littleItems))
+      throw new Error(`the restarted node answered ${answer} instead of ${littleItems}`);
     const { ms, bootMs } = await ready;
+    await pause(stayMs);
     return { fromSpawnMs, bootMs, readyMs: ms };
   } finally {
     child.kill("SIGKILL");
     await ended;
   }
 }
-
-export const spareCase: Case = {
-  name: "spare",
-  title: "from kill -9 to the next answer, with --spare",
-  async run(context) {
-    const data = mkdtempSync(join(context.directory, "notes-"));
-    const port = await freePort();
-    const options = ["--name", "notes", "--data", data, "--http", `127.0.0.1:${port}`, "--spare", "--json"];
-    const parent = spawn(process.execPath, [command, "run", notes, ...options], {
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    const ended = new Promise((resolve) => parent.once("exit", resolve));
-    const times: number[] = [];
-    try {
-      await firstAnswer(port, "/notes/fill", `[${littleItems}]`);
-      for await (const line of createInterface(parent.stderr)) {
-        if (!line.includes("a spare process is ready")) continue;
-        context.progress(`kill ${times.length + 1}`);
-        await pause(100);
-        const killedAt = performance.now();
-        process.kill(Number.parseInt(readFileSync(join(data, "maceken.owner"), "utf8"), 10), "SIGKILL");
-        const answer = await firstAnswer(port, "/notes/size", "[]");
-        if (answer !== String(littleItems)) throw new Error(`the spare process answered ${answer}`);
-        if (times.push(performance.now() - killedAt) === context.runs * 2) break;
-      }
-    } finally {
-      parent.kill();
-      await ended;
-    }
-    const must = { of: "value", bound: mustSpareMs } as const;
-    return [figure(times, { name: "restart.spare", unit: "ms", better: "lower", sync, must })];
-  },
-};
 
 export const recoveryCase: Case = {
   name: "recovery",
@@ -189,53 +164,5 @@ async function restartShelf(data: string, http: string): Promise<number> {
     return await child.call<number>("startNodeMs");
   } finally {
     await child.kill();
-  }
-}
-
-/** Knocks until the request is answered with 200; gives the answer's body. */
-async function firstAnswer(port: number, path: string, body: string): Promise<string> {
-  const until = performance.now() + answerWithinMs;
-  while (performance.now() < until) {
-    const answer = await ask(port, path, body);
-    if (answer !== undefined) return answer;
-    await pause(2);
-  }
-  throw new Error(`no answer within ${answerWithinMs} ms`);
-}
-
-function ask(port: number, path: string, body: string): Promise<string | undefined> {
-  return new Promise((resolve) => {
-    const socket = connect({ host: "127.0.0.1", port, noDelay: true });
-    socket.setTimeout(5000, () => socket.destroy());
-    const head = [
-      `POST ${path} HTTP/1.1`,
-      "host: localhost",
-      "content-type: application/json",
-      `content-length: ${body.length}`,
-      "connection: close",
-    ];
-    socket.once("connect", () => socket.write(`${head.join("\r\n")}\r\n\r\n${body}`));
-    socket.once("data", (data: Buffer) => {
-      const [top = "", content = ""] = data.toString("latin1").split("\r\n\r\n");
-      resolve(top.startsWith("HTTP/1.1 200") ? content : undefined);
-      socket.destroy();
-    });
-    socket.on("error", () => {});
-    socket.once("close", () => resolve(undefined));
-  });
-}
-
-/** Below the range that outgoing connections are given, so that it is free again after each kill. */
-async function freePort(): Promise<number> {
-  for (let port = 18_000 + (process.pid % 5000); ; port++) {
-    const server = createServer();
-    const free = await new Promise<boolean>((resolve) => {
-      server.once("error", () => resolve(false));
-      server.listen(port, "127.0.0.1", () => resolve(true));
-    });
-    if (!free) continue;
-    const { port: bound } = server.address() as AddressInfo;
-    await new Promise((closed) => server.close(closed));
-    return bound;
   }
 }

@@ -1,9 +1,12 @@
 /** Goal: with `--spare`, a process that has the code loaded takes the place of one that dies. Method: real processes, and SIGKILL. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { describe, test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
+import { asFirstProcess, descendantsOf, noProcessSpaces } from "../lib/process-space.ts";
 import { until } from "../lib/until.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder, type Started } from "./harness.ts";
 import { about, countersApp, keysOf, type PartsNode, runArguments, startParts } from "./run-parts.ts";
 
 const folder = new Folder();
@@ -66,4 +69,32 @@ test("one spare serves whichever part dies, and one that is killed itself is rep
 test("with --log, a standby does this", async () => {
   const { code, stderr } = await folder.run("run", "counters.ts", "--name", "a", "--log", "postgres://a/b", "--spare");
   assert.deepEqual([code, /--spare cannot be combined with --log/.test(stderr)], [exitCode.usage, true]);
+});
+
+describe("as process 1 of a container", { skip: noProcessSpaces() }, () => {
+  /** The numbers are those outside: of the parent, the node and the spare. */
+  async function start(data: string): Promise<{ outside: Started; url: string; pids: number[] }> {
+    const outside = folder.start(runArguments(data, 1, "--spare", "--http", "0"), {}, asFirstProcess);
+    await outside.until(/a spare process is ready/, "stderr");
+    return { outside, url: await outside.url(), pids: descendantsOf(outside.child.pid!) };
+  }
+
+  for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"] as const)
+    test(`a killed node leaves no zombie, and ${signal} stops the next one cleanly`, async () => {
+      const { outside, url, pids } = await start(signal);
+      const [parent, node, spare] = pids as [number, number, number];
+      await call(url, "/ann/add", 5);
+      process.kill(node, "SIGKILL");
+      await until("the spare answers", async () => (await call(url, "/ann/add", 0).catch(() => {}))?.body === 5);
+      assert.deepEqual([hasEnded(node), descendantsOf(parent)[0]], [true, spare]);
+      process.kill(parent, signal);
+      assert.equal((await outside.ended).code, exitCode.ok);
+      assert.ok(!existsSync(join(folder.path, signal, "maceken.owner")), "the node has released its directory");
+    });
+
+  test("a start that is refused gives the container its exit code", async () => {
+    await start("locked");
+    const second = folder.start(runArguments("locked", 1, "--spare"), {}, asFirstProcess);
+    assert.equal((await second.ended).code, exitCode.directoryLocked);
+  });
 });

@@ -57,7 +57,7 @@ function makeVersion(parent: string, version: number, maceken = repository): str
   const folder = join(parent, String(version));
   mkdirSync(join(folder, "node_modules/.bin"), { recursive: true });
   symlinkSync(maceken, join(folder, "node_modules/maceken"));
-  symlinkSync("../maceken/dist/bundle/main.js", join(folder, "node_modules/.bin/maceken"));
+  symlinkSync("../maceken/dist/bundle/maceken.js", join(folder, "node_modules/.bin/maceken"));
   writeFiles(folder, {
     "package.json": JSON.stringify({ name: "shop", type: "module", version: `${version}.0.0` }),
     "bank.ts": `import { app, Service, type Messages } from "maceken";
@@ -83,13 +83,6 @@ function makeMachine(folder: string, versions: readonly number[], units: Record<
   writeFiles(join(folder, "units"), {
     ...units,
     "bank@.service.d/test.conf": "[Service]\nUser=nobody\nStandardOutput=append:/srv/log\nStandardError=inherit\n",
-    // The unit asks for these by default.
-    ...Object.fromEntries(
-      ["test", "basic", "sysinit", "shutdown"].map((name) => [
-        `${name}.target`,
-        `[Unit]\nDescription=${name}\nDefaultDependencies=no\n`,
-      ]),
-    ),
   });
   return new SystemdMachine(folder, repository);
 }

@@ -3,7 +3,7 @@
  * which it can only read. Its network is that of this machine. Only root may make one, and only where the kernel has all of this.
  */
 import { type ChildProcess, spawn, spawnSync, type SpawnSyncReturns } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
@@ -45,10 +45,18 @@ export class SystemdMachine {
   /** `folder` becomes /srv, and `repository` /srv/maceken. */
   constructor(folder: string, repository: string) {
     for (const name of ["maceken", "units"]) mkdirSync(join(folder, name), { recursive: true });
+    // Units ask for these by default.
+    for (const name of ["test", "basic", "sysinit", "shutdown"])
+      writeFileSync(join(folder, `units/${name}.target`), `[Unit]\nDescription=${name}\nDefaultDependencies=no\n`);
     mkdirSync(this.#group);
     const start = `echo $$ > ${this.#group}/cgroup.procs && exec setpriv --pdeathsig KILL unshare "$@"`;
     const args = ["-c", start, "sh", ...apart, "sh", "-c", boot, "sh", folder, repository];
     this.#process = spawn("sh", args, { stdio: ["ignore", "ignore", "inherit"] });
+  }
+
+  /** Of the process above all of its processes, as this machine numbers it. */
+  get pid(): number {
+    return this.#process.pid!;
   }
 
   async ready(): Promise<void> {
