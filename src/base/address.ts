@@ -29,3 +29,37 @@ export function nodeOfAddress(address: Address): string {
 export function serviceOfAddress(address: Address): string {
   return address.slice(address.indexOf("/") + 1);
 }
+
+/** Where a message goes, taken apart once: a string that is made again in each turn is hashed again for each lookup. */
+export class MethodAddress {
+  readonly address: Address;
+  readonly node: string;
+  readonly service: string;
+  readonly method: string;
+  /** For people: `shop/bank.transfer`, and what errors call its arguments. */
+  readonly what: string;
+  readonly argumentsName: string;
+
+  constructor(address: Address, method: string) {
+    this.address = address;
+    this.node = nodeOfAddress(address);
+    this.service = serviceOfAddress(address);
+    this.method = method;
+    this.what = `${address}.${method}`;
+    this.argumentsName = `${this.what}: arguments`;
+  }
+}
+
+let lastService = "";
+let lastMethod = "";
+let lastName = ".";
+
+/** `bank.transfer`: the same string as long as the same handler runs. */
+export function handlerName(service: string, method: string): string {
+  if (service !== lastService || method !== lastMethod) {
+    lastService = service;
+    lastMethod = method;
+    lastName = `${service}.${method}`;
+  }
+  return lastName;
+}

@@ -45,9 +45,14 @@ export function leaveUnknownContext(action: () => void): void {
 
 /** Behind that door: the same as `enterContext`, but costs nothing where the context is the right one already. */
 export function runIn<T>(context: AsyncContext | undefined, action: () => T): T {
-  if (context !== current) return enterContext(context, action);
+  return enterAtOnce(context) ? action() : enterContext(context, action);
+}
+
+/** True if the context is the right one already. Otherwise use `runIn`. */
+export function enterAtOnce(context: AsyncContext | undefined): boolean {
+  if (context !== current) return false;
   if (context === calling) calling = undefined;
-  return action();
+  return true;
 }
 
 /** A callback that runs there whoever calls it. */

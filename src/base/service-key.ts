@@ -13,6 +13,7 @@ const escapes = /\.-(?:u([0-9a-f]{4})|([0-9a-f]{2}))/g;
 
 /** Undefined for a key that is too long. */
 export function nameOfKey(key: string): string | undefined {
+  if (isName(key) && !key.includes(".-")) return key;
   const escaped = key.replace(toEscape, (character) => {
     const code = character.charCodeAt(0).toString(16);
     return code.length <= 2 ? `.-${code.padStart(2, "0")}` : `.-u${code.padStart(4, "0")}`;

@@ -25,8 +25,9 @@ export class ExcessError extends DecodeError {}
 const scratch = new DataView(new ArrayBuffer(8));
 const scratchBytes = new Uint8Array(scratch.buffer);
 const chunkUnits = 4096;
-/** Shorter strings are put together character by character. */
-const shortUnits = 24;
+/** Shorter strings are made from a list of their characters: in one piece, which the engine need not join later. */
+const shortUnits = 38;
+const codeLists = Array.from({ length: shortUnits }, (_, units) => [...new Uint8Array(units)]);
 
 export class Reader {
   readonly bytes: Uint8Array;
@@ -141,25 +142,11 @@ export class Reader {
     const units = (header - (wide ? 1 : 0)) / 2;
     if (units * (wide ? 2 : 1) > this.end - this.at) this.fail("string is longer than the input");
     if (!wide && units < shortUnits) {
-      let text = "";
-      const { bytes } = this;
-      const end = this.at + units;
-      let i = this.at;
-      for (; i + 8 <= end; i += 8) {
-        text += String.fromCharCode(
-          bytes[i]!,
-          bytes[i + 1]!,
-          bytes[i + 2]!,
-          bytes[i + 3]!,
-          bytes[i + 4]!,
-          bytes[i + 5]!,
-          bytes[i + 6]!,
-          bytes[i + 7]!,
-        );
-      }
-      for (; i < end; i++) text += String.fromCharCode(bytes[i]!);
-      this.at = end;
-      return text;
+      const { bytes, at } = this;
+      const codes = codeLists[units]!;
+      for (let i = 0; i < units; i++) codes[i] = bytes[at + i]!;
+      this.at = at + units;
+      return String.fromCharCode.apply(null, codes);
     }
     return this.#longString(units, wide);
   }

@@ -104,7 +104,10 @@ export class Writer {
 
   /** Writes bytes without their length. */
   raw(bytes: Uint8Array): void {
-    this.part(bytes, 0, bytes.length);
+    if (bytes.length < 12) return this.part(bytes, 0, bytes.length);
+    this.reserve(bytes.length);
+    this.bytes.set(bytes, this.length);
+    this.length += bytes.length;
   }
 
   /** Writes the bytes from `start` to `end`, without their length. */
@@ -114,7 +117,7 @@ export class Writer {
     if (count < 48) {
       const { bytes: to, length } = this;
       for (let i = 0; i < count; i++) to[length + i] = bytes[start + i]!;
-    } else this.bytes.set(count === bytes.length ? bytes : bytes.subarray(start, end), this.length);
+    } else this.bytes.set(bytes.subarray(start, end), this.length);
     this.length += count;
   }
 

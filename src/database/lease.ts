@@ -53,13 +53,13 @@ export class Lease {
     return msSince(this.#sentAt, this.#ports);
   }
 
-  get #isInTime(): boolean {
+  #isInTime(): boolean {
     return this.#ports.nowMs() < this.#steadyEndMs && this.#ports.wallMs() < this.#wallEndMs;
   }
 
   /** Whether it holds, and nothing waits for it. */
   get isOurs(): boolean {
-    return this.#waiting.length === 0 && this.#isInTime;
+    return this.#waiting.length === 0 && this.#isInTime();
   }
 
   #proved(sent: BothClocks): void {
@@ -71,7 +71,7 @@ export class Lease {
     const leftMs = this.#mostMs - this.silentMs;
     this.#steadyEndMs = steadyNowMs + leftMs;
     this.#wallEndMs = wallNowMs + leftMs;
-    if (this.#isInTime) for (const action of this.#waiting.splice(0)) action();
+    if (this.#isInTime()) for (const action of this.#waiting.splice(0)) action();
   }
 
   /** Runs the action while the lease holds: now, when it holds again, or never. */

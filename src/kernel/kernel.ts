@@ -404,7 +404,7 @@ export class Kernel {
     let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
     if (this.outboxes.hasWork) this.storage.flush();
     if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
-    if (this.queue.hasReady && !this.#waitsForDisk) this.#effects.push({ kind: "again" });
+    if (this.queue.hasReady && !this.#waitsForDisk()) this.#effects.push({ kind: "again" });
     this.#setAlarm(tickAt);
     const effects = this.#effects;
     this.#effects = [];
@@ -414,7 +414,7 @@ export class Kernel {
   // ---- turns
 
   /** No turn may run now. The kernel continues when more turns are durable. */
-  get #waitsForDisk(): boolean {
+  #waitsForDisk(): boolean {
     return this.#unsynced.isFull || this.filter?.isWaiting === true;
   }
 
@@ -645,7 +645,7 @@ export class Kernel {
   }
 
   #setAlarm(tickAt: number): void {
-    let at = this.#waitsForDisk ? tickAt : Math.min(tickAt, this.queue.nextDueAt);
+    let at = this.#waitsForDisk() ? tickAt : Math.min(tickAt, this.queue.nextDueAt);
     // An idle node with nothing to expire is left to sleep.
     if (this.state.keys.size + this.state.sessions.size > 0) at = Math.min(at, this.#nextHousekeeping);
     if (at === Infinity) return;

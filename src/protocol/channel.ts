@@ -98,12 +98,13 @@ export class Channel {
 
   // ---- incoming
 
-  /** `payload` is copied, because its buffer may be used again. */
-  receive(number: number, payload: Uint8Array): Receipt {
+  /** The payload is `bytes` from `start` on. It is copied, because its buffer may be used again. */
+  receive(number: number, bytes: Uint8Array, start = 0): Receipt {
     if (number <= this.received) return "duplicate";
     if (number !== this.received + 1) return "gap";
     this.received = number;
-    this.inbox.push(this.#kept.copy(payload));
+    const payload = this.#kept.copy(bytes, start);
+    this.inbox.push(payload);
     this.#count(payload.length + inboxOverheadBytes);
     return "accepted";
   }

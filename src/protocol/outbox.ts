@@ -84,14 +84,14 @@ export class Outbox {
   }
 
   /** The number before the first message in memory. */
-  get #before(): number {
+  #before(): number {
     return Math.max(this.#storedUpTo, this.acknowledged);
   }
 
   /** The payload of an unacknowledged message; undefined while its block is being read. */
   payloadOf(number: number): Uint8Array | undefined {
     if (number > this.#storedUpTo) {
-      const payload = this.#memory.at(number - this.#before - 1);
+      const payload = this.#memory.at(number - this.#before() - 1);
       assert(payload !== undefined, "an unacknowledged message is kept (K6)");
       return payload;
     }
@@ -191,7 +191,7 @@ export class Outbox {
    * another block is being written.
    */
   nextBlock(block: number): Uint8Array | undefined {
-    const first = this.#before + 1;
+    const first = this.#before() + 1;
     if (this.#writing !== undefined || first > this.released) return undefined;
     const payloads: Uint8Array[] = [];
     let payloadBytes = 0;
@@ -217,7 +217,7 @@ export class Outbox {
     // Messages that were acknowledged while the block was being written have left memory already.
     const { last } = writing;
     let payloadBytes = 0;
-    for (let number = this.#before + 1; number <= last; number++) {
+    for (let number = this.#before() + 1; number <= last; number++) {
       const payload = this.#memory.shift()!;
       this.#count(-payload.length - memoryOverheadBytes);
       payloadBytes += payload.length;

@@ -3,7 +3,7 @@
  * `address` is its only real property; the names in `silent` and symbols are undefined, and every other name is a
  * function that sends a message in the running turn. Equal addresses give the same object (codec/ref-value.ts).
  */
-import { type Address, nodeOfAddress, serviceOfAddress } from "../base/address.ts";
+import { type Address, MethodAddress, nodeOfAddress, serviceOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { nameOfKey } from "../base/service-key.ts";
 import { installRefs, refTo } from "../codec/ref-value.ts";
@@ -27,13 +27,15 @@ installRefs((address) => {
   const sends = new Map<string, (...args: unknown[]) => unknown>();
   return new Proxy(new RefTarget(address), {
     get(target, name) {
+      if (typeof name === "symbol") return undefined;
+      const known = sends.get(name);
+      if (known !== undefined) return known;
       if (name === "address") return target.address;
-      if (typeof name === "symbol" || silent.has(name)) return undefined;
-      let send = sends.get(name);
-      if (send === undefined) {
-        send = (...args: unknown[]) => runningTurn(`a ref to ${address}`).send(address, name, args);
-        sends.set(name, send);
-      }
+      if (silent.has(name)) return undefined;
+      const to = new MethodAddress(address, name);
+      const what = `a ref to ${address}`;
+      const send = (...args: unknown[]): unknown => runningTurn(what).send(to, args);
+      sends.set(name, send);
       return send;
     },
     set: () => false,

@@ -2,7 +2,7 @@
  * The types of what a handler can use of its turn (`this.turn`), and the one variable that says which turn runs now.
  * `turn/` sets it; refs and services read it. Using it outside a turn throws MK_NO_TURN.
  */
-import type { Address } from "../base/address.ts";
+import type { Address, MethodAddress } from "../base/address.ts";
 import type { Duration } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { sharedState } from "../base/other-copy.ts";
@@ -294,7 +294,7 @@ export interface Turn<O extends Outside, U = unknown> {
 
 /** What the running turn offers to refs and services. */
 export interface RunningTurn {
-  send(address: Address, method: string, args: readonly unknown[]): Reply<unknown>;
+  send(to: MethodAddress, args: readonly unknown[]): Reply<unknown>;
   addressOf(service: object): Address;
   facadeOf(service: object): Turn<Outside>;
 }

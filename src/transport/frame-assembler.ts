@@ -43,11 +43,13 @@ export class FrameAssembler {
       at = this.#resume(chunk, at, frames);
       if (this.#partial !== undefined) return at;
     }
+    const { buffer, byteOffset } = chunk;
     while (chunk.length - at >= headerBytes) {
       if (frames.length > 0 && !this.#isAllowed(chunk, at)) return at;
       const length = this.#lengthAt(chunk, at);
       if (chunk.length - at - headerBytes < length) break;
-      frames.push(chunk.subarray(at + headerBytes, at + headerBytes + length));
+      // Not `subarray`, which takes longer and makes a Buffer of a Buffer.
+      frames.push(new Uint8Array(buffer, byteOffset + at + headerBytes, length));
       at += headerBytes + length;
     }
     if (at < chunk.length) this.#keep(chunk, at);

@@ -8,9 +8,10 @@ import { hasAsyncWork, hasReadyJobs } from "../async/ready-jobs.ts";
 import { keepSpares } from "../async/spare-values.ts";
 import { outermost } from "../async/suspended-calls.ts";
 import { type Address, nodeOfAddress } from "../base/address.ts";
-import { runIn } from "../base/async-context.ts";
+import { enterAtOnce, runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Rejection, type Outcome } from "../base/rejection.ts";
+import { none } from "../base/short-list.ts";
 import type { Writer } from "../codec/writer.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import type { Heap } from "../heap/heap.ts";
@@ -118,6 +119,16 @@ export class TurnExecutor {
    * even when nothing changed, because the log must say that they were consumed.
    */
   run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
+    if (input.kind === "request" && enterAtOnce(input.context)) return this.#runTraced(input, writer, clock, options);
+    return this.#runInContext(input, writer, clock, options);
+  }
+
+  #runInContext(
+    input: TurnInput,
+    writer: Writer,
+    clock: TurnClock,
+    options: { readonly mustRecord: boolean },
+  ): TurnResult {
     const context = contextOfInput(input, this.state, () => this.replies.to(this.replies.callSettledBy(input)));
     return runIn(context, () => this.#runTraced(input, writer, clock, options));
   }
@@ -409,7 +420,7 @@ export class TurnExecutor {
 
   #end(): void {
     setRunningTurn(undefined);
-    keepSpares([]);
+    keepSpares(none);
   }
 
   #commit(turn: ActiveTurn, writer: Writer, mustRecord: boolean, settledCall = 0): TurnResult {

@@ -4,7 +4,7 @@
  */
 import { DurablePromise, subscribe } from "../async/durable-promise.ts";
 import { keepSpares } from "../async/spare-values.ts";
-import type { Address } from "../base/address.ts";
+import { type Address, handlerName, MethodAddress } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { contextToKeep, keepContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -16,7 +16,7 @@ import { ownCopy } from "../heap/own-copy.ts";
 import { classOfService, type Handler } from "../service/service-class.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { PutOff } from "./running/async-turn.ts";
-import { callHandler, refuseThenable } from "./running/call-handler.ts";
+import { callHandler, type HandlerResult, refuseThenable } from "./running/call-handler.ts";
 import { consume } from "./running/consume.ts";
 import { findMethod } from "./running/continuation.ts";
 import { demandReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
@@ -113,7 +113,7 @@ export class InputRunner {
   }
 
   #request(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean): Rejection | MaceKenError | undefined {
-    const what = `${request.service}.${request.method}`;
+    const what = handlerName(request.service, request.method);
     turn.origin = request.origin;
     const onward = turn.onwardAddress(request.service);
     if (onward !== undefined) return this.#passOn(turn, request, onward);
@@ -145,9 +145,7 @@ export class InputRunner {
     const { handler, service, args, isReadOnly } = dispatched;
     const { dirtyCount } = this.#heap;
     if (turn.mustRead && !isReadOnly) return new MaceKenError("MK_HTTP_METHOD", `${what} is not declared readOnly`);
-    const result = isReadOnly
-      ? whileReading(what, () => callHandler(turn, handler, service, args))
-      : callHandler(turn, handler, service, args);
+    const result = isReadOnly ? callReader(turn, dispatched, what) : callHandler(turn, handler, service, args);
     if (isReadOnly && this.#keyed?.hasActed(turn) === true)
       throw new MaceKenError("MK_READ_ONLY", `${what} is declared readOnly, and changed its service`);
     if ("rejection" in result) return result.rejection;
@@ -169,7 +167,7 @@ export class InputRunner {
     if (turn.mustRead) return new MaceKenError("MK_HTTP_METHOD", `${address} is in another part`);
     try {
       demandReadable(request);
-      const reply = turn.send(address, method, args, sender.kind === "self" ? undefined : sender);
+      const reply = turn.send(new MethodAddress(address, method), args, sender.kind === "self" ? undefined : sender);
       if (turn.isAnswered(origin)) this.#answer(turn, origin, reply, `${address}.${method}`, false);
       return undefined;
     } catch (error) {
@@ -338,6 +336,15 @@ export class InputRunner {
     } else refuseThenable(result.value, `${name}.${method}`);
     return undefined;
   }
+}
+
+/** A function of its own, because a closure costs its surroundings something even where it is not made. */
+function callReader(
+  turn: ActiveTurn,
+  { handler, service, args }: Dispatch & { kind: "run" },
+  what: string,
+): HandlerResult {
+  return whileReading(what, () => callHandler(turn, handler, service, args));
 }
 
 /** Whether the node has sent the request to itself, also from one part to another. */

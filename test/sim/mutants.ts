@@ -41,16 +41,16 @@ export const mutants: Readonly<Record<string, Tampering>> = {
   },
   "takes a message twice": withChannels((channel) => {
     const receive = channel.receive.bind(channel);
-    channel.receive = (number, payload) => {
-      if (number > channel.received || number <= channel.executed - 3) return receive(number, payload);
+    channel.receive = (number, ...payload) => {
+      if (number > channel.received || number <= channel.executed - 3) return receive(number, ...payload);
       channel.received = number - 1;
-      return receive(number, payload);
+      return receive(number, ...payload);
     };
   }),
   "takes a message after a gap": withChannels((channel) => {
     const receive = channel.receive.bind(channel);
     let count = 0;
-    channel.receive = (number, payload) => {
+    channel.receive = (number, ...payload) => {
       // One in three is lost on the way in.
       if (number === channel.received + 1 && ++count % 3 === 0) {
         channel.received = number;
@@ -58,7 +58,7 @@ export const mutants: Readonly<Record<string, Tampering>> = {
         channel.consumed++;
         return "duplicate";
       }
-      return receive(number, payload);
+      return receive(number, ...payload);
     };
   }),
   "forgets what it has sent when it is half acknowledged": withChannels(({ outbox }) => {

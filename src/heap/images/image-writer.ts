@@ -49,6 +49,10 @@ export interface ImagedHeap {
   owns(object: object): boolean;
 }
 
+/** The ref that was written last. It takes the engine long to find out that a proxy has no ID. */
+let lastRef: object | undefined;
+let lastAddress = "";
+
 export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writer: Writer;
   protected readonly heap: Heap;
@@ -72,6 +76,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writeSlot(value: unknown): void {
     if (writePrimitive(this.writer, value)) return;
     if (typeof value !== "object") throw new Refused(value);
+    if (value === lastRef) return this.#writeRef(lastAddress);
     const id = idOf(value as object);
     if (id !== 0) this.writeReference(value as object, id);
     else this.writeNew(value as object);
@@ -91,6 +96,12 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
       if (content === undefined) throw new Refused(object);
       return this.writeReference(content, idOf(content));
     }
+    lastRef = object;
+    lastAddress = address;
+    this.#writeRef(address);
+  }
+
+  #writeRef(address: string): void {
     this.writer.u8(tag.ref);
     this.writer.string(address);
   }

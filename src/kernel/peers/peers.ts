@@ -91,13 +91,13 @@ export class Peers {
     this.#dialling = new Dialling(kernel.options.peering, kernel.limits, emit, (note) => kernel.note(note));
   }
 
-  get #now(): number {
+  #now(): number {
     return this.#kernel.clock.now;
   }
 
   opened(connection: number, dialled: string | undefined, key: string): void {
     assert((key === "") === (this.#kernel.options.peering.key === ""), "all connections prove a key, or none does");
-    const session = new Session(connection, dialled, key, this.#now, fateAt);
+    const session = new Session(connection, dialled, key, this.#now(), fateAt);
     this.#sessions.set(connection, session);
     this.hasWork = true;
     this.#watched.add(session);
@@ -123,7 +123,7 @@ export class Peers {
   }
 
   dialFailed(peer: string, reason: string): void {
-    this.#dialling.failed(peer, reason, this.#now, this.#introductions.isPart(peer));
+    this.#dialling.failed(peer, reason, this.#now(), this.#introductions.isPart(peer));
     if (!this.#open.has(peer)) this.#redial(peer);
   }
 
@@ -132,14 +132,14 @@ export class Peers {
     const session = this.#open.get(peer);
     this.#dialling.placed(peer, session !== undefined);
     if (session === undefined) return;
-    if (this.#now - session.lastReceivedAt < movedAfterMs) return this.#doubt(session);
+    if (this.#now() - session.lastReceivedAt < movedAfterMs) return this.#doubt(session);
     this.#close(session);
     if (session.dialled === undefined) this.#redial(peer);
   }
 
   /** The connection may be alive at this end only. */
   #doubt(session: Session): void {
-    session.ping(this.#now + doubtedAnswerWithinMs);
+    session.ping(this.#now() + doubtedAnswerWithinMs);
     this.#watched.add(session);
     this.#touched.add(session);
   }
@@ -172,7 +172,7 @@ export class Peers {
   frames(connection: number, frames: readonly Uint8Array[]): void {
     const session = this.#sessions.get(connection);
     if (session === undefined) return;
-    session.lastReceivedAt = this.#now;
+    session.lastReceivedAt = this.#now();
     session.answerDueAt = Infinity;
     for (const frame of frames) {
       if (!this.#sessions.has(connection)) return;
@@ -259,15 +259,9 @@ export class Peers {
     switch (type) {
       case frameType.message: {
         const number = reader.uint();
-        const payload = reader.raw(reader.remaining);
         const { heardFate } = session;
-        this.#message(
-          session,
-          channel,
-          number,
-          heardFate?.number === number ? withFate(payload, heardFate.fate) : payload,
-        );
-        return;
+        if (heardFate?.number !== number) return this.#message(session, channel, number, reader.bytes, reader.at);
+        return this.#message(session, channel, number, withFate(reader.raw(reader.remaining), heardFate.fate), 0);
       }
       case frameType.acknowledgement: {
         const number = reader.uint();
@@ -325,12 +319,12 @@ export class Peers {
       });
   }
 
-  #message(session: Session, channel: Channel, number: number, payload: Uint8Array): void {
-    switch (channel.receive(number, payload)) {
+  #message(session: Session, channel: Channel, number: number, bytes: Uint8Array, start: number): void {
+    switch (channel.receive(number, bytes, start)) {
       case "accepted":
         this.#kernel.counters.received++;
-        session.received(payload.length);
-        this.#pressure.received(session, this.#now);
+        session.received(bytes.length - start);
+        this.#pressure.received(session, this.#now());
         this.#kernel.queue.wakeChannel(channel);
         return;
       case "duplicate":
@@ -387,7 +381,7 @@ export class Peers {
     return [...this.#watched].some(
       (other) =>
         other.dialled === session.peer &&
-        this.#now - other.lastReceivedAt < doubtedAnswerWithinMs &&
+        this.#now() - other.lastReceivedAt < doubtedAnswerWithinMs &&
         this.#introductions.isKept(other, hello, session),
     );
   }
@@ -474,10 +468,10 @@ export class Peers {
   flush(): number {
     // Clearing an empty set is not free, and most steps have nothing to send.
     if (this.#touched.size > 0) this.#flushTouched();
-    if (this.#pressure.size > 0) this.#pressure.flush(this.#now);
+    if (this.#pressure.size > 0) this.#pressure.flush(this.#now());
     this.hasWork = this.#sessions.size > 0;
-    if (this.#watched.size > 0 || this.#pressure.size > 0) return this.#now + watchEveryMs;
-    return this.#mayRest.size > 0 ? Math.max(this.#restCheckAt, this.#now + watchEveryMs) : Infinity;
+    if (this.#watched.size > 0 || this.#pressure.size > 0) return this.#now() + watchEveryMs;
+    return this.#mayRest.size > 0 ? Math.max(this.#restCheckAt, this.#now() + watchEveryMs) : Infinity;
   }
 
   #flushTouched(): void {
@@ -520,7 +514,7 @@ export class Peers {
    */
   tick(): void {
     for (const session of [...this.#watched]) {
-      const silentMs = this.#now - session.lastReceivedAt;
+      const silentMs = this.#now() - session.lastReceivedAt;
       if (session.owesAcknowledgement) {
         session.acknowledgeSoon();
         this.#touched.add(session);
@@ -529,17 +523,17 @@ export class Peers {
         if (silentMs > greetingTimeoutMs) this.#close(session);
       } else if (this.#owesNothing(session)) this.#watched.delete(session);
       else if (this.#pressure.isPaused(session)) continue;
-      else if (this.#now >= session.answerDueAt) {
+      else if (this.#now() >= session.answerDueAt) {
         this.#close(session);
         // The peer dialled this connection and may not have noticed that it is dead, so this side dials now. If this
         // side had dialled it, `#close` has already dialled again.
         if (session.dialled === undefined) this.#redial(session.peer!);
       } else if (silentMs > pingAfterMs && session.answerDueAt === Infinity) {
-        session.ping(this.#now + answerWithinMs);
+        session.ping(this.#now() + answerWithinMs);
         this.#touched.add(session);
       }
     }
-    for (const session of this.#pressure.tick(this.#now)) this.#touched.add(session);
+    for (const session of this.#pressure.tick(this.#now())) this.#touched.add(session);
     this.#restIdle();
   }
 
@@ -551,10 +545,10 @@ export class Peers {
 
   #restIdle(): void {
     const { idleConnectionMs } = this.#kernel.limits;
-    if (this.#mayRest.size === 0 || this.#now < this.#restCheckAt) return;
-    this.#restCheckAt = this.#now + idleConnectionMs / 4;
+    if (this.#mayRest.size === 0 || this.#now() < this.#restCheckAt) return;
+    this.#restCheckAt = this.#now() + idleConnectionMs / 4;
     for (const session of this.#mayRest) {
-      if (!session.isIdle(this.#now, idleConnectionMs)) continue;
+      if (!session.isIdle(this.#now(), idleConnectionMs)) continue;
       this.#dialling.rest(session.channel!.peer);
       session.rest();
       this.#close(session);

@@ -1,14 +1,15 @@
 /** The channels of a node by peer, by key, and by the small index that records use for them. */
 import { assert } from "../../base/assert.ts";
+import { appended, none } from "../../base/short-list.ts";
 import { Channel, type InboxShare } from "../../protocol/channel.ts";
 import type { Outbox } from "../../protocol/outbox.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import type { RecordHead } from "./record.ts";
 
-const none: RecordHead["acknowledged"] = [];
-
 export class ChannelTable {
   readonly #byPeer = new Map<string, Channel>();
+  /** A turn asks several times for each channel that it sends to. */
+  #last: Channel | undefined;
   readonly #byKey = new Map<string, Channel>();
   readonly #byIndex: Channel[] = [];
   readonly #watch: OutboxWatch;
@@ -23,7 +24,7 @@ export class ChannelTable {
   }
 
   get(peer: string): Channel | undefined {
-    return this.#byPeer.get(peer);
+    return this.#last?.peer === peer ? this.#last : (this.#last = this.#byPeer.get(peer));
   }
 
   /** The channel of the peer for which this key is pinned. */
@@ -57,7 +58,7 @@ export class ChannelTable {
   }
 
   getOrCreate(peer: string): Channel {
-    let channel = this.#byPeer.get(peer);
+    let channel = this.get(peer);
     if (channel === undefined) {
       channel = new Channel(peer, this.#watch, this.inboxes);
       this.#byPeer.set(peer, channel);
@@ -122,10 +123,9 @@ export class ChannelTable {
    */
   takeAcknowledged(): RecordHead["acknowledged"] {
     if (this.#acknowledged.size === 0) return none;
-    const taken = Array.from(this.#acknowledged, (channel) => ({
-      index: this.indexOf(channel),
-      upTo: channel.acknowledged,
-    }));
+    let taken: RecordHead["acknowledged"] = none;
+    for (const channel of this.#acknowledged)
+      taken = appended(taken, { index: this.indexOf(channel), upTo: channel.acknowledged });
     this.#acknowledged.clear();
     return taken;
   }

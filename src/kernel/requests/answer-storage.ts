@@ -129,14 +129,14 @@ export class AnswerStorage {
   }
 
   /** More long answers are in memory than should be. */
-  get #isFull(): boolean {
+  #isFull(): boolean {
     const { answers } = this.#ports.state();
     return answers !== undefined && answers.memoryBytes > this.#limits.answerMemoryBytes;
   }
 
   /** Called at the end of a step. Returns when to try again to write a file that could not be written, or Infinity. */
   flush(): number {
-    const isFull = this.#isFull;
+    const isFull = this.#isFull();
     const mayWrite = this.#ports.now() >= this.#notBefore;
     if (isFull && this.#writing === undefined && mayWrite) this.#write();
     // If the disk has no room, sorting goes on all the same, because a full disk must not keep the node from starting.

@@ -6,6 +6,7 @@
  * (retry-lanes.ts), which pauses until the next try.
  */
 import { Queue } from "../../base/queue.ts";
+import type { Channel } from "../../protocol/channel.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 
 export interface Lane {
@@ -20,6 +21,8 @@ export interface Lane {
   readonly retries: boolean;
   /** Whether this lane comes before all others. At most one lane does. */
   readonly goesFirst: boolean;
+  /** The channel whose inbox this is. */
+  channel: Channel | undefined;
   /** How often the head has failed. */
   attempts: number;
   /** Node time until which the lane is paused; 0 when it is not. */
@@ -34,7 +37,19 @@ export function makeLane(
   head: Pick<Lane, "isEmpty" | "peek" | "take">,
   goesFirst = false,
 ): Lane {
-  return { name, ...head, retries, goesFirst, attempts: 0, pausedUntil: 0, queued: false };
+  const { isEmpty, peek, take } = head;
+  return {
+    name,
+    isEmpty,
+    peek,
+    take,
+    retries,
+    goesFirst,
+    channel: undefined,
+    attempts: 0,
+    pausedUntil: 0,
+    queued: false,
+  };
 }
 
 export class Lanes {

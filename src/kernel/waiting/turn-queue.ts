@@ -65,7 +65,6 @@ export class TurnQueue {
   readonly #effectOutcomes = new Queue<Extract<TurnInput, { kind: "effect" }>>();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   readonly #channelLanes = new Map<Channel, Lane>();
-  readonly #channelOfLane = new Map<Lane, Channel>();
   /** The other kinds come only from peers. What a restart leaves waiting goes back into its lane in `restore`. */
   readonly #laneOf: Readonly<Record<Exclude<TurnInput["kind"], "outcome" | "unusable">, Lane>> = {
     system: makeLane("system", false, {
@@ -186,7 +185,7 @@ export class TurnQueue {
         take: () => channel.consume(),
       });
       this.#channelLanes.set(channel, lane);
-      this.#channelOfLane.set(lane, channel);
+      lane.channel = channel;
     }
     this.#lanes.wake(lane);
   }
@@ -215,7 +214,7 @@ export class TurnQueue {
     const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
     // The properties are listed one by one, because on Node 20 a spread that adds properties costs 2 us, a tenth of a
     // turn.
-    return { lane, input, channel: this.#channelOfLane.get(lane), operation };
+    return { lane, input, channel: lane.channel, operation };
   }
 
   /** Called when the turn has consumed its input. `wrote`: the turn changed state, so guards may hold now. */

@@ -138,7 +138,7 @@ let stepsLeft = 0;
 export function findLoss(value: unknown, maxDepth: number): string | undefined {
   stepsLeft = stepsMax;
   const loss = typeof value === "object" && value !== null ? lossOfObject(value, maxDepth) : lossOfPrimitive(value);
-  ancestors.length = 0;
+  if (ancestors.length > 0) ancestors.length = 0;
   return loss === undefined ? undefined : `answer${loss}`;
 }
 

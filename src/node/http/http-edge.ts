@@ -62,8 +62,8 @@ export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
 export interface EdgeOptions {
   /** Calls back as soon as the caller may know the outcome. Not with a promise, which costs more in a program that is traced. */
   submit(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void;
-  /** Whether an Idempotency-Key is remembered in this spelling. Not needed if all spellings mean the same. */
-  readonly isKeyKnown?: ((key: string) => boolean) | undefined;
+  /** What tells whether an Idempotency-Key is remembered in a spelling. Undefined if all spellings mean the same. */
+  knownKeys?(): ((key: string) => boolean) | undefined;
   /** The reason why requests are answered with 503 while the node starts, stops or lacks something; undefined otherwise. */
   notReady(): string | undefined;
   /** How old the state is from which messages that only read are answered though the node is not ready; undefined if they are not. */
@@ -321,7 +321,7 @@ export class HttpEdge implements HttpHandler {
       if (exchange.method !== "POST")
         return this.#submit(exchange, head, noKey, queriedArguments(exchange.url, this.limits.maxDepth));
       const bodyIs = bodyFormat(exchange.headers);
-      const key = requestKeyOf(exchange.headers, head.caller === undefined ? this.#options.isKeyKnown : undefined);
+      const key = requestKeyOf(exchange.headers, head.caller === undefined ? this.#options.knownKeys?.() : undefined);
       // The headers are gone when the body has been read.
       const isRepeated = key.key !== undefined || key.session !== undefined;
       if (Number(exchange.headers["content-length"]) > this.limits.maxBodyBytes)

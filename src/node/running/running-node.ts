@@ -99,7 +99,7 @@ export class RunningNode {
       },
       traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"])),
       activeRoute: tracer && (() => tracer.activeRoute()),
-      isKeyKnown: (key) => this.#isKeyQuoted?.(key) === true,
+      knownKeys: () => this.#isKeyQuoted,
       notReady: () => {
         if (this.#phase === "moved") return hasMoved;
         return this.isReady ? driver.heldBack : (old?.lack ?? "the node is not ready");

@@ -60,6 +60,7 @@ export class TurnStopwatch implements TurnWatch {
   #method = "";
   /** What the handler is counted under instead of its service. */
   #group = "";
+  #ofHandler: Histogram | undefined;
 
   constructor(options: StopwatchOptions) {
     this.#options = options;
@@ -78,9 +79,12 @@ export class TurnStopwatch implements TurnWatch {
 
   begins(service: string, method: string): void {
     this.#running = true;
-    this.#service = service;
-    this.#method = method;
-    this.#group = service !== "" && this.#options.isKeyed?.(service) === true ? anyKey : service;
+    if (service !== this.#service || method !== this.#method) {
+      this.#service = service;
+      this.#method = method;
+      this.#group = service !== "" && this.#options.isKeyed?.(service) === true ? anyKey : service;
+      this.#ofHandler = undefined;
+    }
     // Turns of recovery come before the first step.
     if (this.#sinceMs === 0) this.#sinceMs = performance.now();
     this.#watchdog?.begins(service, method);
@@ -89,6 +93,7 @@ export class TurnStopwatch implements TurnWatch {
   unknown(): void {
     this.#service = this.#group = "";
     this.#method = unknown;
+    this.#ofHandler = undefined;
   }
 
   ends(): void {
@@ -98,7 +103,8 @@ export class TurnStopwatch implements TurnWatch {
     const nowMs = performance.now();
     const tookMs = nowMs - this.#sinceMs;
     this.#sinceMs = nowMs;
-    this.#timesOfHandler().add(tookMs);
+    this.#ofHandler ??= this.#timesOfHandler();
+    this.#ofHandler.add(tookMs);
     if (tookMs > this.#slowTurnMs) this.#wasSlow(tookMs);
   }
 

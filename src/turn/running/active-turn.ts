@@ -4,7 +4,7 @@
  * undo are in executor.ts.
  */
 import { DurablePromise, settle } from "../../async/durable-promise.ts";
-import { nodeOfAddress, serviceOfAddress, type Address } from "../../base/address.ts";
+import type { Address, MethodAddress } from "../../base/address.ts";
 import { type AsyncContext, contextToKeep, keepContext } from "../../base/async-context.ts";
 import { appended, none } from "../../base/short-list.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -219,19 +219,18 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   }
 
   /** `sender`: of a request that is passed on. */
-  send(address: Address, method: string, args: readonly unknown[], sender?: Sender): Reply<unknown> {
-    const what = `${address}.${method}`;
-    const hop = this.#host.routes?.hopTo(address);
-    const node = hop?.node ?? nodeOfAddress(address);
+  send(to: MethodAddress, args: readonly unknown[], sender?: Sender): Reply<unknown> {
+    const { method, what } = to;
+    const { node, service } = this.#host.routes?.hopTo(to) ?? to;
     const reply = this.#traced(new ReplyState(this.#nextCall(node), node === this.ports.nodeName ? "" : node, what));
     const start = sentArguments.length;
-    writeArguments(sentArguments, args, `${what}: arguments`);
+    writeArguments(sentArguments, args, to.argumentsName);
     const end = sentArguments.length;
     this.#demandSize(node, end - start, what);
     if (node !== this.ports.nodeName) this.#demandRoom(node, end - start, what);
     this.#collect({
       node,
-      service: hop?.service ?? serviceOfAddress(address),
+      service,
       method,
       start,
       end,

@@ -3,7 +3,7 @@
  * nodes. A part that gets a request for a service that is not its own passes it on, in a turn. The way depends on nothing
  * that changes, so the messages of one sender to one service stay in order (K4) and arrive once (K3), hop by hop.
  */
-import { type Address, nodeOfAddress, serviceOfAddress } from "../../base/address.ts";
+import type { Address, MethodAddress } from "../../base/address.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
 import type { AppDefinition } from "../../service/app.ts";
 
@@ -24,10 +24,8 @@ export class Routes {
     this.#names = Array.from({ length: part.count }, (_, index) => nameOfPart(part.node, index));
   }
 
-  hopTo(address: Address): Hop {
+  hopTo({ address, node, service }: MethodAddress): Hop {
     const { node: own, index, count } = this.#part;
-    const node = nodeOfAddress(address);
-    const service = serviceOfAddress(address);
     if (node === own) return { node: this.#names[this.#app.partOf(service, count)]!, service };
     return index === 0 ? { node, service } : { node: own, service: address };
   }

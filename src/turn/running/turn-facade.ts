@@ -49,21 +49,21 @@ export class TurnFacade {
     this.#service = service;
   }
 
-  get #live(): ActiveTurn {
+  #live(): ActiveTurn {
     if (!isRunning(this.#turn)) throw new MaceKenError("MK_NO_TURN", "this.turn was used after its turn had ended");
     return this.#turn;
   }
 
   now(): number {
-    return this.#live.now;
+    return this.#live().now;
   }
 
   random(): number {
-    return this.#live.ports.random();
+    return this.#live().ports.random();
   }
 
   choose(values: readonly unknown[]): unknown {
-    const { ports } = this.#live;
+    const { ports } = this.#live();
     if (!Array.isArray(values) || values.length === 0)
       throw new MaceKenError("MK_USAGE", "this.turn.choose was given no values to choose from", {
         remedy: "Pass an array with at least one value.",
@@ -73,7 +73,7 @@ export class TurnFacade {
 
   /** The sender of the call that runs now: several calls may continue in one turn. */
   get sender(): Sender {
-    const turn = this.#live;
+    const turn = this.#live();
     turn.sawSender = true;
     const frame = runningFrame();
     const call = frame === undefined ? undefined : waiterAbove(frame, isCall);
@@ -81,7 +81,7 @@ export class TurnFacade {
   }
 
   get log() {
-    const turn = this.#live;
+    const turn = this.#live();
     const service = turn.knownName(this.#service);
     const note =
       (level: "info" | "warn" | "error") =>
@@ -96,7 +96,7 @@ export class TurnFacade {
   }
 
   when(reply: unknown, continuation: unknown, ...given: unknown[]): void {
-    const turn = this.#live;
+    const turn = this.#live();
     if (!(reply instanceof ReplyState)) {
       throw new MaceKenError("MK_REPLY_USED", "this.turn.when was given something that is not a reply", {
         remedy: "Pass what a call of a ref, this.turn.send or this.turn.outside returned.",
@@ -117,23 +117,23 @@ export class TurnFacade {
   }
 
   get restoredAt(): number {
-    return this.#live.state.restoredAt ?? 0;
+    return this.#live().state.restoredAt ?? 0;
   }
 
   get self(): Turn<Outside>["self"] {
-    const turn = this.#live;
+    const turn = this.#live();
     const service = turn.serviceName(this.#service);
     return { node: turn.ownNode, service, address: turn.addressOf(this.#service) };
   }
 
   schedule(continuation: unknown, delay: Duration, ...given: unknown[]): Timer {
-    const turn = this.#live;
+    const turn = this.#live();
     const [name, args] = storedContinuation(this.#service, continuation, given, "this.turn.schedule");
     return turn.startTimer(this.#service, name, args, turn.now + demandDelay(delay), 0);
   }
 
   every(continuation: unknown, period: Duration | Schedule, ...given: unknown[]): Timer {
-    const turn = this.#live;
+    const turn = this.#live();
     const service = this.#service;
     const [name, args] = storedContinuation(service, continuation, given, "this.turn.every");
     const schedule = typeof period === "object" && period !== null ? period : { periodMs: period };
@@ -172,18 +172,18 @@ export class TurnFacade {
   }
 
   #setTimer(promise: TimedPromise, delayMs: number): TimerState {
-    const turn = this.#live;
+    const turn = this.#live();
     return turn.startTimer(promise, "due", [], turn.now + delayMs, 0);
   }
 
   send(continuation: unknown, ...given: unknown[]): Reply<unknown> {
-    const turn = this.#live;
+    const turn = this.#live();
     const [name, args] = storedContinuation(this.#service, continuation, given, "this.turn.send");
     return turn.sendToSelf(this.#service, name, args);
   }
 
   end(): void {
-    const turn = this.#live;
+    const turn = this.#live();
     if (turn.state.keyed === undefined || !turn.isKeyed(this.#service))
       throw new MaceKenError("MK_SERVICE_INVALID", "this.turn.end() was called by a service that has no key", {
         remedy: "Only services of `app(…).keyed` can end. Remove others with `removed` in a new version of the app.",
@@ -192,15 +192,15 @@ export class TurnFacade {
   }
 
   deferReply(): Deferred<unknown> {
-    return this.#live.deferReply() as unknown as Deferred<unknown>;
+    return this.#live().deferReply() as unknown as Deferred<unknown>;
   }
 
   event(): EventState {
-    return this.#live.event();
+    return this.#live().event();
   }
 
   cancel(call: unknown, why = "the program has cancelled the call"): void {
-    void this.#live;
+    void this.#live();
     if (!(call instanceof DurablePromise))
       throw new MaceKenError("MK_USAGE", "this.turn.cancel was given something that is not the promise of a call", {
         remedy: "Pass what an async method returned. A message to another service cannot be taken back.",
@@ -212,11 +212,11 @@ export class TurnFacade {
     effect: string | { readonly effect: string; readonly idempotencyKey?: string | undefined },
     ...args: unknown[]
   ): Reply<unknown> {
-    if (typeof effect === "string") return this.#live.outside(this.#service, effect, args);
+    if (typeof effect === "string") return this.#live().outside(this.#service, effect, args);
     const { effect: name, idempotencyKey } = effect;
     if (idempotencyKey !== undefined && (typeof idempotencyKey !== "string" || idempotencyKey === ""))
       throw new MaceKenError("MK_USAGE", "the `idempotencyKey` of an effect must be a text");
-    return this.#live.outside(this.#service, name, args, idempotencyKey);
+    return this.#live().outside(this.#service, name, args, idempotencyKey);
   }
 }
 

@@ -7,6 +7,7 @@ import { DurablePromise } from "../../async/durable-promise.ts";
 import type { SuspendedFunction } from "../../async/suspended-calls.ts";
 import { contextAbove } from "../../async/context-above.ts";
 import { assert } from "../../base/assert.ts";
+import { handlerName } from "../../base/address.ts";
 import { areContextsKept, type AsyncContext, contextOf } from "../../base/async-context.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, type NodePart } from "../../base/part.ts";
@@ -224,7 +225,8 @@ export function inWords(input: TurnInput): string | undefined {
       // A request with a key is described by the entry of its key, which names the method.
       if (origin.kind === "external")
         return input.fingerprint === undefined ? `request ${service}.${method}` : undefined;
-      return `${service}.${method}`.slice(0, longestWords);
+      const name = handlerName(service, method);
+      return name.length > longestWords ? name.slice(0, longestWords) : name;
     }
     case "system":
     case "unusable":
