@@ -11,31 +11,25 @@ import { after, test } from "node:test";
 import type { createTransformer as CreateTransformer } from "#maceken/compile/jest-transformer.js";
 import { buildProject, run } from "../builds/build-project.ts";
 import { removeDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { counterText } from "./counter-text.ts";
 
 const project = buildProject(["esbuild"]);
 after(() => removeDirectory(project));
 
-const counter = `class Counter extends Service {
-    static readonly messages: Messages<Counter> = { add: true };
-    #total = 0;
-    seen: number[] = [];
-    add(by: number): number { this.seen.push(by); return (this.#total += by) * 10 + this.seen.length; }
-  }
-  const counter = app({ version: 1 }).service("counter", () => new Counter());`;
 writeFiles(project, {
   "after.cjs": `const { transformSync } = require("esbuild");
     exports.createTransformer = ({ format }) => ({
       process: (source, path) => transformSync(source, { loader: "ts", sourcefile: path, sourcemap: true, format }),
     });`,
   "counter.ts": `import { app, Service, startNode, type Messages } from "maceken";
-    ${counter}
+    ${counterText}
     startNode({ app: counter, name: "n", data: process.argv[2]! }).then(async (node) => {
       console.log(JSON.stringify(await node.client("counter").add(2)));
       process.kill(process.pid, "SIGKILL");
     });`,
   "check.ts": `import { app, Service, type Messages } from "maceken";
     import { call, check, world } from "maceken/check";
-    ${counter}
+    ${counterText}
     const { add } = call<Counter>("n/counter");
     check(world({ nodes: { n: counter }, clients: { a: [add(1)], b: [add(1)] } })).then(({ end, states }) => {
       console.log(JSON.stringify([end, states > 2]));

@@ -15,6 +15,7 @@ import {
   typeCheck,
   writeFiles,
 } from "../lib/consumer-project.ts";
+import { counterText } from "./counter-text.ts";
 
 const project = temporaryDirectory("types");
 
@@ -27,13 +28,9 @@ before(() => {
     "main.ts": `${parts.map((part, i) => `import * as part${i} from "maceken${part.slice(1)}";`).join("\n")}
       import { app, Service, startNode, type Messages } from "maceken";
       export const parts: readonly object[] = [${parts.map((_, i) => `part${i}`).join(", ")}];
-      class Counter extends Service {
-        static readonly messages: Messages<Counter> = { add: true };
-        value = 0;
-        add(by: number): number { return (this.value += by); }
-      }
+      ${counterText}
       export async function five(): Promise<number> {
-        const node = await startNode({ app: app({ version: 1 }).service("counter", () => new Counter()), name: "a", data: "a" });
+        const node = await startNode({ app: counter, name: "a", data: "a" });
         return node.client("counter").add(5);
       }`,
   });

@@ -54,7 +54,7 @@ test("the uses compile with the types of Node, and an effect's signal is the pla
 });
 
 test("the package's own declarations are whole", () => {
-  writeFiles(project, { "alone.ts": 'import { Service } from "maceken";\nexport class Empty extends Service {}\n' });
+  writeFiles(project, { "alone.ts": 'export * from "maceken";\n' });
   const { ok, output } = typeCheck(project, ["alone.ts"], { skipLibCheck: false, types: ["node"] });
   assert.ok(ok, output);
 });

@@ -134,11 +134,12 @@ declare const patient: Ref<Patient>;
 export const taken: Reply<{ left: number; label: string }> = patient.take("bolt", 1);
 export const settling: (item: string) => Promise<number> = durable(async (item: string) => await patient.count(item));
 
-/** Words of the domain are free: only `turn` is taken. */
+/** Words of the domain are free: only `turn` is taken. Hooks of the life cycle are not messages. */
 export class Messenger extends Service {
   static readonly messages: Messages<Messenger> = { send: true, schedule: true, when: true, now: true };
   log: string[] = [];
   sender = "nobody";
+  born() {}
   send(to: string) {}
   schedule(day: string) {}
   when() {}
@@ -146,16 +147,9 @@ export class Messenger extends Service {
     return this.turn.now();
   }
 }
-
-/** Hooks of the life cycle are not messages. */
-export class Hooked extends Service {
-  static readonly messages: Messages<Hooked> = { work: true };
-  born() {}
-  work() {}
-}
-declare const hooked: Ref<Hooked>;
+declare const messenger: Ref<Messenger>;
 // @ts-expect-error born is not for callers
-hooked.born();
+messenger.born();
 
 // ---------------------------------------------------------------------------------------- published interfaces
 
@@ -173,17 +167,11 @@ export class Counter extends Service implements Serves<CounterApi> {
     return 1;
   }
   eachOf(visit: () => void) {}
-}
-/** Who is known by a published interface says so, also when it answers later. */
-export class LateCounter extends Service implements Serves<{ late(): string }> {
-  static readonly messages: Messages<LateCounter, { late(): string }> = { late: true };
-  late() {
-    return this.turn.deferReply<string>();
-  }
-  own(): Ref<{ late(): string }> {
+  /** It can pass itself as the interface, although `count` answers later. */
+  own(): Ref<CounterApi> {
     // @ts-expect-error it has no such method
     ref<{ later(): string }>(this);
-    return ref<{ late(): string }>(this);
+    return ref<CounterApi>(this);
   }
 }
 
@@ -321,23 +309,20 @@ export async function starts() {
 incomplete.outside({ post: effects.post });
 
 /** A factory is given the services before it. */
-export class Lower extends Service {
-  level = 1;
-}
 export class Upper extends Service {
-  lower: Lower;
-  constructor(lower: Lower) {
+  lower: Depot;
+  constructor(lower: Depot) {
     super();
     this.lower = lower;
   }
 }
 export const layered = app({ version: 1 })
-  .service("lower", () => new Lower())
+  .service("lower", () => new Depot())
   .service("upper", ({ lower }) => new Upper(lower));
 app({ version: 1 })
   // @ts-expect-error the lower one comes first
   .service("upper", ({ lower }) => new Upper(lower))
-  .service("lower", () => new Lower());
+  .service("lower", () => new Depot());
 
 export const byApp: Ref<Depot> = peer<typeof complete>("north").depot;
 export const byInterface: Ref<CounterApi> = peer<{ counter: CounterApi }>("north").counter;
@@ -450,21 +435,15 @@ export class Joining extends Service {
       (service: Joining) => service.phase,
       (service, old) => service.onPhase(old),
     ),
-  ];
-  private phase = "alone";
-  private onPhase(old: string) {}
-}
-
-/** Several values, each with its type. */
-export class Leading extends Service {
-  static readonly aspects = [
+    // Several values, each with its type.
     watch(
-      (service: Leading) => [service.phase, service.term],
+      (service: Joining) => [service.phase, service.term],
       (service, [phase, term]) => service.onChange(phase, term),
     ),
   ];
   private phase = "alone";
   private term = 0;
+  private onPhase(old: string) {}
   private onChange(phase: string, term: number) {}
 }
 
