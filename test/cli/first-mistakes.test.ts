@@ -98,7 +98,7 @@ const mistakes: [what: string, make: () => unknown, message: RegExp, remedy: Reg
   [
     "a class that was not compiled",
     start("uncompiled", () => new Uncompiled()),
-    /the class Uncompiled of the service shop was not compiled/,
+    /^MK_NOT_COMPILED: the class Uncompiled of the service shop was not compiled/,
     /--import maceken\/register/,
   ],
   [

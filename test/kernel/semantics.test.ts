@@ -692,23 +692,9 @@ describe("birth and restarts", () => {
     assert.deepEqual(a.value("t.get"), [1, ["constructed", "born", "restarted"]]);
   });
 
-  it("an uncompiled class is refused with the remedy", () => {
-    const Uncompiled = new Function("Service", "return class Uncompiled extends Service {}")(
-      Service,
-    ) as new () => Service;
-    const test = new TestWorld();
-    assert.throws(
-      () => test.node("a", appOf({ s: Uncompiled })),
-      (error: any) => error.code === "MK_NOT_COMPILED" && /maceken\/register/.test(error.remedy),
-    );
-    assert.throws(
-      () =>
-        test.node(
-          "b",
-          app({ version: 1 }).service("s", () => ({}) as never),
-        ),
-      { code: "MK_SERVICE_INVALID" },
-    );
+  it("an object that is no service is refused", () => {
+    const plain = app({ version: 1 }).service("s", () => ({}) as never);
+    assert.throws(() => new TestWorld().node("a", plain), { code: "MK_SERVICE_INVALID" });
   });
 });
 
