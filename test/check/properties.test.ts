@@ -17,51 +17,42 @@ import {
   type Property,
   type SequentialModel,
 } from "#maceken/check/check.js";
-import { app, ref, Service, type Deferred, type Timer, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { appOf, Recorder } from "../lib/services.ts";
+import { appOf, Counter, Recorder, script, Scripted } from "../lib/services.ts";
 
 class Shop extends Service {
   static readonly messages: Messages<Shop> = { order: true, cancel: true };
-  readonly stock: Ref<Stock> = ref<Stock>("stock/stock");
+  readonly sales: Ref<Counter> = ref<Counter>("office/sales");
   shipped = 0;
 
   order(): void {
-    this.turn.when(this.stock.take(), this.taken);
+    this.turn.when(this.sales.add(), this.counted);
   }
   cancel(): void {
     this.turn.schedule(this.refund, "1 s");
   }
-  private taken({ ok }: Outcome<number>): void {
+  private counted({ ok }: Outcome<number>): void {
     if (ok) this.shipped++;
   }
   private refund(): void {}
 }
 
-class Stock extends Service {
-  static readonly messages: Messages<Stock> = { take: true };
-  left = 3;
-  take(): number {
-    return --this.left;
-  }
-}
-
+const nodes = { shop: appOf({ shop: Shop }), office: appOf({ sales: Counter }) };
 const shop = call<Shop>("shop/shop");
+const sales = call<Counter>("office/sales");
 const shipped = (count: number): Property =>
   sometimes(`${count} shipped`, (view) => view.service<Shop>("shop/shop")?.shipped === count);
 
 const shopWorld = (...properties: AnyProperty[]) =>
   world({
-    nodes: {
-      shop: app({ version: 1 }).service("shop", () => new Shop()),
-      stock: app({ version: 1 }).service("stock", () => new Stock()),
-    },
+    nodes,
     clients: { ann: [shop.order()], ben: [shop.order()] },
     properties,
   });
 
 test("what must be reachable is reported when nothing leads there, with the handlers that never ran", async () => {
-  const never = ["shop.cancel", "shop.refund"];
+  const never = ["shop.cancel", "shop.refund", "sales.addLater"];
   const reached = await check(shopWorld(shipped(1), shipped(2)));
   assert.deepEqual([reached.end, reached.unreached, reached.neverRan], ["complete", [], never]);
   const { end, violation, ...missed } = await check(shopWorld(shipped(2), shipped(3)));
@@ -77,47 +68,42 @@ test("what must be reachable is reported when nothing leads there, with the hand
 test("a client's calls can depend on the answers that it got", async () => {
   const made: string[] = [];
   const shops = world({
-    nodes: {
-      shop: app({ version: 1 }).service("shop", () => new Shop()),
-      stock: app({ version: 1 }).service("stock", () => new Stock()),
-    },
+    nodes,
     clients: {
       *ann() {
-        const left = yield call<Stock>("stock/stock").take();
-        made.push(String(left.value));
-        if (left.value === 2) yield call<Stock>("stock/stock").take();
+        const sold = yield sales.add();
+        made.push(String(sold.value));
+        if (sold.value === 1) yield sales.add();
         else yield shop.cancel();
       },
-      ben: [call<Stock>("stock/stock").take()],
+      ben: [sales.add()],
     },
-    properties: [sometimes("0 left", (view) => view.service<Stock>("stock/stock")?.left === 0)],
+    properties: [sometimes("3 sold", (view) => view.service<Counter>("office/sales")?.count === 3)],
   });
+  const never = ["shop.order", "shop.counted", "sales.addLater"];
   const { end, neverRan, unreached } = await check(shops);
-  assert.deepEqual([end, neverRan, unreached], ["complete", ["shop.order", "shop.taken"], []]);
+  assert.deepEqual([end, neverRan, unreached], ["complete", never, []]);
   assert.deepEqual(new Set(made), new Set(["1", "2"]));
   const simulated = await simulate(shops, { seeds: 10 });
-  assert.deepEqual(
-    [simulated.violation, simulated.neverRan, simulated.unreached],
-    [undefined, ["shop.order", "shop.taken"], []],
-  );
+  assert.deepEqual([simulated.violation, simulated.neverRan, simulated.unreached], [undefined, never, []]);
 });
 
 test("what each step does is compared with what was before", async () => {
   const atMost = (most: number): AnyProperty =>
     everyStep(
-      "the stock falls slowly",
-      (view) => view.service<Stock>("stock/stock")?.left ?? 3,
-      (before, after) => before - after <= most,
+      "sales rise slowly",
+      (view) => view.service<Counter>("office/sales")?.count ?? 0,
+      (before, after) => after - before <= most,
     );
   assert.equal((await check(shopWorld(atMost(1)))).end, "complete");
   const { violation } = await check(shopWorld(atMost(0)));
-  assert.equal(violation!.what, "it does not hold: 3 -> 2");
-  assert.equal(violation!.trace.at(-1)!.what, "stock.take() from shop");
+  assert.equal(violation!.what, "it does not hold: 0 -> 1");
+  assert.equal(violation!.trace.at(-1)!.what, "sales.add() from shop");
   const walked = await check(shopWorld(atMost(0)), { walk: { steps: 100, seed: 1 } });
-  assert.equal(walked.violation!.property, "the stock falls slowly");
+  assert.equal(walked.violation!.property, "sales rise slowly");
   assert.equal(walked.violation!.trace.length, violation!.trace.length, "a walk's trace is made shorter");
   assert.equal((await simulate(shopWorld(atMost(1)), { seeds: 20 })).violation, undefined);
-  assert.match((await simulate(shopWorld(atMost(0)), { seeds: 1, shrink: false })).violation!.what, /3 -> 2/);
+  assert.match((await simulate(shopWorld(atMost(0)), { seeds: 1, shrink: false })).violation!.what, /0 -> 1/);
 });
 
 /** A register with a copy on another node. */
@@ -178,24 +164,12 @@ test("calls without an answer may have happened at any time, or never", async ()
   assert.match(history.unexplained(register)!, /ann gets 0 from get\(\); possible: 1$/);
 });
 
-class Payer extends Service {
-  static readonly messages: Messages<Payer> = { buy: true };
-  readonly bank: Ref<Recorder> = ref<Recorder>("bank/bank");
-  buy(order: string): void {
-    this.turn.when(this.bank.put(order), this.onPaid, order);
-  }
-  private onPaid({ ok }: Outcome<number>, order: string): void {
-    if (!ok) this.buy(order);
-  }
-}
-
 test("a node that goes on from a backup, or from nothing, is explored where it is asked for", async () => {
+  const buy = script((self) => self.turn.when(ref<Recorder>("bank/bank").put("shoes"), self.onOutcome, onPaid));
+  const onPaid: number = script((self, { ok }) => ok || self.run(buy));
   const paying = world({
-    nodes: {
-      bank: appOf({ bank: Recorder }),
-      shop: app({ version: 1 }).service("shop", () => new Payer()),
-    },
-    clients: { ann: [call<Payer>("shop/shop").buy("shoes")] },
+    nodes: { bank: appOf({ bank: Recorder }), shop: appOf({ shop: Scripted }) },
+    clients: { ann: [call<Scripted>("shop/shop").run(buy)] },
     properties: [always("it is paid once", (view) => view.service<Recorder>("bank/bank")!.got.length < 2)],
   });
   assert.equal((await check(paying)).end, "complete");
@@ -206,57 +180,42 @@ test("a node that goes on from a backup, or from nothing, is explored where it i
     [
       "bank: is backed up",
       "bank: is restored from its backup",
-      "shop: shop.onPaid by itself",
+      "shop: shop.onOutcome by itself",
       'bank: bank.put("shoes") from shop',
     ],
   );
 });
 
-class Queue extends Service {
-  static readonly messages: Messages<Queue> = { put: true, take: true, remind: true };
-  readonly items = ["a", "b", "c"];
-  readonly takers: Deferred<string>[] = [];
-  readonly late = new Map<string, { item: string; reminder: Timer }>();
-  remind(item: string): void {
-    this.late.set(item, { item, reminder: this.turn.every(this.remind, "90 s", item) });
-  }
-  put(item: string): void {
-    this.items.splice(1, 0, item);
-  }
-  take(item: string): Deferred<string> {
-    this.items.splice(this.items.indexOf(item), 1);
-    const taker = this.turn.deferReply<string>();
-    this.takers.push(taker);
-    return taker;
-  }
-}
-
 test("a trace shows what came into an array and what left it, and nothing of how MaceKen stores answers", async () => {
-  const queue = call<Queue>("a/queue");
-  const { violation } = await check(
-    world({
-      nodes: { a: app({ version: 1 }).service("queue", () => new Queue()) },
-      clients: { ann: [queue.put("x"), queue.take("a")] },
-      properties: [always("nobody takes", (view) => view.service<Queue>("a/queue")!.takers.length === 0)],
-    }),
-  );
-  assert.deepEqual(
-    violation!.trace.map(({ changes }) => changes),
-    [
-      [],
-      ['queue.items[1]: "x", inserted'],
-      ['queue.items[0]: "a", removed', "queue.takers[0]: the answer owed to a client, new"],
-    ],
-  );
-  const { violation: late } = await check(
-    world({
-      nodes: { a: app({ version: 1 }).service("queue", () => new Queue()) },
-      clients: { ann: [queue.remind("x")] },
-      properties: [always("nothing is late", (view) => view.service<Queue>("a/queue")!.late.size === 0)],
-    }),
-  );
-  assert.deepEqual(late!.trace[1]!.changes, [
-    'queue.late.get("x"): { item: "x", reminder: the timer for remind }, new',
-    "+ a timer for queue.remind, every 90 s",
+  /** The changes of each step, until something is late or somebody waits. */
+  const changesOf = async (...steps: number[]) => {
+    const queue = () => new Scripted({ items: ["a", "b", "c"], takers: [], late: new Map() });
+    const isIdle = ({ kept }: ReturnType<typeof queue>) => kept.takers.length + kept.late.size === 0;
+    const { violation } = await check(
+      world({
+        nodes: { a: app({ version: 1 }).service("queue", queue) },
+        clients: { ann: steps.map((step) => call<Scripted>("a/queue").run(step)) },
+        properties: [always("it is idle", (view) => isIdle(view.service("a/queue")!))],
+      }),
+    );
+    return violation!.trace.map(({ changes }) => changes);
+  };
+  const put = script(({ kept }) => void kept.items.splice(1, 0, "x"));
+  const take = script(({ kept, turn }) => {
+    kept.items.splice(0, 1);
+    kept.takers.push(turn.deferReply());
+    return kept.takers[0];
+  });
+  assert.deepEqual(await changesOf(put, take), [
+    [],
+    ['queue.kept.items[1]: "x", inserted'],
+    ['queue.kept.items[0]: "a", removed', "queue.kept.takers[0]: the answer owed to a client, new"],
+  ]);
+  const remind = script(({ kept, turn, run }) => {
+    kept.late.set("x", { item: "x", reminder: turn.every(run, "90 s", put) });
+  });
+  assert.deepEqual((await changesOf(remind))[1], [
+    'queue.kept.late.get("x"): { item: "x", reminder: the timer for run }, new',
+    "+ a timer for queue.run, every 90 s",
   ]);
 });

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, call, check, eventually, world, type ClientCall, type Property } from "#maceken/check/check.js";
 import { app, type Messages, ref, Service } from "#maceken/index.js";
+import { script, Scripted } from "../lib/services.ts";
 
 /** A world of nodes with one service each, called `it`. */
 function worldOf(
@@ -64,6 +65,7 @@ test("each value that `choose` can return is tried, and the trace says which it 
   assert.deepEqual(coarse.random, []);
 });
 
+/** The search reads the lines that draw a number, so they are written as in a program. */
 class Dice extends Service {
   static readonly messages: Messages<Dice> = { roll: true, toss: true };
   last = 0;
@@ -112,24 +114,20 @@ test("time that passes is explored where handlers read the clock", async () => {
   assert.equal(endless.closer!.isComplete, false);
 });
 
-class Picker extends Service {
-  static readonly messages: Messages<Picker> = { add: true, pick: true };
-  readonly names = new Set<string>();
-  first: string | undefined;
-  add(name: string): void {
-    this.names.add(name);
-  }
-  pick(): void {
-    if (this.names.size === 2) [this.first] = this.names;
-  }
-}
-
 test("the order of keys is explored where it differs", async () => {
+  const picker = () => new Scripted({ names: new Set<string>(), first: "" });
+  const add = script(({ kept }, name) => void kept.names.add(name));
+  const pick = script(({ kept }) => {
+    if (kept.names.size === 2) [kept.first] = kept.names;
+  });
+  const { run } = call<Scripted>("a/it");
   for (const never of ["x", "y"]) {
     const { violation } = await check(
-      worldOf(() => new Picker(), {
-        calls: [call<Picker>("a/it").add("x"), call<Picker>("a/it").add("y"), call<Picker>("a/it").pick()],
-        properties: [always(`${never} is never first`, (view) => view.service<Picker>("a/it")!.first !== never)],
+      worldOf(picker, {
+        calls: [run(add, "x"), run(add, "y"), run(pick)],
+        properties: [
+          always(`${never} is never first`, (view) => view.service<Scripted<any>>("a/it")!.kept.first !== never),
+        ],
       }),
     );
     assert.equal(violation?.property, `${never} is never first`);

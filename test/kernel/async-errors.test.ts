@@ -7,15 +7,12 @@ import { describe, it } from "node:test";
 import { ref, Rejection, Service, type Exclusive, type Messages } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
-import { appOf } from "../lib/services.ts";
+import { appOf, script, Scripted } from "../lib/services.ts";
 
-class Office extends Service {
-  static readonly messages: Messages<Office> = { ask: true };
-  ask(who: string): string {
-    if (who === "stranger") throw new Rejection("unknown");
-    return who;
-  }
-}
+const admit = script((_, who: string) => {
+  if (who === "stranger") throw new Rejection("unknown");
+  return who;
+});
 
 class Library extends Service {
   static readonly exclusive: Exclusive<Library> = { messages: ["guarded"], maxMs: 5000 };
@@ -47,12 +44,12 @@ class Library extends Service {
   books = 1;
   notes = 0;
   readonly closed = new Rejection("closed");
-  readonly office = ref<Office>("office/office");
+  readonly office = ref<Scripted>("office/office");
 
   async finallyWaits(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       await this.turn.sleep(1000);
     } finally {
       await this.turn.sleep(10);
@@ -62,7 +59,7 @@ class Library extends Service {
   async catchWaits(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       await this.turn.sleep(1000);
     } catch (error) {
       await this.turn.sleep(10);
@@ -74,7 +71,7 @@ class Library extends Service {
   async innerWaits(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       await this.turn.sleep(1000);
     } catch (error) {
       const giveBack = async () => {
@@ -90,7 +87,7 @@ class Library extends Service {
     const reasons: unknown[] = [];
     const ask = async () => {
       try {
-        await this.office.ask(who);
+        await this.office.run(admit, who);
         await this.turn.sleep(1000);
       } catch (error) {
         reasons.push(error);
@@ -102,7 +99,7 @@ class Library extends Service {
   }
   async keepsOutcomes(who: string): Promise<void> {
     this.books--;
-    const outcomes = await Promise.allSettled([this.office.ask(who), this.turn.sleep(1000)]);
+    const outcomes = await Promise.allSettled([this.office.run(admit, who), this.turn.sleep(1000)]);
     this.books++;
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     await this.turn.sleep(1000);
@@ -110,7 +107,7 @@ class Library extends Service {
   async throwsAtOnce(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       this.notes++;
       throw new Rejection("closed");
     } finally {
@@ -121,7 +118,7 @@ class Library extends Service {
   async throwsLater(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       this.notes++;
       throw new Rejection("closed");
     } catch (error) {
@@ -134,7 +131,7 @@ class Library extends Service {
   async replaces(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
     } catch {
       this.books++;
       throw new Rejection("another one");
@@ -144,7 +141,7 @@ class Library extends Service {
     this.books--;
     let isKnown = true;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
     } catch {
       this.books++;
       isKnown = false;
@@ -155,7 +152,7 @@ class Library extends Service {
   async closesBefore(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
     } finally {
       this.books++;
     }
@@ -165,7 +162,7 @@ class Library extends Service {
   async catchesItsOwn(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       this.notes++;
       throw new Rejection("one");
     } catch (error) {
@@ -177,7 +174,7 @@ class Library extends Service {
   async doesNotCatch(who: string): Promise<string> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
     } catch {
       return "refused";
     } finally {
@@ -191,7 +188,7 @@ class Library extends Service {
     const lend = async () => {
       this.books--;
       try {
-        return await this.office.ask(who);
+        return await this.office.run(admit, who);
       } finally {
         this.books++;
       }
@@ -211,13 +208,13 @@ class Library extends Service {
         this.books++;
       }
     };
-    await this.office.ask(who);
+    await this.office.run(admit, who);
     await Promise.all([lend(1), lend(1000)]);
   }
   async throwsInBlock(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       throw new Rejection("one");
     } catch {
       await this.turn.sleep(1);
@@ -228,7 +225,7 @@ class Library extends Service {
   async throwsAfterBlock(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       throw new Rejection("one");
     } catch {
       await this.turn.sleep(1);
@@ -241,7 +238,7 @@ class Library extends Service {
     const lend = async () => {
       this.books--;
       try {
-        await this.office.ask(who);
+        await this.office.run(admit, who);
         throw new Rejection("one");
       } catch {
         this.books++;
@@ -256,7 +253,7 @@ class Library extends Service {
     this.books--;
     for (let tries = 0; ; tries++) {
       try {
-        await this.office.ask(tries === 0 ? "stranger" : who);
+        await this.office.run(admit, tries === 0 ? "stranger" : who);
         break;
       } catch {
       } finally {
@@ -269,7 +266,7 @@ class Library extends Service {
   /** A bug: nothing is said of what a block does that cannot be kept, but the call ends, and the node goes on. */
   async cannotBeKept(who: string): Promise<void> {
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
       throw new Rejection("one");
     } finally {
       this.books = new WeakMap() as never;
@@ -278,7 +275,7 @@ class Library extends Service {
   async replacesLater(who: string): Promise<void> {
     this.books--;
     try {
-      await this.office.ask(who);
+      await this.office.run(admit, who);
     } catch {
       this.books++;
       await this.turn.sleep(0);
@@ -301,7 +298,7 @@ class Library extends Service {
     }
   }
   async reuses(who: string): Promise<void> {
-    await this.office.ask(who);
+    await this.office.run(admit, who);
     this.notes++;
     throw this.closed;
   }
@@ -310,7 +307,7 @@ class Library extends Service {
 function begin() {
   const test = new TestWorld();
   const a = test.node("a", appOf({ library: Library }), ["office"]);
-  test.node("office", appOf({ office: Office }));
+  test.node("office", appOf({ office: Scripted }));
   test.pass(50);
   const library = (): Library => a.service<Library>("library");
   return { test, a, library };

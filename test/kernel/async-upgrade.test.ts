@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
-import { appOf, Relay } from "../lib/services.ts";
+import { appOf, Relay, script, Scripted } from "../lib/services.ts";
 
 const program = (body: string, options = "{ version: 1 }"): string => `
   class Bank extends Service {
@@ -128,20 +128,20 @@ describe("a new version, while a call waits", () => {
 });
 
 it("a node that drains finishes what waits, refuses clients and keeps peers' messages for the next version", () => {
-  const slow =
-    'class Bank extends Service { static messages = { slow: true, quick: true }; async inner(n) { await this.turn.sleep(100); return n; } async slow(n) { await this.turn.sleep(1000); return (await this.turn.send(this.inner, n)) + 1; } quick() { return 0; } } exports.default = app({ version: 1 }).service("bank", () => new Bank());';
+  // A call that sleeps, and then awaits a message to its own service, which sleeps too.
+  const inner = script((_, n) => n + 1);
+  const outer = script(({ turn, runAfter }, n) => turn.send(runAfter, 100, inner, n));
   const test = new TestWorld();
   const b = test.node("b", appOf({ relay: Relay }), ["a"]);
-  const bankApp = programVersion(slow);
-  const a = test.node("a", bankApp, []);
+  const a = test.node("a", appOf({ bank: Scripted }));
   test.pass(50);
-  const first = b.ask("relay.call", ["a/bank.slow", 1]);
+  const first = b.ask("relay.call", ["a/bank.runAfter", 1000, outer, 1]);
   test.pass(100);
   (a.node.options as { drains?: boolean }).drains = true;
   a.restart();
-  assert.equal(codeOf(a.call("bank.slow", [5])), "MK_HELD_BACK");
-  assert.equal(a.value("bank.quick"), 0);
-  const second = b.ask("relay.call", ["a/bank.slow", 2]);
+  assert.equal(codeOf(a.call("bank.runAfter", [1000, outer, 5])), "MK_HELD_BACK");
+  assert.equal(a.value("bank.run", inner, 0), 1);
+  const second = b.ask("relay.call", ["a/bank.runAfter", 1000, outer, 2]);
   test.pass(3000);
   assert.deepEqual(
     [b.answerOf(first), b.answerOf(second), a.kernel.state.suspended!.size, a.kernel.state.deferred.size],

@@ -170,8 +170,8 @@ describe("new fields of many objects", () => {
     it(`F21: also have the class that moved to another module, ${what}`, () => {
       const item = (more = "") => `class Item { n = 7; ${fields} ${more} } exports.Item = Item;`;
       const bank = `
-        class Bank extends Service { items = Array.from({ length: ${objects} }, () => new Item()); }
-        exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+        const items = () => Array.from({ length: ${objects} }, () => new Item());
+        exports.default = app({ version: 1 }).service("bank", () => new Scripted(items()));`;
       const a = begin({ "shop/items": item(), "shop/bank": bank });
       const before = bytes(a);
       a.restart({ app: programVersion({ "shop/goods": item(), "shop/bank": bank }) });
@@ -183,7 +183,7 @@ describe("new fields of many objects", () => {
       a.restart({ app: programVersion({ "shop/items": other, "shop/goods": item(more), "shop/bank": bank }) });
       for (const restart of [() => {}, () => a.restart(), () => a.test.world.takeSnapshot(a.node), () => a.restart()]) {
         restart();
-        const { [objects - 1]: last } = items(a);
+        const { [objects - 1]: last } = a.service<any>("bank").kept;
         assert.deepEqual({ ...last }, { n: 7 });
         assert.deepEqual([last.later(), last.lost, last.secret?.()], [5, undefined, isWritten ? 7 : undefined]);
       }

@@ -5,27 +5,23 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, Rejection, Service, type Messages } from "#maceken/index.js";
+import { app, Rejection } from "#maceken/index.js";
 import { touch } from "#maceken/heap/changes/barrier.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { generator } from "../lib/random.ts";
+import { script, Scripted } from "../lib/services.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 
-class Maker extends Service {
-  static readonly messages: Messages<Maker> = { make: true, refuse: true };
-  made = 0;
-  make(bytes: number): string {
-    return `${++this.made} ${"x".repeat(bytes)}`;
-  }
-  refuse(bytes: number): never {
-    throw new Rejection(`no ${++this.made}`, { list: "y".repeat(bytes) });
-  }
-}
+/** Each answer begins with the number of its run. */
+const make = script((self, bytes) => `${++self.kept} ${"x".repeat(bytes)}`);
+const refuse = script((self, bytes) => {
+  throw new Rejection(`no ${++self.kept}`, { list: "y".repeat(bytes) });
+});
 
-const makerApp = () => app({ version: 1 }).service("maker", () => new Maker());
+const makerApp = () => app({ version: 1 }).service("maker", () => new Scripted(0));
 const hour = 3_600_000;
 const limits = { answerMemoryBytes: 3_000, idempotencyKeepMs: 24 * hour, turnsPerStep: 3 };
 
@@ -53,7 +49,7 @@ function randomHistory(seed: number, isLogged: boolean): { files: number; reads:
   const answers = new Map<string, string>();
   const ask = (key: string, bytes: number): void => {
     for (;;) {
-      const number = world.request(node, { service: "maker", method: "make", args: [bytes], key });
+      const number = world.request(node, { service: "maker", method: "run", args: [make, bytes], key });
       assert.ok(world.run(20));
       const outcome = node.answers.get(number)?.[0];
       if (outcome === undefined) continue;
@@ -76,8 +72,8 @@ function randomHistory(seed: number, isLogged: boolean): { files: number; reads:
   }
   isCrashing = false;
   for (const [key, bytes] of made) ask(key, bytes);
-  const maker = node.kernel!.state.services.get("maker") as Maker;
-  assert.equal(maker.made, made.length, "each key ran once");
+  const maker = node.kernel!.state.services.get("maker") as Scripted;
+  assert.equal(maker.kept, made.length, "each key ran once");
   const { memoryBytes } = node.kernel!.state.answers!;
   assert.ok(memoryBytes <= limits.answerMemoryBytes, `${memoryBytes} bytes in memory`);
   return seen;
@@ -95,7 +91,7 @@ function canTakeSnapshot({ kernel, taking, effects, options: { logged } }: Simul
 
 /** Long answers as version 0.1.0 kept them: values in memory. */
 function makeLong(node: TestNode, count: number): void {
-  for (let i = 0; i < count; i++) node.call("maker.make", [10], { key: `${i}` });
+  for (let i = 0; i < count; i++) node.call("maker.run", [make, 10], { key: `${i}` });
   const { queue, state } = node.kernel;
   queue.addSystem({
     kind: "system",
@@ -104,7 +100,7 @@ function makeLong(node: TestNode, count: number): void {
       for (const [key, entry] of state.keys) touch(entry).outcome = { ok: true, value: `${key} ${"z".repeat(2_000)}` };
     },
   });
-  node.call("maker.make", [10]);
+  node.call("maker.run", [make, 10]);
 }
 
 describe("answers that are kept for idempotency keys", () => {
@@ -128,12 +124,12 @@ describe("answers that are kept for idempotency keys", () => {
     const a = test.node("a", makerApp(), [], { ...limits, answerMemoryBytes: 100 });
     test.pass(50);
     const session = (number: number, acknowledged: number) => ({ session: { id: "s", number, acknowledged } });
-    for (let i = 1; i <= 5; i++) assert.equal(codeOf(a.call("maker.make", [1_000], session(i, 0))), "ok");
-    const refused = a.call("maker.refuse", [1_000], { key: "no" });
+    for (let i = 1; i <= 5; i++) assert.equal(codeOf(a.call("maker.run", [make, 1_000], session(i, 0))), "ok");
+    const refused = a.call("maker.run", [refuse, 1_000], { key: "no" });
     const { answers } = a.kernel.state;
     assert.ok(answers!.files.size > 1 && answers!.memoryBytes === 0, "all are in files");
-    assert.deepEqual(a.call("maker.refuse", [1_000], { key: "no" }), refused, "a rejection is an answer too");
-    assert.equal(codeOf(a.call("maker.make", [1], session(6, 5))), "ok");
+    assert.deepEqual(a.call("maker.run", [refuse, 1_000], { key: "no" }), refused, "a rejection is an answer too");
+    assert.equal(codeOf(a.call("maker.run", [make, 1], session(6, 5))), "ok");
     assert.deepEqual([answers!.files.size, answers!.fileBytes > 1_000], [1, true], "only the rejection is left");
     test.pass(25 * hour);
     assert.deepEqual([answers!.files.size, answers!.fileBytes, answers!.memoryBytes], [0, 0, 0]);
@@ -146,9 +142,9 @@ describe("answers that are kept for idempotency keys", () => {
     const a = test.node("a", makerApp(), [], { ...limits, answersQuotaBytes: 10_000 });
     test.pass(50);
     let taken = 0;
-    while (taken < 20 && codeOf(a.call("maker.make", [2_000], { key: `${taken}` })) === "ok") taken++;
+    while (taken < 20 && codeOf(a.call("maker.run", [make, 2_000], { key: `${taken}` })) === "ok") taken++;
     assert.equal(taken, 5);
-    const refused = a.call("maker.make", [2_000], { key: "more" });
+    const refused = a.call("maker.run", [make, 2_000], { key: "more" });
     assert.ok(
       !refused.ok &&
         /^the stored answers to requests with keys have 10\d\d\d bytes, which is the limit$/.test(
@@ -156,10 +152,10 @@ describe("answers that are kept for idempotency keys", () => {
         ),
     );
     assert.equal(codeOf(refused), "MK_KEYS_FULL");
-    assert.equal(codeOf(a.call("maker.make", [2_000])), "ok");
-    assert.match(a.call("maker.make", [2_000], { key: "0" }).value as string, /^1 /);
+    assert.equal(codeOf(a.call("maker.run", [make, 2_000])), "ok");
+    assert.match(a.call("maker.run", [make, 2_000], { key: "0" }).value as string, /^1 /);
     test.pass(25 * hour);
-    assert.equal(codeOf(a.call("maker.make", [2_000], { key: "more" })), "ok");
+    assert.equal(codeOf(a.call("maker.run", [make, 2_000], { key: "more" })), "ok");
   });
 
   it("stay in memory up to a bound while the disk has no room for them", () => {
@@ -168,14 +164,14 @@ describe("answers that are kept for idempotency keys", () => {
     test.pass(50);
     a.node.hasRoomForBlocks = false;
     let taken = 0;
-    while (taken < 50 && codeOf(a.call("maker.make", [1_000], { key: `${taken}` })) === "ok") taken++;
+    while (taken < 50 && codeOf(a.call("maker.run", [make, 1_000], { key: `${taken}` })) === "ok") taken++;
     assert.equal(taken, 24);
-    const refused = a.call("maker.make", [1_000], { key: "more" });
+    const refused = a.call("maker.run", [make, 1_000], { key: "more" });
     assert.ok(!refused.ok && / are waiting to be written to disk$/.test(refused.error.message));
     a.node.hasRoomForBlocks = true;
     test.pass(5_000);
-    assert.equal(codeOf(a.call("maker.make", [1_000], { key: "more" })), "ok");
-    assert.match(a.call("maker.make", [1_000], { key: "0" }).value as string, /^1 /);
+    assert.equal(codeOf(a.call("maker.run", [make, 1_000], { key: "more" })), "ok");
+    assert.match(a.call("maker.run", [make, 1_000], { key: "0" }).value as string, /^1 /);
   });
 
   it("share their bound with sessions, and a client that acknowledges what it was told goes on", () => {
@@ -183,7 +179,7 @@ describe("answers that are kept for idempotency keys", () => {
     const a = test.node("a", makerApp(), [], { ...limits, keyMemoryBytes: 20_000 });
     test.pass(50);
     const call = (id: string, number: number): string =>
-      codeOf(a.call("maker.make", [1], { session: { id, number, acknowledged: number - 1 } }));
+      codeOf(a.call("maker.run", [make, 1], { session: { id, number, acknowledged: number - 1 } }));
     assert.equal(call("steady", 1), "ok");
     let taken = 0;
     while (taken < 100 && call(`once ${taken}`, 1) === "ok") taken++;
@@ -210,7 +206,7 @@ describe("answers that are kept for idempotency keys", () => {
     assert.equal(a.kernel.heldBack, undefined);
     for (const i of [0, 17, 29])
       assert.equal(
-        (a.call("maker.make", [10], { key: `${i}` }).value as string).slice(0, 7),
+        (a.call("maker.run", [make, 10], { key: `${i}` }).value as string).slice(0, 7),
         `k ${i} zzzzz`.slice(0, 7),
       );
   });
@@ -239,7 +235,7 @@ describe("answers that are kept for idempotency keys", () => {
       logged: new LoggedDisk({ segmentBytes: 65_536, firstSegmentBytes: 65_536, sliceBytes: 16_384 }),
     });
     const ask = (): unknown => {
-      const number = world.request(node, { service: "maker", method: "make", args: [2_000], key: "again" });
+      const number = world.request(node, { service: "maker", method: "run", args: [make, 2_000], key: "again" });
       assert.ok(world.run(20));
       return (node.answers.get(number)![0] as { value: string }).value.slice(0, 2);
     };
@@ -255,7 +251,7 @@ describe("answers that are kept for idempotency keys", () => {
     const test = new TestWorld();
     const a = test.node("a", makerApp(), [], limits);
     test.pass(50);
-    for (let i = 0; i < 10_500; i++) a.ask("maker.make", [1], { key: `${i}` });
+    for (let i = 0; i < 10_500; i++) a.ask("maker.run", [make, 1], { key: `${i}` });
     test.pass(100);
     assert.equal(a.kernel.state.keys.size, 10_500);
     a.restart({ downMs: 25 * hour });

@@ -11,7 +11,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import { app, persistent, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { findLoss } from "#maceken/node/http/http-answer.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
-import { appOf } from "../lib/services.ts";
+import { appOf, script, Scripted } from "../lib/services.ts";
 
 /** Not compiled, and without anything that the heap could see. */
 const Cents = new Function(`
@@ -34,6 +34,10 @@ persistent(Cents, {
 });
 
 const effects = { round: ([amount]: [Cents]): Cents => amount.plus(new Cents(1)) };
+const addTip = script((_, amount: Cents, tips: Cents[]) => {
+  assert.equal(tips[0], tips[1]);
+  return amount.plus(tips[0]!);
+});
 class Till extends Service<typeof effects> {
   static readonly messages: Messages<Till> = {
     pay: true,
@@ -43,10 +47,10 @@ class Till extends Service<typeof effects> {
     forward: true,
     add: true,
   };
-  readonly bank: Ref<Bank> = ref<Bank>("b/bank");
+  readonly bank: Ref<Scripted> = ref<Scripted>("b/bank");
   total_ = new Cents(0);
   async pay(amount: Cents, by: { readonly tip: Cents }): Promise<Cents> {
-    const sum = await this.bank.add(amount, [by.tip, by.tip]);
+    const sum = await this.bank.run(addTip, amount, [by.tip, by.tip]);
     this.total_ = this.total_.plus(sum);
     return this.total_;
   }
@@ -63,20 +67,13 @@ class Till extends Service<typeof effects> {
     return this.turn.outside("round", this.total_);
   }
   forward(given: Cents): unknown {
-    return this.bank.add(given, [given, given]);
-  }
-}
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { add: true };
-  add(amount: Cents, tips: Cents[]): Cents {
-    assert.equal(tips[0], tips[1]);
-    return amount.plus(tips[0]!);
+    return this.bank.run(addTip, given, [given, given]);
   }
 }
 
 function world() {
   const test = new TestWorld();
-  const b = test.node("b", appOf({ bank: Bank }));
+  const b = test.node("b", appOf({ bank: Scripted }));
   const tills = app({ version: 1 }).outside(effects);
   const a = test.node(
     "a",

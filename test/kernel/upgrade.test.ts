@@ -329,21 +329,22 @@ describe("classes that are gone", () => {
 
   it("do not matter when only a removed service holds them", () => {
     const { a } = node(
-      `class Gone extends Service { old = new (class Old { #p = 1; })(); } class Bank extends Service {}
-       exports.default = app({ version: 1 }).service("gone", () => new Gone()).service("bank", () => new Bank());`,
-      service("static messages = { ok: true }; ok() { return 1; }", `{ version: 2, removed: ["gone"] }`),
+      `class Gone extends Service { old = new (class Old { #p = 1; })(); }
+       exports.default = app({ version: 1 }).service("gone", () => new Gone()).service("bank", () => new Counter());`,
+      `exports.default = app({ version: 2, removed: ["gone"] }).service("bank", () => new Counter());`,
     );
-    assert.equal(a.value("bank.ok"), 1);
+    assert.equal(a.value("bank.add"), 1);
     assert.deepEqual([...a.kernel.state.services.keys()], ["bank"]);
     a.restart();
     a.test.world.takeSnapshot(a.node);
     a.restart();
-    assert.equal(a.value("bank.ok"), 1);
+    assert.equal(a.value("bank.add"), 2);
   });
 });
 
 describe("services that come and go", () => {
-  const two = `class One extends Service { log = ["one"]; } class Two extends Service {}
+  const first = `class One extends Service { log = ["one"]; }`;
+  const two = `${first} class Two extends Service {}
     exports.default = app({ version: 1 }).service("one", () => new One()).service("two", () => new Two());`;
 
   it("what is there is upgraded before what is new is made, and all of it is one turn", () => {
@@ -363,7 +364,7 @@ describe("services that come and go", () => {
   it("without a new version they neither come nor go", () => {
     const { a } = node(two);
     const one = (options: string): string =>
-      `class One extends Service { log = []; } exports.default = app(${options}).service("one", () => new One());`;
+      `${first} exports.default = app(${options}).service("one", () => new One());`;
     refused(
       a,
       one(`{ version: 1, removed: ["two"] }`),

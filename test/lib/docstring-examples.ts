@@ -8,6 +8,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Entry } from "../../scripts/reference/public-names.ts";
+import { servicesModule } from "../cli/harness.ts";
 import { repository } from "./consumer-project.ts";
 import { documents, modules, readDocument } from "./markdown.ts";
 
@@ -71,6 +72,7 @@ export function writeExamples(
   log = "",
 ): void {
   writeFileSync(join(folder, surroundings), around);
+  writeFileSync(join(folder, "services.ts"), servicesModule);
   for (const { module, text } of examples) {
     const placed = asModule(text, entries)
       .replaceAll("http://127.0.0.1:8080", `http://${server}`)

@@ -16,6 +16,7 @@ import {
 } from "maceken/services";
 import { call, world, type AnyProperty, type WorldDefinition } from "maceken/sim";
 import { Pool } from "pg";
+import { Store } from "./services.ts";
 
 export const pool: Pool = new Pool();
 
@@ -77,17 +78,6 @@ export class Orders extends Service {
   }
   private ship(): void {
     this.shipped++;
-  }
-}
-
-class Store extends Service {
-  static readonly messages: Messages<Store> = { put: true, get: true };
-  readonly values = new Map<string, number>();
-  put(key: string, value: number): void {
-    this.values.set(key, value);
-  }
-  get(key: string): number | null {
-    return this.values.get(key) ?? null;
   }
 }
 

@@ -7,7 +7,7 @@ import * as maceken from "#maceken/index.js";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { Idle, Scripted } from "./services.ts";
+import { Counter, Idle, Scripted } from "./services.ts";
 
 export interface Modules {
   /** By class path, such as `shop/bank`; each sees what those before it export. The last one's `default` is the app. */
@@ -15,6 +15,7 @@ export interface Modules {
 }
 
 const require = createRequire(import.meta.url);
+const common = { ...maceken, Counter, Idle, Scripted };
 
 /** Finds maceken, the helpers of a compiler, and what the program's own modules export. */
 function requireFor(exported: object): (name: string) => unknown {
@@ -23,7 +24,7 @@ function requireFor(exported: object): (name: string) => unknown {
 
 /**
  * A single text is the module `shop/bank`. Exports are written as `exports.Name = …`, the app as `exports.default`. `changed` is given the compiled code.
- * The names of maceken need no import, nor do `Idle` and `Scripted`.
+ * The names of maceken need no import, nor do `Counter`, `Idle` and `Scripted`.
  */
 export function programVersion(source: string | Modules, changed = (code: string) => code): AppDefinition {
   forgetPackage("shop");
@@ -32,7 +33,7 @@ export function programVersion(source: string | Modules, changed = (code: string
   for (const [classPath, text] of Object.entries(modules)) {
     const { code } = compileModule({ code: text, filename: "version.cjs", format: "commonjs", classPath });
     const module = { exports: exported };
-    const scope = { ...maceken, Idle, Scripted, ...exported, exports: exported, module, require: requireFor(exported) };
+    const scope = { ...common, ...exported, exports: exported, module, require: requireFor(exported) };
     new Function(...Object.keys(scope), `{ ${changed(code)}\n}`)(...Object.values(scope));
     if (module.exports !== exported) Object.assign(exported, module.exports);
   }

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, test } from "node:test";
-import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
+import { app, ref } from "#maceken/index.js";
 import { check } from "#maceken/check/check.js";
 import { SeededChoices, type ChoiceSource } from "#maceken/sim/time/choices.js";
 import { drawPlan } from "#maceken/sim/faults/fault-plan.js";
@@ -155,29 +155,16 @@ test("a node that is restored from a backup has forgotten what came after it, an
   assert.ok(counts.length >= 39 && counts.at(-1)! > counts[forgotten]!, `it is not refused: ${counts.join()}`);
 });
 
-class Talker extends Service {
-  static readonly messages: Messages<Talker> = { hear: true };
-  heard = 0;
-  readonly other: Ref<Talker>;
-  constructor(other: Ref<Talker>) {
-    super();
-    this.other = other;
-  }
-  born() {
-    this.other.hear();
-  }
-  hear() {
-    this.heard++;
-  }
-}
-
 test("two nodes that meet for the first time, and dial each other at the same time, refuse nothing", async () => {
   const talker = (other: string) =>
-    app({ version: 1 }).service("talker", () => new Talker(ref<Talker>(`${other}/talker`)));
+    app({ version: 1 }).service("talker", () => {
+      ref<Counter>(`${other}/talker`).add();
+      return new Counter();
+    });
   const both = world({
     nodes: { a: talker("b"), b: talker("a") },
     properties: [
-      eventually("both have heard", (view) => view.services<Talker>("talker").every(({ heard }) => heard === 1)),
+      eventually("both have heard", (view) => view.services<Counter>("talker").every(({ count }) => count === 1)),
     ],
   });
   const refusals: string[] = [];

@@ -11,6 +11,7 @@ import {
   type Ref,
 } from "maceken";
 import { z } from "zod";
+import { Recorder } from "../lib/services.ts";
 
 export interface User {
   readonly id: string;
@@ -88,19 +89,6 @@ export class Orders extends Service<typeof effects, User> {
   }
 }
 
-export class Cart extends Service {
-  static readonly messages: Messages<Cart> = { add: true };
-  readonly key: string;
-  readonly items: string[] = [];
-  constructor(key: string) {
-    super();
-    this.key = key;
-  }
-  add(item: string): number {
-    return this.items.push(item);
-  }
-}
-
 export const stock = app({ version: 1 }).service("stock", () => new Stock());
 export const ordersOf = (version: number) =>
   app({ version })
@@ -117,5 +105,5 @@ export const ordersOf = (version: number) =>
       status: (rejection) => ((rejection.details as { code?: string } | undefined)?.code === "FORBIDDEN" ? 403 : 409),
     });
 export const orders = ordersOf(1);
-export const carts = app({ version: 3 }).keyed((key) => new Cart(key));
+export const carts = app({ version: 3 }).keyed(() => new Recorder<string>());
 export const ann: User = { id: "ann", role: "customer" };

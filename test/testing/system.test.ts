@@ -93,8 +93,8 @@ describe("a shop", () => {
 
   test("each cart is its own", async () => {
     await using system = await startSystem({ carts });
-    await system.client("carts/ann").add("apples");
-    assert.deepEqual(system.read("carts/ann").items, ["apples"]);
+    await system.client("carts/ann").put("apples");
+    assert.deepEqual(system.read("carts/ann").got, ["apples"]);
     assert.throws(() => system.read("carts/ben"), { code: "MK_SERVICE_UNKNOWN" });
   });
 });
