@@ -285,7 +285,7 @@ function maceNode<S>(running: RunningNode, key: string, tracer: Tracer | undefin
       return kernel.durable;
     },
     client: (service, calls) =>
-      localClient(service, running.submit, calls, tracer && (() => tracer.incoming()), statusOf) as never,
+      localClient(service, running.call, calls, tracer && (() => tracer.incoming()), statusOf) as never,
     fetch: async (request, ...native) => (await http.load()).fetch(request, ...native),
     middleware: (request, response, next) =>
       void http.load().then((loaded) => loaded.middleware(request as never, response as never, next)),

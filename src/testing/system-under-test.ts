@@ -201,11 +201,15 @@ export class SystemUnderTest {
   client(address: Address, options?: CallOptions): object {
     const [node, service] = this.#at(address);
     node.serviceName(service);
-    const submit = async (request: SubmittedRequest): Promise<Outcome<unknown>> => {
+    const submit = (request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void => {
       const line = new TestLine();
-      const outcome = await node.submit(request, true);
-      if (!outcome.ok) line.place(outcome.error);
-      return outcome;
+      node.submit(request, true).then(
+        (outcome) => {
+          if (!outcome.ok) line.place(outcome.error);
+          answered(outcome);
+        },
+        (error) => answered({ ok: false, error }),
+      );
     };
     const statusOf: StatusChooser = (error) => statusChooser(node.app.httpOptions, () => {})(error);
     const client = localClient(service, submit, options, undefined, statusOf) as Record<

@@ -47,29 +47,45 @@ function copyOf(args: readonly unknown[], name: string): readonly unknown[] {
 /** Errors: MK_USAGE if an option is invalid. */
 export function localClient(
   service: string,
-  submit: (request: Omit<ExternalRequest, "kind" | "request">) => Promise<Outcome<unknown>>,
+  submit: (request: Omit<ExternalRequest, "kind" | "request">, answered: (outcome: Outcome<unknown>) => void) => void,
   { idempotencyKey, user }: CallOptions = {},
   activeTrace?: () => string | undefined,
   statusOf?: StatusChooser,
 ): object {
   const key = idempotencyKey === undefined ? undefined : demandKey(idempotencyKey);
   const known = user === undefined ? undefined : callerOf(user);
-  return methodProxy(async function call(method, args) {
+  /** Two rounds of promises later, the caller awaits this function, and the engine puts the caller on the stack. */
+  async function fail(error: unknown): Promise<never> {
+    await await undefined;
+    throw forCaller(error, fail, statusOf?.(error));
+  }
+  // Not an async function: a second promise for each call would take a twentieth of its time.
+  return methodProxy(function call(method, args) {
+    let resolve!: (answer: unknown) => void;
+    const promise = new Promise((given) => {
+      resolve = given;
+    });
+    const answered = (outcome: Outcome<unknown>): void => {
+      const answer = outcome.ok ? outcome.value : outcome.error;
+      try {
+        const own = key === undefined ? answer : ownCopy(answer);
+        resolve(outcome.ok ? own : fail(own));
+      } catch (error) {
+        resolve(fail(error));
+      }
+    };
     try {
       const copy = args.every(isImmutable) ? args : copyOf(args, `${service}.${method}: arguments`);
       // The state of the node may keep both the user, with the call, and the answer to a key.
       const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
       const trace = activeTrace?.();
       const effects = askingEffects();
-      const outcome = await callInContext((context) =>
-        submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }),
+      callInContext((context) =>
+        submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }, answered),
       );
-      const answer = outcome.ok ? outcome.value : outcome.error;
-      const own = key === undefined ? answer : ownCopy(answer);
-      if (outcome.ok) return own;
-      throw own;
     } catch (error) {
-      throw forCaller(error, call, statusOf?.(error));
+      return Promise.reject(forCaller(error, call, statusOf?.(error)));
     }
+    return promise;
   });
 }

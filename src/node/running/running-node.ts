@@ -133,7 +133,11 @@ export class RunningNode {
   // ---- requests
 
   readonly submit = (request: SubmittedRequest): Promise<Outcome<unknown>> =>
-    new Promise((resolve) => this.#ask(request, resolve, this.driver.gathersCalls));
+    new Promise((resolve) => this.call(request, resolve));
+
+  /** The same without a promise. */
+  readonly call = (request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void =>
+    this.#ask(request, answered, this.driver.gathersCalls);
 
   /** `more`: see Driver.submit. */
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {

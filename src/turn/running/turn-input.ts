@@ -213,6 +213,8 @@ export function contextOfInput(
 }
 
 const longestWords = 100;
+/** The same string is found faster among the names of the records than an equal one. */
+let lastRequest = { name: "", words: "" };
 
 /**
  * Describes the input for people, but only where the tables that the turn changes do not show it. A peer may have
@@ -223,10 +225,11 @@ export function inWords(input: TurnInput): string | undefined {
     case "request": {
       const { service, method, origin } = input.request;
       // A request with a key is described by the entry of its key, which names the method.
-      if (origin.kind === "external")
-        return input.fingerprint === undefined ? `request ${service}.${method}` : undefined;
+      if (origin.kind === "external" && input.fingerprint !== undefined) return undefined;
       const name = handlerName(service, method);
-      return name.length > longestWords ? name.slice(0, longestWords) : name;
+      if (origin.kind !== "external") return name.length > longestWords ? name.slice(0, longestWords) : name;
+      if (name !== lastRequest.name) lastRequest = { name, words: `request ${name}` };
+      return lastRequest.words;
     }
     case "system":
     case "unusable":
