@@ -114,6 +114,18 @@ describe("a hostile peer", () => {
     assert.match(said.join(""), /MK_PROTOCOL_VERSION.*peer uses version 4 of the protocol, this node version 3/);
   });
 
+  it("is not blamed for a frame behind its first greeting, which this node has not answered yet", () => {
+    const { node, connectAs, test } = listening();
+    test.node("fresh", appOf({ counter: Counter }));
+    const codesOf = (effects: KernelEffect[]) =>
+      effects.flatMap((effect) => (effect.kind === "note" ? (effect.note.code ?? []) : []));
+    const early = connectAs("key of fresh", hello({ node: "fresh", incarnation: "f-1" }), message(1));
+    assert.ok(closed(early));
+    assert.deepEqual(codesOf(early), []);
+    assert.equal(node.service<Counter>("counter").count, 0);
+    assert.notDeepEqual(codesOf(connectAs("key of fresh", message(1))), [], "without a greeting it is");
+  });
+
   it("F31: is nobody without the key of who it says it is", () => {
     const { node, connect, connectAs } = listening();
     const executed = node.kernel.executed;
