@@ -18,8 +18,9 @@ const options = campaignOptions({
   command: "npm run bench",
   about: "Measures nodes on this machine: throughput, latency, memory, start-up. bench/README.md explains each figure.",
   options: {
-    quick: { default: false, help: "within four minutes; this is the default" },
+    quick: { default: false, help: "about ten minutes; this is the default" },
     full: { default: false, help: "longer and more often: half an hour" },
+    runs: { default: 0, help: "figures are the medians of so many; usually 3, with --full 5", value: "N" },
     only: { default: [], help: "only cases whose names contain this; may be repeated", value: "NAME" },
     list: { default: false, help: "print the names of all cases" },
     data: { default: ".maceken-bench", help: "a directory on the disk to measure", value: "DIR" },
@@ -51,7 +52,7 @@ if (options.against !== "") {
     process.exit(2);
   }
 }
-const results = await runSuite(cases, { full: options.full, directory, progress });
+const results = await runSuite(cases, { full: options.full, runs: options.runs || undefined, directory, progress });
 save(fileURLToPath(new URL("results/last.json", import.meta.url)), results);
 if (options.save !== "") save(resolve(options.save), results);
 if (options.json) console.log(JSON.stringify(results, null, 2));

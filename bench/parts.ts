@@ -29,11 +29,11 @@ const tickMs = 10;
 const options = campaignOptions({
   command: "npm run bench:parts",
   about:
-    "Measures a keyed node in 1, 2 and 4 parts, in about three minutes. `npm run bench:page` then writes the page of results.",
+    "Measures a keyed node in 1, 2 and 4 parts, in about five minutes. `npm run bench:page` then writes the page of results.",
   options: {
     runs: { default: 3, help: "how often each node is started and measured", value: "N" },
     ms: {
-      default: 1_500,
+      default: 3_000,
       help: "how long each load is measured, after a warm-up that is half as long again",
       value: "N",
     },
@@ -66,7 +66,9 @@ class PartsNode {
     ]);
     let notes = "";
     parent.stderr.on("data", (text) => (notes += text));
-    process.once("exit", () => parent.kill("SIGKILL"));
+    const kill = (): boolean => parent.kill("SIGKILL");
+    process.once("exit", kill);
+    parent.once("exit", () => process.off("exit", kill));
     for await (const line of createInterface({ input: parent.stdout })) return new PartsNode(parent, JSON.parse(line));
     throw new Error(`the node did not start: ${notes}`);
   }

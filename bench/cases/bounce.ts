@@ -3,7 +3,7 @@
  * in flight shows latency against its floor, a hundred and a thousand show throughput and what a turn costs.
  */
 import { measurePairOfSyncs, measureSync } from "../floor/disk-floor.ts";
-import { EchoProcess } from "../floor/wire-floor.ts";
+import { EchoProcess, measureBareHop } from "../floor/wire-floor.ts";
 import { bounce, bouncing, type BounceRun } from "../lib/bounce.ts";
 import type { Case, CaseContext } from "../lib/case.ts";
 import { figure, type Figure, type Floor } from "../lib/figure.ts";
@@ -58,6 +58,8 @@ export const tlsCase: Case = {
 
 /** So many in flight give half of the turns that a hundred give. */
 const halfInFlight = 24;
+/** By then the engine has compiled what a turn needs, on a thread that competes with the turns. */
+const settledMs = 5_000;
 
 /** At half of the load a message should wait for its own sync and, at worst, for one or two before it. */
 export const halfLoadCase: Case = {
@@ -66,10 +68,12 @@ export const halfLoadCase: Case = {
   async run(context) {
     const floors: number[] = [];
     const runs: BounceRun[] = [];
+    const early: BounceRun[] = [];
     for (let run = 0; run < context.runs; run++) {
       context.progress(`run ${run + 1} of ${context.runs}`);
       floors.push(await measurePairOfSyncs(context.directory, context.measureMs));
-      runs.push(await bounce(context, halfInFlight, payloadBytes));
+      early.push(await bounce({ ...context, warmUpMs: 0, measureMs: 2_000 }, halfInFlight, payloadBytes));
+      runs.push(await bounce({ ...context, warmUpMs: settledMs }, halfInFlight, payloadBytes));
     }
     const floor: Floor = { what: "p99 of bare syncs, two processes", value: summarise(floors).median };
     return [
@@ -90,7 +94,18 @@ export const halfLoadCase: Case = {
           sync,
           floor,
           must: { of: "ratio", bound: 2 },
-          note: "p99 minus p50",
+          note: "p99 minus p50, from the fifth second on",
+        },
+      ),
+      figure(
+        early.map(({ hops }) => hops.p99 - hops.p50),
+        {
+          name: "half-load.hop-p99-over-p50-at-once",
+          unit: "us",
+          better: "lower",
+          sync,
+          floor,
+          note: "the same in the first two seconds after a start",
         },
       ),
     ];
@@ -130,7 +145,7 @@ export function bounceCase(inFlight: number): Case {
     title: `two processes, ${payloadBytes} bytes, ${inFlight} in flight`,
     workload: bouncing(inFlight, payloadBytes),
     async run(context) {
-      const { runs, floors } = await measure(context, inFlight);
+      const { runs, floors, bareHops } = await measure(context, inFlight);
       const perRun = (value: (run: BounceRun) => number): number[] => runs.map(value);
       const mean = (value: (window: BounceRun["windows"][0]) => number): number[] =>
         runs.map(({ windows }) => (value(windows[0]) + value(windows[1])) / 2);
@@ -160,6 +175,14 @@ export function bounceCase(inFlight: number): Case {
               must: { of: "ratio", bound: mustHopRatio },
             },
           ),
+          figure(bareHops, {
+            name: `${name}.hop-bare`,
+            unit: "us",
+            better: "lower",
+            sync: "fdatasync",
+            floor,
+            note: "without MaceKen: TLS, a write and a sync",
+          }),
         );
       } else
         figures.push(
@@ -205,9 +228,13 @@ export function bounceCase(inFlight: number): Case {
   };
 }
 
-async function measure(context: CaseContext, inFlight: number): Promise<{ runs: BounceRun[]; floors: number[] }> {
+async function measure(
+  context: CaseContext,
+  inFlight: number,
+): Promise<{ runs: BounceRun[]; floors: number[]; bareHops: number[] }> {
   const runs: BounceRun[] = [];
   const floors: number[] = [];
+  const bareHops: number[] = [];
   const echo = inFlight === 1 ? await EchoProcess.start() : undefined;
   try {
     for (let run = 0; run < context.runs; run++) {
@@ -218,9 +245,10 @@ async function measure(context: CaseContext, inFlight: number): Promise<{ runs: 
           (await measureSync(context.directory, 150)).blockingUs + (await echo.measure(1500)).roundTripUs / 2,
         );
       runs.push(await bounce(context, inFlight, payloadBytes));
+      if (echo !== undefined) bareHops.push(await measureBareHop(context));
     }
   } finally {
     await echo?.stop();
   }
-  return { runs, floors };
+  return { runs, floors, bareHops };
 }

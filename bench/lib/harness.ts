@@ -12,6 +12,8 @@ export interface SuiteOptions {
   /** Where the measured disk is. */
   readonly directory: string;
   readonly progress?: Progress;
+  /** Instead of the suite's own number. */
+  readonly runs?: number | undefined;
   /** Overrides the suite's own lengths, for a smoke test. */
   readonly lengths?: Lengths;
   /** For the processes of interest. */
@@ -64,7 +66,7 @@ export function temporaryFolder(directory: string): readonly [path: string, remo
 function contextOf(
   { name }: Case,
   root: string,
-  { full: isFull, progress, lengths, nodeArgs = [] }: SuiteOptions,
+  { full: isFull, progress, runs, lengths, nodeArgs = [] }: SuiteOptions,
 ): CaseContext {
   const directory = join(root, name);
   mkdirSync(directory);
@@ -73,6 +75,7 @@ function contextOf(
     full: isFull,
     nodeArgs,
     ...(lengths ?? (isFull ? full : quick)),
+    ...(runs === undefined ? {} : { runs }),
     progress: (what) => progress?.step(what),
   };
 }

@@ -32,6 +32,7 @@ test("a case gives figures with unit, spread, floor and sync policy", async () =
   }
   const hop = figures.find((each) => each.name === "bounce-1.hop-p50")!;
   assert.ok(hop.floor!.value > 0 && Math.abs(hop.ratio! - hop.median / hop.floor!.value) < 1e-9);
+  assert.ok(figures.find((each) => each.name === "bounce-1.hop-bare")!.median > 0);
   assert.equal(
     figures.find((each) => each.name === "bounce-1.syncs")!.median > 0.5,
     true,

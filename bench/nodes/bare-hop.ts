@@ -1,0 +1,54 @@
+/**
+ * One of two processes that do for each message only what a durable node cannot avoid: read it from TLS, write 128 bytes into a filled file,
+ * sync, and send it back. Argument: a directory.
+ */
+import { once } from "node:events";
+import { fdatasyncSync, openSync, writeSync } from "node:fs";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { connect, createServer, type TLSSocket } from "node:tls";
+import { openIdentity } from "#maceken/transport/identity-node.js";
+import { obey } from "../lib/obey.ts";
+import { quantile } from "../lib/statistics.ts";
+
+const directory = process.argv[2]!;
+const record = Buffer.alloc(128, 3);
+const fileBytes = 8 * 1024 * 1024;
+const file = openSync(join(directory, "log"), "w");
+writeSync(file, Buffer.alloc(fileBytes, 1));
+fdatasyncSync(file);
+let written = 0;
+
+function sendBack(socket: TLSSocket, message: Buffer): void {
+  writeSync(file, record, 0, record.length, (written++ * record.length) % fileBytes);
+  fdatasyncSync(file);
+  socket.write(message);
+}
+
+const { keyPem, certificatePem } = await openIdentity(directory, undefined);
+const server = createServer({ key: keyPem, cert: certificatePem, noDelay: true }, (socket) => {
+  socket.on("data", (message: Buffer) => sendBack(socket, message));
+  socket.on("error", () => {});
+});
+await once(server.listen(0, "127.0.0.1"), "listening");
+
+/** The median of half a round trip in microseconds, after the warm-up. */
+async function measure({ port, warmUpMs, ms }: { port: number; warmUpMs: number; ms: number }): Promise<number> {
+  const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false });
+  await once(socket, "secureConnect");
+  const hopsUs: number[] = [];
+  let lastAt = performance.now();
+  const warmAt = lastAt + warmUpMs;
+  socket.setNoDelay(true).on("data", (message: Buffer) => {
+    const at = performance.now();
+    if (at >= warmAt) hopsUs.push((at - lastAt) * 500);
+    lastAt = at;
+    if (at < warmAt + ms) sendBack(socket, message);
+    else socket.destroy();
+  });
+  socket.write(Buffer.alloc(48, 5));
+  await once(socket, "close");
+  return quantile(hopsUs, 0.5);
+}
+
+obey({ port: () => (server.address() as AddressInfo).port, measure });
