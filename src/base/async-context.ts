@@ -62,9 +62,9 @@ export function boundTo<A>(context: AsyncContext | undefined, callback: (value: 
 
 /**
  * Calls the node, and passes the present context to it. Nearly always the turn runs at once; the context is copied only if
- * it does not, because that takes a twentieth of a turn.
+ * it does not, or if it `isNeededLater`, because that takes a twentieth of a turn.
  */
-export function callInContext<T>(call: (context: AsyncContext) => T): T {
+export function callInContext<T>(call: (context: AsyncContext) => T, isNeededLater = false): T {
   const currentBefore = current;
   const callingBefore = calling;
   let copy = empty;
@@ -73,7 +73,7 @@ export function callInContext<T>(call: (context: AsyncContext) => T): T {
   try {
     return call(context);
   } finally {
-    if (calling === context) copy = copyPresent() ?? empty;
+    if (calling === context || isNeededLater) copy = copyPresent() ?? empty;
     current = currentBefore;
     calling = callingBefore;
   }

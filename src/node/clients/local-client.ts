@@ -4,7 +4,7 @@
  * message.
  */
 import "../../base/async-context-node.ts";
-import { callInContext } from "../../base/async-context.ts";
+import { type AsyncContext, callInContext, enterContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
@@ -55,9 +55,13 @@ export function localClient(
   const key = idempotencyKey === undefined ? undefined : demandKey(idempotencyKey);
   const known = user === undefined ? undefined : callerOf(user);
   /** Two rounds of promises later, the caller awaits this function, and the engine puts the caller on the stack. */
-  async function fail(error: unknown): Promise<never> {
+  async function fail(error: unknown, context: AsyncContext | undefined): Promise<never> {
     await await undefined;
-    throw forCaller(error, fail, statusOf?.(error));
+    throw forCaller(
+      error,
+      fail,
+      enterContext(context, () => statusOf?.(error)),
+    );
   }
   // Not an async function: a second promise for each call would take a twentieth of its time.
   return methodProxy(function call(method, args) {
@@ -65,13 +69,14 @@ export function localClient(
     const promise = new Promise((given) => {
       resolve = given;
     });
+    let ofCaller: AsyncContext | undefined;
     const answered = (outcome: Outcome<unknown>): void => {
       const answer = outcome.ok ? outcome.value : outcome.error;
       try {
         const own = key === undefined ? answer : ownCopy(answer);
-        resolve(outcome.ok ? own : fail(own));
+        resolve(outcome.ok ? own : fail(own, ofCaller));
       } catch (error) {
-        resolve(fail(error));
+        resolve(fail(error, ofCaller));
       }
     };
     try {
@@ -80,9 +85,10 @@ export function localClient(
       const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
       const trace = activeTrace?.();
       const effects = askingEffects();
-      callInContext((context) =>
-        submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }, answered),
-      );
+      callInContext((context) => {
+        ofCaller = context;
+        submit({ service, method, args: copy, via: "client", key, caller, trace, context, effects }, answered);
+      }, true);
     } catch (error) {
       return Promise.reject(forCaller(error, call, statusOf?.(error)));
     }
