@@ -209,7 +209,7 @@ function isForeign(id, importer) {
   // These prepare the code cache, and then load the shared files.
   if (importer === builtFile("cli/maceken") && id === "./main.js") return true;
   if (importer === builtFile("cli/run/part-entry") && id === "./part-node.js") return true;
-  return !id.startsWith(".") && !id.startsWith(dist) && id !== "croner" && id !== croner;
+  return !id.startsWith(".") && !id.startsWith(dist) && !/^.?croner$/.test(id);
 }
 
 /** `shared`: what a node loads to start goes into one file, `start-….js`, and the rest into pieces by who needs it. */
@@ -218,9 +218,12 @@ async function bundleInto(outdir, entries, shared) {
   const runsWhenLoaded = new Set(bundleEntries.runsWhenLoaded.map(builtFile));
   const findStart = {
     name: "what a start loads",
-    transform: {
-      filter: { id: /croner/ },
-      handler: (code) => `/*! croner:\n${readFileSync(join(croner, "../../LICENSE"), "utf8")}*/\n${code}`,
+    // Under its bare name, because the bundle names each module, and must not depend on where this one is installed.
+    resolveId: { filter: { id: /^croner$/ }, handler: () => "\0croner" },
+    load: {
+      filter: { id: /^.croner$/ },
+      handler: () =>
+        `/*! croner:\n${readFileSync(join(croner, "../../LICENSE"), "utf8")}*/\n${readFileSync(croner, "utf8")}`,
     },
     buildEnd() {
       const next = bundleEntries.start.map(builtFile);
