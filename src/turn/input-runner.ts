@@ -167,8 +167,9 @@ export class InputRunner {
     if (turn.mustRead) return new MaceKenError("MK_HTTP_METHOD", `${address} is in another part`);
     try {
       demandReadable(request);
-      const reply = turn.send(new MethodAddress(address, method), args, sender.kind === "self" ? undefined : sender);
-      if (turn.isAnswered(origin)) this.#answer(turn, origin, reply, `${address}.${method}`, false);
+      const to = new MethodAddress(address, method);
+      const reply = turn.send(to, args, sender.kind === "self" ? undefined : sender);
+      if (turn.isAnswered(origin)) this.#answer(turn, origin, reply, to.what, false);
       return undefined;
     } catch (error) {
       // A full outbox makes the message wait.

@@ -227,7 +227,7 @@ export function inWords(input: TurnInput): string | undefined {
       // A request with a key is described by the entry of its key, which names the method.
       if (origin.kind === "external" && input.fingerprint !== undefined) return undefined;
       const name = handlerName(service, method);
-      if (origin.kind !== "external") return name.length > longestWords ? name.slice(0, longestWords) : name;
+      if (origin.kind !== "external") return name.slice(0, longestWords);
       if (name !== lastRequest.name) lastRequest = { name, words: `request ${name}` };
       return lastRequest.words;
     }
