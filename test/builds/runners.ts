@@ -5,6 +5,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { writeFiles } from "../lib/consumer-project.ts";
+import { counterText } from "../pack/counter-text.ts";
 import { writeRelease } from "./build-project.ts";
 import { esbuild } from "./bundlers.ts";
 import { stateAfter } from "./shop.ts";
@@ -22,16 +23,16 @@ const testOf = (runner: "vitest" | "@jest/globals"): string => `
   import counter from "./counter.js";
 
   test("the model checker sees every state", async () => {
-    const { add } = call("n/counter");
-    const { end } = await check(world({ nodes: { n: counter }, clients: { a: [add(1)], b: [add(2)] } }));
+    const { addLater } = call("n/counter");
+    const { end } = await check(world({ nodes: { n: counter }, clients: { a: [addLater(1)], b: [addLater(2)] } }));
     expect(end).toBe("complete");
   }, 60_000);
 
   test("state outlives the node", async () => {
     const data = mkdtempSync(join(tmpdir(), "maceken-runner-"));
-    for (const total of [2, 4]) {
+    for (const total of [21, 42]) {
       const node = await startNode({ app: counter, name: "n", data });
-      expect(await node.client("counter").add(2)).toBe(total);
+      expect(await node.client("counter").addLater(2)).toBe(total);
       await node.stop();
     }
   }, 60_000);
@@ -40,25 +41,21 @@ const testOf = (runner: "vitest" | "@jest/globals"): string => `
     vi.useFakeTimers();
     const nodes = { n: counter };
     const system = await startSystem<typeof nodes>(world({ nodes }));
-    const adding = system.client("n/counter").add(2);
-    await system.advance("1 ms");
-    expect(await adding).toBe(2);
-    expect(system.inspect("n/counter")).toBe("Counter { #total: 2 }");
+    const adding = system.client("n/counter").addLater(2);
+    await system.advance("20 ms");
+    expect(await adding).toBe(21);
+    expect(system.inspect("n/counter")).toBe("Counter { seen: [ 2 ], #total: 2 }");
     await system.stop();
     const data = mkdtempSync(join(tmpdir(), "maceken-runner-"));
     const node = await startNode({ app: counter, name: "n", data });
-    expect(await node.client("counter").add(2)).toBe(2);
+    expect(await node.client("counter").addLater(2)).toBe(21);
     await node.stop();
     vi.useRealTimers();
   }, 60_000);`;
 const counter = `
   import { app, Service, type Messages } from "maceken";
-  export class Counter extends Service {
-    static readonly messages: Messages<Counter> = { add: true };
-    #total = 0;
-    async add(by: number): Promise<number> { await this.turn.sleep(1); return (this.#total += by); }
-  }
-  export default app({ version: 1 }).service("counter", () => new Counter());`;
+  ${counterText()}
+  export default counter;`;
 
 async function run(folder: string, program: string, args: readonly string[], env: object = {}): Promise<string> {
   const { NODE_TEST_CONTEXT: _, ...own } = process.env;

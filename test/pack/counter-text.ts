@@ -1,8 +1,16 @@
-/** The app `counter`, for programs that cannot import test/lib/services.ts. It needs `app`, `Service` and `Messages`. */
-export const counterText = `class Counter extends Service {
-    static readonly messages: Messages<Counter> = { add: true };
-    #total = 0;
+/**
+ * The app `counter`, for tests of build tools: it has a #private field, an `await`, and types before a line whose place a stack trace names.
+ * It needs `app`, `Service` and `Messages`. `note`: the statement that appends to its list, which a dependency may do.
+ */
+export const counterText = (note = "this.seen.push(by)"): string => `interface Reason { text: string }
+  class Counter extends Service {
+    static readonly messages: Messages<Counter> = { add: true, addLater: true, where: true };
+    #total: number = 0;
     seen: number[] = [];
-    add(by: number): number { this.seen.push(by); return (this.#total += by) * 10 + this.seen.length; }
+    add(by: number): number { ${note}; return (this.#total += by) * 10 + this.seen.length; }
+    async addLater(by: number): Promise<number> { await this.turn.sleep(20); return this.add(by); }
+    where(): string { const reason: Reason = { text: "" }; reason.text = "planned"; this.seen.push(0);
+      return String(new Error(reason.text).stack);
+    }
   }
   const counter = app({ version: 1 }).service("counter", () => new Counter());`;

@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { build } from "esbuild";
+import { servicesModule } from "../cli/harness.ts";
 import {
   linkedProject,
   packInto,
@@ -15,6 +16,7 @@ import {
   typeCheck,
   writeFiles,
 } from "../lib/consumer-project.ts";
+import { counterText } from "./counter-text.ts";
 
 const project = temporaryDirectory("esbuild");
 type Plugin = NonNullable<Parameters<typeof build>[0]["plugins"]>[number];
@@ -40,22 +42,17 @@ before(() => {
   writeFiles(project, {
     "src/counter.ts": `import { app, Service, type Messages } from "maceken";
       import old from "./old.cjs";
-      export class Counter extends Service {
-        static readonly messages: Messages<Counter> = { bump: true };
-        #n: number = 0;
-        list: number[] = [];
-        bump(by: number): number { this.#n += by; old.note(this.list, by); return this.#n * 1000 + this.list.length; }
-      }
-      export default app({ version: 1 }).service("counter", () => new Counter());`,
+      ${counterText("old.note(this.seen, by)")}
+      export default counter;`,
     "src/old.cjs": "exports.note = function (list, value) { list[list.length] = value; };",
     "src/main.ts": `import { startNode } from "maceken";
       import demo from "./counter.js";
       const node = await startNode({ app: demo, name: "demo", data: "data" });
-      console.log(await node.client("counter").bump(2));
+      console.log(await node.client("counter").add(2));
       await node.stop();`,
     "src/main.cts": `import { startNode } from "maceken";
       import demo from "./counter.js";
-      startNode({ app: demo, name: "demo", data: "data" }).then(async (node) => { console.log(await node.client("counter").bump(2)); await node.stop(); });`,
+      startNode({ app: demo, name: "demo", data: "data" }).then(async (node) => { console.log(await node.client("counter").add(2)); await node.stop(); });`,
     "build.ts": `import { build } from "esbuild";
       import { maceken } from "maceken/esbuild";
       await build({ entryPoints: ["src/main.ts"], plugins: [maceken()] });`,
@@ -99,31 +96,31 @@ function run(...args: string[]): string {
 
 test("bundles and sources take turns on one data directory", async () => {
   await bundle("src/main.ts", "out/main.mjs", "esm");
-  assert.equal(run("out/main.mjs"), "2001");
-  assert.equal(run("--import", "maceken/register", "src/main.ts"), "4002", "the sources name their classes alike");
-  assert.equal(run("--import", "maceken/register", "out/main.mjs"), "6003", "a bundle is not compiled a second time");
+  assert.equal(run("out/main.mjs"), "21");
+  assert.equal(run("--import", "maceken/register", "src/main.ts"), "42", "the sources name their classes alike");
+  assert.equal(run("--import", "maceken/register", "out/main.mjs"), "63", "a bundle is not compiled a second time");
   await bundle("src/main.cts", "out/main.cjs", "cjs");
   assert.equal(
     run("out/main.cjs"),
-    "8004",
+    "84",
     "and one that is CommonJS with short names, whose private fields are WeakMaps",
   );
 });
 
 test("the service library is compiled already, for bundles and for sources, and is there once", async () => {
   writeFiles(project, {
-    "src/leaves.ts": `import { app, ref, Service, startNode, type Messages } from "maceken";
+    "src/services.ts": servicesModule,
+    "src/leaves.ts": `import { app, ref, startNode } from "maceken";
       import { keyOf, LeafSet } from "maceken/services";
-      export class Leaves extends Service {
-        static readonly messages: Messages<Leaves> = { add: true };
-        leaves = new LeafSet({ key: keyOf("own"), ref: ref<object>("own/overlay") }, 4);
-        add(name: string): string {
-          this.leaves.add({ key: keyOf(name), ref: ref<object>(name + "/overlay") });
-          return this.leaves.members.map(({ ref: { address } }) => address).sort().join() + (this.leaves instanceof LeafSet);
-        }
-      }
-      const node = await startNode({ app: app({ version: 1 }).service("leaves", () => new Leaves()), name: "own", data: "leaves" });
-      console.log(await node.client("leaves").add(process.argv[2]!));
+      import { script, Scripted } from "./services.ts";
+      const placeOf = (name: string) => ({ key: keyOf(name), ref: ref<object>(name + "/overlay") });
+      const add = script(({ kept }, name) => {
+        kept.add(placeOf(name));
+        return kept.members.map(({ ref: { address } }) => address).sort().join() + (kept instanceof LeafSet);
+      });
+      const leaves = app({ version: 1 }).service("leaves", () => new Scripted(new LeafSet(placeOf("own"), 4)));
+      const node = await startNode({ app: leaves, name: "own", data: "leaves" });
+      console.log(await node.client("leaves").run(add, process.argv[2]!));
       await node.stop();`,
   });
   await bundle("src/leaves.ts", "out/leaves.mjs", "esm");

@@ -22,14 +22,14 @@ writeFiles(project, {
       process: (source, path) => transformSync(source, { loader: "ts", sourcefile: path, sourcemap: true, format }),
     });`,
   "counter.ts": `import { app, Service, startNode, type Messages } from "maceken";
-    ${counterText}
+    ${counterText()}
     startNode({ app: counter, name: "n", data: process.argv[2]! }).then(async (node) => {
       console.log(JSON.stringify(await node.client("counter").add(2)));
       process.kill(process.pid, "SIGKILL");
     });`,
   "check.ts": `import { app, Service, type Messages } from "maceken";
     import { call, check, world } from "maceken/check";
-    ${counterText}
+    ${counterText()}
     const { add } = call<Counter>("n/counter");
     check(world({ nodes: { n: counter }, clients: { a: [add(1)], b: [add(1)] } })).then(({ end, states }) => {
       console.log(JSON.stringify([end, states > 2]));

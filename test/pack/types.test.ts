@@ -28,7 +28,7 @@ before(() => {
     "main.ts": `${parts.map((part, i) => `import * as part${i} from "maceken${part.slice(1)}";`).join("\n")}
       import { app, Service, startNode, type Messages } from "maceken";
       export const parts: readonly object[] = [${parts.map((_, i) => `part${i}`).join(", ")}];
-      ${counterText}
+      ${counterText()}
       export async function five(): Promise<number> {
         const node = await startNode({ app: counter, name: "a", data: "a" });
         return node.client("counter").add(5);

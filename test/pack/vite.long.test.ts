@@ -17,6 +17,7 @@ import {
   typeCheck,
   writeFiles,
 } from "../lib/consumer-project.ts";
+import { counterText } from "./counter-text.ts";
 
 const project = temporaryDirectory("vite");
 
@@ -46,22 +47,12 @@ before(() => {
     "node_modules/note/index.cjs": "exports.note = function (list, value) { list[list.length] = value; };",
     "src/counter.ts": `import { app, Service, type Messages } from "maceken";
       import { note } from "note";
-      interface Reason { text: string }
-      export class Counter extends Service {
-        static readonly messages: Messages<Counter> = { bump: true, where: true, later: true };
-        #n: number = 0;
-        list: number[] = [];
-        bump(by: number): number { this.#n += by; note(this.list, by); return this.#n * 1000 + this.list.length; }
-        async later(): Promise<string> { await this.turn.sleep(20); return "later"; }
-        where(): string { const reason: Reason = { text: "" }; reason.text = "planned"; this.list.push(0);
-          return String(new Error(reason.text).stack);
-        }
-      }
-      export default app({ version: 1 }).service("counter", () => new Counter());`,
+      ${counterText("note(this.seen, by)")}
+      export default counter;`,
     "src/main.ts": `import { startNode } from "maceken";
       import demo from "./counter.js";
       const node = await startNode({ app: demo, name: "demo", data: "data" });
-      console.log(await node.client("counter").bump(2));
+      console.log(await node.client("counter").add(2));
       await node.stop();`,
     "test/counter.test.ts": `import { expect, test, vi } from "vitest";
       import { startNode } from "maceken";
@@ -70,25 +61,25 @@ before(() => {
 
       test("state outlives the node", async () => {
         const first = await startNode({ app: demo, name: "demo", data: "vitest-data" });
-        expect(await first.client("counter").bump(2)).toBe(2001);
+        expect(await first.client("counter").add(2)).toBe(21);
         await first.stop();
         const second = await startNode({ app: demo, name: "demo", data: "vitest-data" });
-        expect(await second.client("counter").bump(3)).toBe(5002);
-        expect(await second.client("counter").where()).toMatch(/src\\/counter\\.ts:11:25\\)?\\n/);
+        expect(await second.client("counter").add(3)).toBe(52);
+        expect(await second.client("counter").where()).toMatch(/src\\/counter\\.ts:11:21\\)?\\n/);
         await second.stop();
       });
 
       test("a node goes on beside faked timers", async () => {
         const node = await startNode({ app: demo, name: "demo", data: "faked-data" });
         vi.useFakeTimers();
-        expect(await node.client("counter").later()).toBe("later");
+        expect(await node.client("counter").addLater(2)).toBe(21);
         await node.stop();
         await using system = await startSystem({ demo });
-        const later = system.client("demo/counter").later();
+        const later = system.client("demo/counter").addLater(2);
         await system.advance("20 ms");
-        expect(await later).toBe("later");
-        expect(await system.client("demo/counter").bump(2)).toBe(2001);
-        expect(system.read("demo/counter").list).toEqual([2]);
+        expect(await later).toBe(21);
+        expect(await system.client("demo/counter").add(2)).toBe(42);
+        expect(system.read("demo/counter").seen).toEqual([2, 2]);
       });`,
     "vitest.config.ts": `import { defineConfig } from "vitest/config";
       import { maceken } from "maceken/vite";
@@ -134,13 +125,9 @@ test("Vitest 3 and 4 are told in their own words to compile dependencies", () =>
 
 test("a server build and its sources take turns on one data directory", async () => {
   await run("node_modules/vite/bin/vite.js", "build");
-  assert.equal(await run("--import", "maceken/register", "out/main.js"), "2001");
-  assert.equal(
-    await run("--import", "maceken/register", "src/main.ts"),
-    "4002",
-    "the sources name their classes alike",
-  );
-  assert.equal(await run("--import", "maceken/register", "out/main.js"), "6003");
+  assert.equal(await run("--import", "maceken/register", "out/main.js"), "21");
+  assert.equal(await run("--import", "maceken/register", "src/main.ts"), "42", "the sources name their classes alike");
+  assert.equal(await run("--import", "maceken/register", "out/main.js"), "63");
 });
 
 test("the plugin is one by the types of Vite, Vitest and Rolldown", () => {
