@@ -17,7 +17,7 @@ import {
 } from "#maceken/check/check.js";
 import { codeOf } from "../lib/test-world.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";
-import { appOf, script, Scripted } from "../lib/services.ts";
+import { appOf, EffectUser, script, Scripted } from "../lib/services.ts";
 
 test("two-phase commit as services is right in every order of its turns", async (t) => {
   for (const participants of [2, 3, 4]) {
@@ -211,24 +211,18 @@ test("effects end in every way that the world says", async () => {
 });
 
 test("the outcome of an effect that nobody waits for answers no other call", async () => {
-  class Till extends Service<typeof effects> {
-    static readonly messages: Messages<Till> = { mail: true, ask: true };
-    mail() {
-      this.turn.outside("send", "mail");
-    }
-    async ask() {
-      if (((await this.turn.outside("send", "ask")) as unknown) !== "ask") throw new Error("mixed up");
-    }
-  }
-  const { mail, ask } = call<Till>("a/till");
+  const { tell, attempt } = call<EffectUser>("a/till");
   const { violation } = await check(
     world({
       nodes: {
         a: app({ version: 1 })
-          .service("till", () => new Till())
+          .service("till", () => new EffectUser())
           .outside(effects),
       },
-      clients: { x: [mail(), ask()] },
+      clients: { x: [tell("send", "mail"), attempt("send", "ask")] },
+      properties: [
+        always("its own", (view) => view.service<EffectUser>("a/till")!.answers.every((answer) => answer === "ask")),
+      ],
       effects: { send: (to: string) => [{ ok: true, value: to }] },
     }),
   );
@@ -281,34 +275,17 @@ test("a world that cannot be is refused, with what is wrong", () => {
 });
 
 test("numbers of calls come back, so an app that goes in circles has finitely many states", async () => {
-  class Ball extends Service {
-    static readonly messages: Messages<Ball> = { play: true, hit: true };
-    hits = 0;
-    readonly other: Ref<Ball>;
-    constructor(other: Ref<Ball>) {
-      super();
-      this.other = other;
-    }
-    play() {
-      this.turn.when(this.other.hit(), this.returned);
-      this.turn.send(this.count);
-    }
-    hit() {}
-    private returned() {
-      this.turn.send(this.again);
-    }
-    private again() {
-      this.turn.when(this.other.hit(), this.returned);
-    }
-    private count() {
-      this.hits = (this.hits + 1) % 2;
-      this.turn.send(this.count);
-    }
-  }
-  const ball = (other: string) =>
-    app({ version: 1 }).service("ball", () => new Ball(ref<Ball>(`${other}/ball`) as Ref<Ball>));
+  const hit = script(() => {});
+  const serve: number = script(({ turn, onOutcome }) => turn.when(ref<Scripted>("b/ball").run(hit), onOutcome, again));
+  const again = script(({ turn, run }) => void turn.send(run, serve));
+  const count: number = script((self) => {
+    self.kept = !self.kept;
+    self.turn.send(self.run, count);
+  });
+  const play = script((self) => (self.run(serve), void self.turn.send(self.run, count)));
+  const ball = app({ version: 1 }).service("ball", () => new Scripted(false));
   const result = await check(
-    world({ nodes: { a: ball("b"), b: ball("a") }, clients: { x: [call<Ball>("a/ball").play()] } }),
+    world({ nodes: { a: ball, b: ball }, clients: { x: [call<Scripted>("a/ball").run(play)] } }),
     { maxStates: 10_000 },
   );
   assert.equal(result.end, "complete");

@@ -8,8 +8,9 @@ import {
   type CheckOptions,
   type WorldDefinition,
 } from "#maceken/check/check.js";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
+import { app, ref } from "#maceken/index.js";
 import type { Counterexample } from "#maceken/check/trace/counterexample.js";
+import { script, Scripted } from "../lib/services.ts";
 import { gossipWorld } from "./gossip.ts";
 import { holder, member, ring } from "./rings.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";
@@ -34,27 +35,16 @@ export const gossip = (hops: number, nodes = 5, rumour?: string) =>
     walk: { steps: 1_000_000, seed: 7, maxSteps: 10_000, shrink: false },
   });
 
-/** Sends when it is born, and throws when it hears too much. */
-class Echo extends Service {
-  static readonly messages: Messages<Echo> = { say: true };
-  heard: string[] = [];
-  readonly other: string;
-  constructor(other: string, what: string) {
-    super();
-    this.other = other;
-    if (other === "b") ref<Echo>(`${other}/echo`).say(what);
-  }
-  say(what: string) {
-    this.heard.push(what);
-    if (this.heard.length > 2) throw new RangeError(`too much:\n${what}`);
-    ref<Echo>(`${this.other}/echo`).say(what);
-  }
-}
+export const say: number = script(({ kept }, what) => {
+  if (kept.heard.push(what) > 2) throw new RangeError(`too much:\n${what}`);
+  ref<Scripted>(`${kept.other}/echo`).run(say, what);
+});
 
-const echo = (other: string, what: string) => app({ version: 1 }).service("echo", () => new Echo(other, what));
-const echoWorld = (what: string) =>
-  world({
-    nodes: { a: echo("b", what), b: echo("a", what) },
-    clients: { "a person": [call<Echo>("a/echo").say(what)] },
-  });
-export const thrown = (what = "hello") => counterexampleOf(echoWorld(what));
+/** Two nodes pass on what they hear, and throw when it is too much. The first also sends when it is born. */
+export function thrown(what = "hello"): Promise<Counterexample> {
+  const echo = (other: string, atBirth?: number) =>
+    app({ version: 1 }).service("echo", () => new Scripted({ other, heard: [] }, atBirth));
+  const begin = script(() => void ref<Scripted>("b/echo").run(say, what));
+  const clients = { "a person": [call<Scripted>("a/echo").run(say, what)] };
+  return counterexampleOf(world({ nodes: { a: echo("b", begin), b: echo("a") }, clients }));
+}

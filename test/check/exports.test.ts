@@ -16,7 +16,7 @@ import { replayTrace } from "#maceken/check/trace/replay.js";
 import { traceAsMermaid } from "#maceken/check/trace/trace-mermaid.js";
 import { clockedEvents, traceAsShiviz, type ClockedEvent } from "#maceken/check/trace/trace-shiviz.js";
 import { traceTable } from "#maceken/check/trace/trace-table.js";
-import { circle, counterexampleOf, gossip, hasty, lost, thrown } from "./counterexamples.ts";
+import { circle, counterexampleOf, gossip, hasty, lost, say, thrown } from "./counterexamples.ts";
 import { commitWorld, HastyCoordinator } from "../../examples/two-phase-commit/world.ts";
 
 test("a table has a line for each step, aligned, and its changes below", async () => {
@@ -59,7 +59,7 @@ test("the circle and the critical transition are in the margin, and said below",
 test("messages sent at birth, and what a handler threw", async () => {
   const counterexample = await thrown();
   const born = counterexample.steps[0]!;
-  assert.deepEqual(born.sent, [{ from: "a", to: "b", what: 'echo.say("hello")' }]);
+  assert.deepEqual(born.sent, [{ from: "a", to: "b", what: `echo.run(${say}, "hello")` }]);
   assert.equal(
     messagePaths(counterexample.steps)[0]!.consumedAt,
     counterexample.steps.findIndex(({ sentBy }) => sentBy === 0),

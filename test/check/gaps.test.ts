@@ -10,6 +10,7 @@ import type { CheckOptions, GapKind, WorldDefinition } from "#maceken/check/chec
 import { gapKinds, turnCoverage } from "#maceken/check/verdict/gaps.js";
 import { app, ref, Rejection, Service, volatile, type Timer } from "#maceken/index.js";
 import { TurnFacade } from "#maceken/turn/running/turn-facade.js";
+import { script, Scripted } from "../lib/services.ts";
 import { at, type effects, it, worldOf } from "./one-service.ts";
 
 const lines = readFileSync(new URL(import.meta.url), "utf8").split("\n");
@@ -69,12 +70,9 @@ class Uses extends Service<typeof effects> {
   private nothing() {}
 }
 
-class Counts extends Service {
-  static readonly messages = { count: true as const };
-  count() {
-    served++; // count
-  }
-}
+const count = script(() => {
+  served++; // count
+});
 
 class Lease extends Service {
   static readonly messages = { grant: true as const, peek: true as const };
@@ -122,7 +120,7 @@ class Formats extends Service {
 
 const uses = (method: string, options = {}) =>
   worldOf(() => new Uses(), { clients: { ann: [at[method]!()] }, ...options });
-const counts = worldOf(() => new Counts(), { clients: { ann: [at["count"]!()] } });
+const counts = worldOf(() => new Scripted(), { clients: { ann: [at["run"]!(count)] } });
 const puts = worldOf(() => new Uses(), {
   clients: { ann: [at["put"]!("x")], bob: [at["put"]!("y")], cy: [at["put"]!("z")] },
 });
@@ -188,15 +186,10 @@ test("each kind of gap is planted, and each member of this.turn has its row", ()
 });
 
 test("a member of this.turn without a row ends the search", async (t) => {
-  class Novel extends Service {
-    static readonly messages = { use: true as const };
-    use() {
-      (this.turn as any).weather();
-    }
-  }
+  const use = script(({ turn }) => (turn as any).weather());
   Object.assign(TurnFacade.prototype, { weather: () => "rain" });
   t.after(() => delete (TurnFacade.prototype as any).weather);
-  const found = await check(worldOf(() => new Novel(), { clients: { ann: [at["use"]!()] } })).then(
+  const found = await check(worldOf(() => new Scripted(), { clients: { ann: [at["run"]!(use)] } })).then(
     ({ violation }) => violation?.what,
     (error) => error.message,
   );

@@ -11,7 +11,7 @@ import { check, world } from "maceken/check";
 import { simulate } from "maceken/sim";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { repeatingTest } from "#maceken/testing/repeating-test.js";
-import { type Ended, Folder } from "../cli/harness.ts";
+import { type Ended, Folder, servicesModule } from "../cli/harness.ts";
 
 const names = Array.from({ length: 50 }, (_, at) => `k${at}`);
 const [[near], [far, alsoFar]] = [0, 1].map((part) => names.filter((key) => partOf(key, 2) === part)) as [
@@ -20,38 +20,31 @@ const [[near], [far, alsoFar]] = [0, 1].map((part) => names.filter((key) => part
 ];
 
 const folder = new Folder();
+folder.write("services.ts", servicesModule);
 folder.write(
   "votes.ts",
   `import { app, ref, Service, volatile, type Messages } from "maceken";
 import { always, call, sometimes, world } from "maceken/check";
+import { appOf, Recorder, Relay } from "./services.ts";
 class Voter extends Service {
   static readonly messages: Messages<Voter> = { vote: true, think: true, recall: true };
   thought = volatile(() => "");
   voted = false;
-  vote(): void { this.voted = true; ref<Box>("votes/box").put(this.turn.self.service); }
+  vote(): void { this.voted = true; ref<Recorder>("votes/box").put(this.turn.self.service); }
   hasThought = false;
   think(): void { this.thought = "yes"; this.hasThought = true; }
   recall(): string { return this.thought; }
 }
-class Box extends Service {
-  static readonly messages: Messages<Box> = { put: true };
-  readonly votes: string[] = [];
-  put(name: string): void { this.votes.push(name); }
-}
-class Chair extends Service {
-  static readonly messages: Messages<Chair> = { ask: true };
-  ask(voters: string[]): void { for (const name of voters) ref<Voter>("votes", name).vote(); }
-}
-export const votes = app({ version: 1 }).keyed(() => new Voter()).service("box", () => new Box());
-const chair = app({ version: 1 }).service("chair", () => new Chair());
+export const votes = app({ version: 1 }).keyed(() => new Voter()).service("box", () => new Recorder());
+const chair = appOf({ chair: Relay });
 export const inOrder = (parts: number, ...voters: string[]) => world({
   nodes: { votes: { app: votes, parts }, chair },
-  clients: { x: [call<Chair>("chair/chair").ask(voters)] },
+  clients: { x: [call<Relay>("chair/chair").tellAll(...voters.map((name) => [\`votes/\${name}.vote\`]))] },
   properties: [
-    always("the votes are in order", (view) => view.service<Box>("votes/box")!.votes.every((name, at) => name === voters[at])),
+    always("the votes are in order", (view) => view.service<Recorder>("votes/box")!.got.every((name, at) => name === voters[at])),
     always("there are two nodes", ({ nodes, messages }) =>
       nodes.length === 2 && messages.every(({ from, to, method }) => to === "votes" && from === (method === "vote" ? "chair" : "votes"))),
-    sometimes("all have voted", (view) => view.services<Box>("box")[0]!.votes.length === voters.length),
+    sometimes("all have voted", (view) => view.services<Recorder>("box")[0]!.got.length === voters.length),
   ],
 });
 export const forgetful = (name: string) => world({

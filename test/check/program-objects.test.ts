@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, call, check, world } from "#maceken/check/check.js";
 import { app, type Messages, persistent, Rejection, Service } from "#maceken/index.js";
+import { script, Scripted } from "../lib/services.ts";
 
 class Plan {
   static readonly a = new Plan();
@@ -105,33 +106,28 @@ persistent(Amount, { encode: ({ cents }) => cents, decode: (cents) => new Amount
 
 const free = new Amount(0);
 
-class Till extends Service {
-  static readonly messages: Messages<Till> = { add: true, clear: true };
-  total = free;
-  readonly large = new Map(Array.from({ length: 3_000 }, (_, key) => [key, key]));
-
-  add(cents: number): void {
-    this.total = new Amount(this.total.cents + cents);
-    this.large.delete(cents);
-    this.large.set(cents, -1);
-  }
-
-  clear(): void {
-    this.total = free;
-    this.large.delete(1);
-    throw new Rejection("no");
-  }
-}
+const add = script(({ kept }, cents) => {
+  kept.total = new Amount(kept.total.cents + cents);
+  kept.large.delete(cents);
+  kept.large.set(cents, -1);
+});
+const clear = script(({ kept }) => {
+  kept.total = free;
+  kept.large.delete(1);
+  throw new Rejection("no");
+});
+const newTill = () =>
+  new Scripted({ total: free, large: new Map(Array.from({ length: 3_000 }, (_, key) => [key, key])) });
 
 test("values that are stored by a codec, and large Maps with deletes, are as the turns have left them", async () => {
-  const till = call<Till>("a/till");
+  const till = call<Scripted>("a/till");
   const seen = new Set<string>();
   const note = always("noted", (view) => {
-    const { total, large } = view.service<Till>("a/till")!;
+    const { total, large } = view.service<ReturnType<typeof newTill>>("a/till")!.kept;
     return Boolean(seen.add(`${total.cents} ${large.size} ${[...large.keys()].slice(-2).join()}`));
   });
-  const nodes = { a: app({ version: 1 }).service("till", () => new Till()) };
-  const clients = { one: [till.add(1)], two: [till.add(2)], three: [till.clear()] };
+  const nodes = { a: app({ version: 1 }).service("till", newTill) };
+  const clients = { one: [till.run(add, 1)], two: [till.run(add, 2)], three: [till.run(clear)] };
   await check(world({ nodes, clients, properties: [note] }), { closely: true });
   assert.deepEqual([...seen].sort(), [
     "0 3000 2998,2999",

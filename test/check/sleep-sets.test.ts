@@ -1,43 +1,38 @@
 /** Sleep sets pass over transitions, never over states: random worlds have as many states with them as without. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
+import { app, ref } from "#maceken/index.js";
 import { call, check, eventuallyAlways, world } from "#maceken/check/check.js";
 import { seededChance } from "#maceken/sim/time/choices.js";
+import { script, Scripted } from "../lib/services.ts";
 
 /** What a message makes its node do: each part is a send to a node, a timer, a message to itself, or a step of a counter. */
 interface Part {
   readonly kind: "send" | "timer" | "self" | "count" | "ask";
   readonly to: string;
-  readonly next: Script;
+  readonly next: Plan;
 }
-type Script = readonly Part[];
+type Plan = readonly Part[];
 
-class Actor extends Service {
-  static readonly messages: Messages<Actor> = { act: true };
-  count = 0;
-  act(script: Script) {
-    for (const { kind, to, next } of script) {
-      if (kind === "send") ref<Actor>(`${to}/actor`).act(next);
-      else if (kind === "ask") this.turn.when(ref<Actor>(`${to}/actor`).act(next), this.answered);
-      else if (kind === "timer") this.turn.schedule(this.act, next.length * 10 + 1, next);
-      else if (kind === "self") this.turn.send(this.act, next);
-      else this.count = (this.count * 2 + 1) % 7;
-    }
+const act: number = script((self, plan: Plan) => {
+  for (const { kind, to, next } of plan) {
+    if (kind === "send") ref<Scripted>(`${to}/actor`).run(act, next);
+    else if (kind === "ask") self.turn.when(ref<Scripted>(`${to}/actor`).run(act, next), self.onOutcome, answered);
+    else if (kind === "timer") self.turn.schedule(self.run, next.length * 10 + 1, act, next);
+    else if (kind === "self") self.turn.send(self.run, act, next);
+    else self.kept = (self.kept * 2 + 1) % 7;
   }
-  private answered() {
-    this.count = (this.count + 3) % 7;
-  }
-}
-const actorApp = app({ version: 1 }).service("actor", () => new Actor());
+});
+const answered = script((self) => (self.kept = (self.kept + 3) % 7));
+const actorApp = app({ version: 1 }).service("actor", () => new Scripted(0));
 const names = ["a", "b", "c"];
 
-function randomScript(chance: (options: number) => number, depth: number): Script {
+function randomPlan(chance: (options: number) => number, depth: number): Plan {
   const kinds = depth === 0 ? (["count"] as const) : (["send", "timer", "self", "count", "ask"] as const);
   return Array.from({ length: 1 + chance(depth > 1 ? 3 : 2) }, () => ({
     kind: kinds[chance(kinds.length)]!,
     to: names[chance(3)]!,
-    next: depth === 0 ? [] : randomScript(chance, depth - 1),
+    next: depth === 0 ? [] : randomPlan(chance, depth - 1),
   }));
 }
 
@@ -51,8 +46,8 @@ test(`random worlds have as many states with sleep sets as without, seed ${seed}
       ["x", "y"].map((client) => [
         client,
         [
-          call<Actor>(`${names[chance(3)]!}/actor`).act(randomScript(chance, 2)),
-          call<Actor>(`${names[chance(3)]!}/actor`).act(randomScript(chance, 1)),
+          call<Scripted>(`${names[chance(3)]!}/actor`).run(act, randomPlan(chance, 2)),
+          call<Scripted>(`${names[chance(3)]!}/actor`).run(act, randomPlan(chance, 1)),
         ],
       ]),
     );

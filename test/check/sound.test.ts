@@ -4,7 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { always, call, check, eventually, world, type ClientCall, type Property } from "#maceken/check/check.js";
+import {
+  always,
+  call,
+  check,
+  eventually,
+  world,
+  type ClientCall,
+  type Property,
+  type WorldView,
+} from "#maceken/check/check.js";
 import { app, type Messages, ref, Service } from "#maceken/index.js";
 import { script, Scripted } from "../lib/services.ts";
 
@@ -21,31 +30,19 @@ function worldOf(
   });
 }
 
-class Coin extends Service {
-  static readonly messages: Messages<Coin> = { toss: true };
-  side = this.turn.random() < 0.5 ? "heads" : "tails";
-  suit = "";
-  toss(): void {
-    this.suit = this.turn.choose(["clubs", "diamonds", "hearts", "spades", "no trump"]);
-  }
-}
+const toss = script(({ kept, turn }) => {
+  kept.side = turn.random() < 0.5 ? "heads" : "tails";
+});
 
 test("what nodes draw at birth is explored in every combination", async () => {
   const found = new Set<string>();
+  const sides = (view: WorldView): unknown[] => view.services<Scripted<any>>("it").map(({ kept }) => kept.side);
   const { end, violation } = await check(
-    worldOf(() => new Coin(), {
+    worldOf(() => new Scripted({}, toss), {
       nodes: ["a", "b"],
       properties: [
-        always("noted", (view) => {
-          found.add(
-            view
-              .services<Coin>("it")
-              .map(({ side }) => side)
-              .join(),
-          );
-          return true;
-        }),
-        always("not both are tails", (view) => view.services<Coin>("it").some(({ side }) => side === "heads")),
+        always("noted", (view) => found.add(sides(view).join()).size > 0),
+        always("not both are tails", (view) => sides(view).includes("heads")),
       ],
     }),
   );
@@ -55,10 +52,13 @@ test("what nodes draw at birth is explored in every combination", async () => {
 });
 
 test("each value that `choose` can return is tried, and the trace says which it was", async () => {
+  const draw = script(({ kept, turn }) => {
+    kept.suit = turn.choose(["clubs", "diamonds", "hearts", "spades", "no trump"]);
+  });
   const { violation, coarse } = await check(
-    worldOf(() => new Coin(), {
-      calls: [call<Coin>("a/it").toss()],
-      properties: [always("spades never", (view) => view.service<Coin>("a/it")!.suit !== "spades")],
+    worldOf(() => new Scripted({}, toss), {
+      calls: [call<Scripted>("a/it").run(draw)],
+      properties: [always("spades never", (view) => view.service<Scripted<any>>("a/it")!.kept.suit !== "spades")],
     }),
   );
   assert.equal(violation!.trace.at(-1)!.drawn, "choice 4 of 5");
@@ -85,31 +85,19 @@ test("a coin and a die are explored whole", async () => {
   assert.equal(coin.closer, undefined);
 });
 
-class Watchdog extends Service {
-  static readonly messages: Messages<Watchdog> = {};
-  last = 0;
-  barked = false;
-  born(): void {
-    this.last = this.turn.now();
-    this.turn.every(this.look, "1 s");
-  }
-  private look(): void {
-    this.barked ||= this.turn.now() - this.last >= 3_000;
-  }
-}
-
 test("time that passes is explored where handlers read the clock", async () => {
-  const properties = (most: boolean) => [
-    always("it never barks", (view) => view.service<Watchdog>("a/it")!.barked === most),
-  ];
-  const { violation, coarse } = await check(worldOf(() => new Watchdog(), { properties: properties(false) }));
+  const look = script(({ kept, turn }) => void (kept.barked ||= turn.now() - kept.last >= 3_000));
+  const watch = script(({ kept, turn, run }) => {
+    kept.last = turn.now();
+    turn.every(run, "1 s", look);
+  });
+  const watchdog = () => new Scripted({ last: 0, barked: false }, watch);
+  const isSilent = always("it never barks", (view) => !view.service<Scripted<any>>("a/it")!.kept.barked);
+  const { violation, coarse } = await check(worldOf(watchdog, { properties: [isSilent] }));
   assert.equal(violation!.trace.length, 4, "three times a second");
   assert.equal(violation!.closely, true);
   assert.equal(coarse.clock.length, 2);
-  const endless = await check(
-    worldOf(() => new Watchdog(), { properties: [always("true", () => true)] }),
-    { maxStates: 100 },
-  );
+  const endless = await check(worldOf(watchdog, { properties: [always("true", () => true)] }), { maxStates: 100 });
   assert.equal(endless.end, "complete");
   assert.equal(endless.closer!.isComplete, false);
 });
@@ -155,29 +143,23 @@ test("a state in which somebody waits and nothing can happen is a violation", as
   assert.match(violation!.what, /client client0 for a\/it\.ask, client client1 for b\/it\.ask/);
 });
 
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = {};
-  count = 0;
-  born(): void {
-    this.turn.schedule(this.step, "1 s");
-  }
-  private step(): void {
-    if (this.turn.random() < 0.5) return;
-    this.count++;
-    this.turn.schedule(this.step, "1 s");
-  }
-}
+/** Counts once a second, until chance ends it. */
+const counter = () => new Scripted({ count: 0 }, goOn);
+const goOn = script(({ turn, run }) => void turn.schedule(run, "1 s", step));
+const step: number = script(({ kept, turn, run }) => {
+  if (turn.random() < 0.5) return;
+  kept.count++;
+  turn.schedule(run, "1 s", step);
+});
 
 test("a liveness property is violated as soon as that is known, though the world grows for ever", async () => {
-  const { violation, states } = await check(
-    worldOf(() => new Counter(), { properties: [eventually("it is done", () => false)] }),
-  );
+  const { violation, states } = await check(worldOf(counter, { properties: [eventually("it is done", () => false)] }));
   assert.equal(violation!.trace.length, 2);
   assert.ok(states < 1_000);
 });
 
 test("a search ends in time, and walks end where nothing can happen", async () => {
-  const endless = worldOf(() => new Counter(), {});
+  const endless = worldOf(counter, {});
   const { end, seconds } = await check(endless, { maxSeconds: 0.3 });
   assert.equal(end, "stopped");
   assert.ok(seconds >= 0.3);
@@ -189,9 +171,6 @@ test("a search ends in time, and walks end where nothing can happen", async () =
 });
 
 test("a search that is stopped says what has grown", async () => {
-  const { grows } = await check(
-    worldOf(() => new Counter(), {}),
-    { maxStates: 300 },
-  );
-  assert.match(grows!.join(), /^a\/it\.count: \d+ -> \d+$/);
+  const { grows } = await check(worldOf(counter, {}), { maxStates: 300 });
+  assert.match(grows!.join(), /^a\/it\.kept\.count: \d+ -> \d+$/);
 });

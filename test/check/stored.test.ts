@@ -1,43 +1,33 @@
 /** A search that begins where real nodes stand: their states, their timers, and what is under way between them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, ref, Service, type Messages } from "#maceken/index.js";
+import { app, ref } from "#maceken/index.js";
 import { always, call, check, world } from "#maceken/check/check.js";
+import { Clock, script, Scripted } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
-class Account extends Service {
-  static readonly messages: Messages<Account> = { open: true, give: true, take: true };
-  balance = 0;
-  reminded: string[] = [];
-  open(amount: number) {
-    this.balance = amount;
-    this.turn.schedule(this.remind, 5_000, "first");
-    this.turn.schedule(this.remind, 9_000, "second");
-  }
-  give(to: string, amount: number) {
-    this.balance -= amount;
-    ref<Account>(`${to}/account`).take(amount);
-  }
-  take(amount: number) {
-    this.balance += amount;
-  }
-  private remind(which: string) {
-    this.reminded.push(which);
-  }
-}
-const accountApp = app({ version: 1 }).service("account", () => new Account());
+const accountApp = app({ version: 1 })
+  .service("account", () => new Scripted(0))
+  .service("clock", () => new Clock());
+const take = script((self, amount) => void (self.kept += amount));
+const give = script((self, to, amount) => {
+  self.kept -= amount;
+  ref<Scripted>(`${to}/account`).run(take, amount);
+});
 
 test("states, timers and messages under way are where the search begins", async () => {
   const live = new TestWorld();
   const a = live.node("a", accountApp, ["b"]);
   const b = live.node("b", accountApp);
   live.pass(100);
-  a.value("account.open", 100);
-  a.value("account.give", "b", 10);
+  a.value("account.run", take, 100);
+  a.value("clock.schedule", 5_000, "first");
+  a.value("clock.schedule", 9_000, "second");
+  a.value("account.run", give, "b", 10);
   live.pass(1_000);
   b.node.staysDown = true;
   live.world.crash(b.node, "all");
-  a.value("account.give", "b", 7);
+  a.value("account.run", give, "b", 7);
   live.pass(1_000);
   b.node.staysDown = false;
   const { kernel } = a;
@@ -49,20 +39,20 @@ test("states, timers and messages under way are where the search begins", async 
   const ends = new Set<string>();
   const definition = world({
     nodes: { a: accountApp, b: accountApp },
-    clients: { x: [call<Account>("a/account").give("b", 3)] },
+    clients: { x: [call<Scripted>("a/account").run(give, "b", 3)] },
     properties: [
       always("money is conserved", (world) => {
         const under = world.messages
-          .filter(({ method }) => method === "take")
-          .reduce((sum, { args }) => sum + (args![0] as number), 0);
-        return world.services<Account>("account").reduce((sum, { balance }) => sum + balance, under) === 100;
+          .filter(({ args }) => args?.[0] === take)
+          .reduce((sum, { args }) => sum + (args![1] as number), 0);
+        return world.services<Scripted<number>>("account").reduce((sum, { kept }) => sum + kept, under) === 100;
       }),
       always("seen", (world) => {
         if (world.isQuiet)
           ends.add(
             JSON.stringify([
-              world.services<Account>("account").map(({ balance }) => balance),
-              world.service<Account>("a/account")!.reminded,
+              world.services<Scripted<number>>("account").map(({ kept }) => kept),
+              world.service<Clock>("a/clock")!.fired.map(({ name }) => name),
             ]),
           );
         return true;

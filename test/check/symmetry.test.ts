@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { app, ref, Service, type Messages, type Ref } from "maceken";
 import { always, call, check, eventually, sometimes, world } from "maceken/check";
 import type { CheckOptions, WorldOptions, WorldView } from "maceken/check";
+import { Counter } from "../lib/services.ts";
 
 const workerAt = (name: string): Ref<Worker> => ref<Worker>(`${name}/worker`);
 
@@ -194,14 +195,6 @@ test("nodes may draw a member by chance when they are born", async () => {
   assert.deepEqual([result.verdict, plain.states, result.states], ["holds", 27, 7]);
 });
 
-class Cart extends Service {
-  static readonly messages: Messages<Cart> = { add: true };
-  items = 0;
-  add() {
-    this.items++;
-  }
-}
-
 class Lock extends Service {
   static readonly messages: Messages<Lock> = { take: true, give: true };
   holder = "";
@@ -215,12 +208,12 @@ class Lock extends Service {
 }
 
 const shop = app({ version: 1 }).service("lock", () => new Lock());
-const carts = app({ version: 1 }).keyed(() => new Cart());
+const carts = app({ version: 1 }).keyed(() => new Counter());
 const lock = call<Lock>("shop/lock");
 const customer = (name: string) =>
   function* (): Generator<ReturnType<typeof lock.give>, void, { value?: unknown }> {
     if ((yield lock.take(name)).value !== name) return;
-    yield call<Cart>(`carts/${name}`).add();
+    yield call<Counter>(`carts/${name}`).add();
     yield lock.give();
   };
 

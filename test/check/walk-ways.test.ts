@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, Service, type Messages } from "#maceken/index.js";
+import { app } from "#maceken/index.js";
 import {
   call,
   check,
@@ -17,43 +17,29 @@ import {
   type WorldDefinition,
   type WorldView,
 } from "#maceken/check/check.js";
+import { script, Scripted } from "../lib/services.ts";
 import { holder, member, ring } from "./rings.ts";
 
 const walk = (steps: number, maxSteps: number, seed = 7): CheckOptions => ({ walk: { steps, seed, maxSteps } });
 
-/** Counts for ever. It can be finished as long as it has counted to `until`, and by itself at `finishesAt`. */
-class Counter extends Service {
-  static readonly messages: Messages<Counter> = { start: true, finish: true };
-  count = 0;
-  isFinished = false;
-  readonly until: number;
-  readonly finishesAt: number;
-  constructor(until: number, finishesAt: number) {
-    super();
-    this.until = until;
-    this.finishesAt = finishesAt;
-  }
-  start(): void {
-    this.turn.send(this.next);
-  }
-  private next(): void {
-    this.count++;
-    if (this.count === this.finishesAt) this.isFinished = true;
-    this.turn.send(this.next);
-  }
-  finish(): void {
-    if (this.count <= this.until) this.isFinished = true;
-  }
-}
+const next: number = script(({ kept, turn, run }) => {
+  if (++kept.count === kept.finishesAt) kept.isFinished = true;
+  turn.send(run, next);
+});
+const start = script(({ turn, run }) => void turn.send(run, next));
+const finish = script(({ kept }) => void (kept.isFinished ||= kept.count <= kept.until));
 
-const counter = (view: WorldView): Counter => view.service<Counter>("only/counter")!;
+const counter = (view: WorldView) =>
+  view.service<Scripted<{ count: number; isFinished: boolean }>>("only/counter")!.kept;
 const isFinished = eventually("it is finished", (view) => counter(view).isFinished);
 
+/** Counts for ever. It can be finished as long as it has counted to `until`, and by itself at `finishesAt`. */
 function counting(until: number, finishesAt = Infinity, property: Property = isFinished): WorldDefinition {
-  const only = call<Counter>("only/counter");
+  const { run } = call<Scripted>("only/counter");
+  const make = () => new Scripted({ count: 0, isFinished: false, until, finishesAt });
   return world({
-    nodes: { only: app({ version: 1 }).service("counter", () => new Counter(until, finishesAt)) },
-    clients: { x: [only.start()], y: [only.finish()] },
+    nodes: { only: app({ version: 1 }).service("counter", make) },
+    clients: { x: [run(start)], y: [run(finish)] },
     properties: [property],
   });
 }
@@ -83,8 +69,8 @@ test("a walk that could go on for ever is dead: it ends with the turn after whic
   assert.match(violation!.what, /^it does not become true: not in any of 32 random walks of 200 turns/);
   assert.equal(violation!.criticalAt, violation!.trace.length - 1);
   const told = violation!.trace.map(({ what }) => what);
-  assert.equal(told.filter((what) => what.startsWith("counter.next")).length, 4, "the fourth count decides it");
-  assert.ok(!told.some((what) => what.startsWith("counter.finish")));
+  assert.equal(told.filter((what) => what === "counter.run by itself").length, 4, "the fourth count decides it");
+  assert.ok(!told.some((what) => what.startsWith(`counter.run(${finish})`)));
 });
 
 test("what only takes long is not dead", async () => {

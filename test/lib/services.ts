@@ -304,9 +304,11 @@ export class Scripted<T = unknown> extends Service<any> {
   /** The state of the scripts. */
   kept: T;
 
-  constructor(kept = null as T) {
+  /** `atBirth`: a script that runs in the turn that makes the service. */
+  constructor(kept = null as T, atBirth?: number) {
     super();
     this.kept = kept;
+    if (atBirth !== undefined) this.run(atBirth);
   }
   run(script: number, ...args: unknown[]): any {
     return scripts[script]!(this as any, ...args);

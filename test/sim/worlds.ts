@@ -4,6 +4,7 @@
  */
 import { app, persistent, ref, Service, volatile, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import { always, call, eventuallyAlways, leadsTo, world, type WorldDefinition } from "#maceken/sim/sim.js";
+import { script, Scripted } from "../lib/services.ts";
 
 export class Bank extends Service {
   static readonly messages: Messages<Bank> = {
@@ -89,35 +90,22 @@ export class Shop extends Service<typeof effects> {
 }
 
 /** Reads, and writes what it has read in another turn: between the two somebody else may have written. */
-export class HastyShop extends Service {
-  static readonly messages: Messages<HastyShop> = { buy: true };
-  bank: Ref<Bank>;
-  name: string;
-
-  constructor(bank: Ref<Bank>, name: string) {
-    super();
-    this.bank = bank;
-    this.name = name;
-  }
-  buy(customer: string, amount: number): void {
-    this.turn.when(this.bank.read(customer), this.onRead, customer, amount);
-  }
-  private onRead(outcome: Outcome<number>, customer: string, amount: number): void {
-    if (!outcome.ok || outcome.value < amount) return;
-    this.bank.write(customer, outcome.value - amount);
-    this.bank.transfer(this.name, this.name, 0);
-    this.sold += amount;
-  }
-  sold = 0;
-}
+const buyHastily = script(({ turn, onOutcome }, customer, amount) =>
+  turn.when(ref<Bank>("bank/bank").read(customer), onOutcome, onRead, customer, amount),
+);
+const onRead = script(({ kept }, { ok, value }, customer, amount) => {
+  if (!ok || value < amount) return;
+  ref<Bank>("bank/bank").write(customer, value - amount);
+  ref<Bank>("bank/bank").transfer(kept.name, kept.name, 0);
+  kept.sold += amount;
+});
 
 const bankApp = app({ version: 1 }).service("bank", () => new Bank());
 const shopApp = (name: string) =>
   app({ version: 1 })
     .service("shop", () => new Shop(ref<Bank>("bank/bank"), name))
     .outside(effects);
-const hastyApp = (name: string) =>
-  app({ version: 1 }).service("shop", () => new HastyShop(ref<Bank>("bank/bank"), name));
+const hastyApp = (name: string) => app({ version: 1 }).service("shop", () => new Scripted({ name, sold: 0 }));
 
 export const accounts = { ann: 100, bob: 70 } as const;
 const total = 170;
@@ -160,13 +148,14 @@ export function shops(names: readonly string[] = ["north", "south"], purchases =
 
 /** Two shops that read and write the same account. */
 export function hastyShops(): WorldDefinition {
-  const buying = (name: string) => Array.from({ length: 4 }, () => call<HastyShop>(`${name}/shop`).buy("ann", 10));
+  const buying = (name: string) =>
+    Array.from({ length: 4 }, () => call<Scripted>(`${name}/shop`).run(buyHastily, "ann", 10));
   return world({
     nodes: { bank: bankApp, north: hastyApp("north"), south: hastyApp("south") },
     clients: { clerk: opening, "at north": buying("north"), "at south": buying("south") },
     properties: [
       eventuallyAlways("what is sold is paid", (view) => {
-        const sold = view.services<HastyShop>("shop").reduce((all, each) => all + each.sold, 0);
+        const sold = view.services<Scripted<{ sold: number }>>("shop").reduce((all, each) => all + each.kept.sold, 0);
         const left = view.service<Bank>("bank/bank")?.accounts.get("ann") ?? accounts.ann;
         return sold + left === accounts.ann || `${sold} sold, ${left} of ${accounts.ann} left`;
       }),
@@ -200,28 +189,17 @@ export class Ledger extends Service {
   }
 }
 
-export class Teller extends Service {
-  static readonly messages: Messages<Teller> = { pay: true };
-  ledger = ref<Ledger>("bank/ledger");
-  paid: string[] = [];
-  confirmed = 0;
-
-  /** Says it to the bank at once, and again a little later. `note`: to fill the log. */
-  pay(entry: string, note: string): number {
-    this.turn.schedule(this.remind, 30, entry);
-    return this.#send(entry, note);
-  }
-  private remind(entry: string): void {
-    this.#send(`${entry} again`, "");
-  }
-  #send(entry: string, note: string): number {
-    this.turn.when(this.ledger.add(entry, note), this.onAdded);
-    return this.paid.push(entry);
-  }
-  private onAdded(): void {
-    this.confirmed++;
-  }
-}
+/** A teller keeps what it has paid, and how much of that the bank has confirmed. `note`: to fill the log. */
+const payOnce = script(({ kept, turn, onOutcome }, entry, note = "") => {
+  turn.when(ref<Ledger>("bank/ledger").add(entry, note), onOutcome, onAdded);
+  return kept.paid.push(entry);
+});
+const onAdded = script(({ kept }) => kept.confirmed++);
+/** At once, and again a little later. */
+const pay = script((self, entry, note) => {
+  self.turn.schedule(self.run, 30, payOnce, `${entry} again`);
+  return self.run(payOnce, entry, note);
+});
 
 /** Two nodes without periodic work, whose clients are busy all the time: for worlds in which much goes wrong for seconds. */
 export function tellers(payments = 30): WorldDefinition {
@@ -229,13 +207,13 @@ export function tellers(payments = 30): WorldDefinition {
   return world({
     nodes: {
       bank: app({ version: 1 }).service("ledger", () => new Ledger()),
-      north: app({ version: 1 }).service("teller", () => new Teller()),
+      north: app({ version: 1 }).service("teller", () => new Scripted({ paid: [], confirmed: 0 })),
     },
     clients: {
       ...Object.fromEntries(
         [1, 2].map((who) => [
           `${who} at north`,
-          Array.from({ length: payments }, (_, i) => call<Teller>("north/teller").pay(`${who}.${i}`, note)),
+          Array.from({ length: payments }, (_, i) => call<Scripted>("north/teller").run(pay, `${who}.${i}`, note)),
         ]),
       ),
       "at the bank": Array.from({ length: payments }, (_, i) => call<Ledger>("bank/ledger").add(`0.${i}`)),
@@ -243,7 +221,9 @@ export function tellers(payments = 30): WorldDefinition {
     properties: [
       eventuallyAlways("the bank has every payment once, in order", (view) => {
         const has = view.service<Ledger>("bank/ledger")?.entries.filter((entry) => !entry.startsWith("0."));
-        return JSON.stringify(has) === JSON.stringify(view.service<Teller>("north/teller")?.paid);
+        return (
+          JSON.stringify(has) === JSON.stringify(view.service<Scripted<{ paid: string[] }>>("north/teller")?.kept.paid)
+        );
       }),
     ],
   });

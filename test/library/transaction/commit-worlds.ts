@@ -1,7 +1,8 @@
 /** Worlds of two-phase commit: nodes with accounts, clients that move money among them, verdicts that fall at any time; and what must hold. */
-import { app, ref, Service, type Messages, type Outcome } from "maceken";
+import { app, ref } from "maceken";
 import { always, call, world, type ClientCall, type Property, type WorldView } from "maceken/check";
 import { TwoPhaseCommit, type TwoPhaseCommitApi } from "maceken/services";
+import { script, Scripted } from "../../lib/services.ts";
 import { Verdicts } from "../tree/verdicts.ts";
 import { Accounts, type Change } from "./accounts.ts";
 
@@ -88,24 +89,16 @@ export function commitWorld(options: CommitWorldOptions) {
 }
 
 /** Coordinates as far as it is told, and is never heard of again. */
-class LostCoordinator extends Service {
-  static readonly messages: Messages<LostCoordinator> = { begin: true };
-  #votes = 0;
-  begin(asked: readonly string[], told: readonly string[]) {
-    for (const node of asked) {
-      const request = { user: "accounts", request: ["a", node === "n1" ? -1 : 1] };
-      this.turn.when(
-        ref<TwoPhaseCommitApi>(`${node}/transactions`).prepare("lost/1", [request], ["n1", "n2", "n3"], false, 1),
-        this.#onVote,
-        told,
-      );
-    }
+const begin = script(({ turn, onOutcome }, asked: readonly string[], told) => {
+  for (const node of asked) {
+    const request = { user: "accounts", request: ["a", node === "n1" ? -1 : 1] };
+    turn.when(transactionsAt(node).prepare("lost/1", [request], ["n1", "n2", "n3"], false, 1), onOutcome, onVote, told);
   }
-  #onVote(outcome: Outcome<unknown>, told: readonly string[]) {
-    if (outcome.ok && ++this.#votes === 3)
-      for (const node of told) ref<TwoPhaseCommitApi>(`${node}/transactions`).commit("lost/1");
-  }
-}
+});
+const onVote = script((self, { ok }, told) => {
+  if (ok && ++self.kept === 3) for (const node of told) transactionsAt(node).commit("lost/1");
+});
+const transactionsAt = (node: string) => ref<TwoPhaseCommitApi>(`${node}/transactions`);
 
 /** A coordinator that is lost in the middle; the others learn it at any time. `decides`: an operator does, at the first node, when nothing else happens. */
 export function lostWorld(asked: readonly string[], committed: readonly string[], decides?: "committed" | "aborted") {
@@ -116,11 +109,11 @@ export function lostWorld(asked: readonly string[], committed: readonly string[]
     .service("accounts", ({ transactions }) => new Accounts(transactions, { a: 1 }));
   return world({
     nodes: {
-      lost: app({ version: 1 }).service("transactions", () => new LostCoordinator()),
+      lost: app({ version: 1 }).service("transactions", () => new Scripted(0)),
       ...Object.fromEntries(nodes.map((node) => [node, member])),
     },
     clients: {
-      begins: [call<LostCoordinator>("lost/transactions").begin(asked, committed)],
+      begins: [call<Scripted>("lost/transactions").run(begin, asked, committed)],
       ...Object.fromEntries(asked.map((node) => [node, [gone(node, "lost")]])),
       ...(decides === undefined
         ? {}

@@ -1,65 +1,40 @@
 /** Journeys as sagas: a flight, a hotel and a car, each with an owner who may refuse, and what must hold. */
-import { app, ref, Rejection, Service, type Deferred, type Messages, type Outcome, type Ref } from "maceken";
+import { app, ref, Rejection } from "maceken";
 import { always, call, world, type Property, type WorldView } from "maceken/check";
 import { callTo, Sagas, type SagasOptions, type Stage, type Step } from "maceken/services";
+import { script, Scripted } from "../../lib/services.ts";
 import { whenQuiet } from "./commit-worlds.ts";
 
-/** Knows nothing of sagas. Whether there is room is not its own doing: chance says. */
-export class Provider extends Service {
-  static readonly messages: Messages<Provider> = { book: true, cancel: true };
-  readonly booked = new Set<string>();
+interface Provider {
+  readonly booked: Set<string>;
+  /** Now and then it refuses to cancel. */
+  readonly isMoody: boolean;
   /** Cancelled without being booked: must not happen. */
-  wrong = 0;
-  readonly #isMoody: boolean;
-
-  /** `isMoody`: now and then it refuses to cancel. */
-  constructor(isMoody = false) {
-    super();
-    this.#isMoody = isMoody;
-  }
-  book(order: string): string {
-    if (this.turn.random() < 0.5) throw new Rejection("fully booked", { code: "FULL" });
-    this.booked.add(order);
-    return `${order} at ${ref<Provider>(this).address}`;
-  }
-  cancel(order: string) {
-    if (this.#isMoody && this.turn.random() < 0.5) throw new Rejection("not now");
-    if (!this.booked.delete(order)) this.wrong++;
-  }
+  wrong: number;
 }
 
-export class Traveller extends Service {
-  static readonly messages: Messages<Traveller> = { travel: true };
-  readonly sagas: Sagas;
-  readonly #route: Route;
-  readonly #forgotten: string | undefined;
+// A provider knows nothing of sagas. Whether there is room is not its own doing: chance says.
+const book = script(({ kept, turn }, order) => {
+  if (turn.random() < 0.5) throw new Rejection("fully booked", { code: "FULL" });
+  kept.booked.add(order);
+  return `${order} at ${turn.self.address}`;
+});
+const cancel = script(({ kept, turn }, order) => {
+  if (kept.isMoody && turn.random() < 0.5) throw new Rejection("not now");
+  if (!kept.booked.delete(order)) kept.wrong++;
+});
 
-  constructor(sagas: Sagas, route: Route, forgotten?: string) {
-    super();
-    this.sagas = sagas;
-    // Each node its own.
-    this.#route = structuredClone(route);
-    this.#forgotten = forgotten;
-  }
-  travel(order: string): Deferred<string> {
-    const answer = this.turn.deferReply<string>();
-    this.turn.when(this.sagas.run(stagesOf(order, this.#route, this.#forgotten)), this.#onEnd, answer);
-    return answer;
-  }
-  #onEnd(outcome: Outcome<readonly unknown[]>, answer: Deferred<string>) {
-    answer.resolve(outcome.ok ? outcome.value.join(", ") : "stays at home");
-  }
-}
+const onEnd = script((_, { ok, value }, answer) => answer.resolve(ok ? value.join(", ") : "stays at home"));
 
 /** Names of providers; those in one list are asked together. */
 export type Route = readonly (string | readonly string[])[];
 
 function stagesOf(order: string, route: Route, forgotten: string | undefined): readonly Stage[] {
   const step = (node: string): Step => {
-    const provider: Ref<Provider> = ref<Provider>(`${node}/provider`);
+    const provider = ref<Scripted>(`${node}/provider`);
     return {
-      run: callTo(provider).book(order),
-      ...(node === forgotten ? {} : { undo: callTo(provider).cancel(order) }),
+      run: callTo(provider).run(book, order),
+      ...(node === forgotten ? {} : { undo: callTo(provider).run(cancel, order) }),
     };
   };
   return route.map((stage) => (typeof stage === "string" ? step(stage) : stage.map(step)));
@@ -85,23 +60,27 @@ export function journeyWorld({
 }: JourneyWorldOptions) {
   const providers = route.flat();
   const has = (view: WorldView, node: string, order: string): boolean =>
-    view.service<Provider>(`${node}/provider`)!.booked.has(order);
+    view.service<Scripted<Provider>>(`${node}/provider`)!.kept.booked.has(order);
+  const provider = () => new Scripted<Provider>({ booked: new Set(), isMoody, wrong: 0 });
+  const travel = script(({ kept: sagas, turn, onOutcome }, order) => {
+    const answer = turn.deferReply();
+    turn.when(sagas.run(stagesOf(order, route, forgotten)), onOutcome, onEnd, answer);
+    return answer;
+  });
   const traveller = app({ version: 1 })
     .service("sagas", () => new Sagas(options))
-    .service("traveller", ({ sagas }) => new Traveller(sagas, route, forgotten));
+    .service("traveller", ({ sagas }) => new Scripted(sagas));
   return world({
     nodes: {
-      ...Object.fromEntries(
-        providers.map((node) => [node, app({ version: 1 }).service("provider", () => new Provider(isMoody))]),
-      ),
+      ...Object.fromEntries(providers.map((node) => [node, app({ version: 1 }).service("provider", provider)])),
       ...Object.fromEntries(Object.values(orders).map((node) => [node, traveller])),
     },
     clients: Object.fromEntries(
-      Object.entries(orders).map(([order, node]) => [order, [call<Traveller>(`${node}/traveller`).travel(order)]]),
+      Object.entries(orders).map(([order, node]) => [order, [call<Scripted>(`${node}/traveller`).run(travel, order)]]),
     ),
     properties: [
       always("nothing is cancelled that was not booked", (view) =>
-        view.services<Provider>("provider").every(({ wrong }) => wrong === 0),
+        view.services<Scripted<Provider>>("provider").every(({ kept }) => kept.wrong === 0),
       ),
       ...(options.giveUpAfterMs === Infinity
         ? [

@@ -2,11 +2,12 @@
 import { app, ref, type Messages } from "maceken";
 import { always, call, eventuallyAlways, world, type ClientCall, type WorldView } from "maceken/check";
 import { Scribe, Summaries, summaryOf, type Key, type ScribeApi } from "maceken/services";
+import { Scripted } from "../../lib/services.ts";
 import { TreePlace } from "#maceken/library/tree/tree.js";
 import { groupProblem, heardProblem } from "./group-properties.ts";
 import { Listener } from "./listener.ts";
 import { TableOverlay } from "./table-overlay.ts";
-import { Judge, Verdicts } from "./verdicts.ts";
+import { errs, fell, Verdicts } from "./verdicts.ts";
 
 export interface GroupWorldOptions {
   /** Of `n0`, `n1` and so on: the next on the way to the root, which has none. */
@@ -48,7 +49,7 @@ class MortalScribe extends Scribe {
 
   fall() {
     this.hasFallen = true;
-    ref<Judge>("judge/judge").fell(this.node);
+    ref<Scripted>("judge/judge").run(fell, this.node);
   }
 
   /** The overlay's ways still lead through this node. */
@@ -105,7 +106,7 @@ export function groupWorld({
     clients["changes"] = changes.map(([at, next]) => call<TableOverlay>(`n${at}/overlay`).turnTo(nameOf(next)));
   for (const at of falls) clients[`fall of ${at}`] = [call<MortalScribe>(`n${at}/scribe`).fall()];
   for (const [told, about] of errors)
-    clients[`error about ${about} at ${told}`] = [call<Judge>("judge/judge").errs(`n${told}`, `n${about}`)];
+    clients[`error about ${about} at ${told}`] = [call<Scripted>("judge/judge").run(errs, `n${told}`, `n${about}`)];
   return world({
     nodes: {
       ...Object.fromEntries(
@@ -132,7 +133,7 @@ export function groupWorld({
         ]),
       ),
       ...(falls.length + errors.length > 0
-        ? { judge: app({ version: 1 }).service("judge", () => new Judge(names)) }
+        ? { judge: app({ version: 1 }).service("judge", () => new Scripted(names)) }
         : {}),
     },
     clients,

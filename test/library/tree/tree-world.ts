@@ -2,8 +2,9 @@
 import { app, ref, type Messages, type Ref } from "maceken";
 import { always, call, eventuallyAlways, world, type ClientCall, type WorldView } from "maceken/check";
 import { RandTree, Summaries, summaryOf, type RandTreeApi, type RandTreeOptions } from "maceken/services";
+import { Scripted } from "../../lib/services.ts";
 import { hasCircle, treeProblem } from "./tree-properties.ts";
-import { Judge, Verdicts } from "./verdicts.ts";
+import { errs, fell, Verdicts } from "./verdicts.ts";
 
 const whileUp = { guard: ({ hasFallen }: { hasFallen: boolean }) => !hasFallen, otherwise: "drop" } as const;
 
@@ -27,7 +28,7 @@ export class MortalTree extends RandTree implements RandTreeApi {
 
   fall() {
     this.hasFallen = true;
-    ref<Judge>("judge/judge").fell(this.node);
+    ref<Scripted>("judge/judge").run(fell, this.node);
   }
 
   override join(...args: Parameters<RandTreeApi["join"]>) {
@@ -85,7 +86,7 @@ export function treeWorld({
   for (const at of falls) clients[`fall of ${at}`] = [call<MortalTree>(`n${at}/tree`).fall()];
   for (const at of departures) clients[`departure of ${at}`] = [call<MortalTree>(`n${at}/tree`).depart()];
   for (const [told, about] of errors)
-    clients[`error about ${about} at ${told}`] = [call<Judge>("judge/judge").errs(`n${told}`, `n${about}`)];
+    clients[`error about ${about} at ${told}`] = [call<Scripted>("judge/judge").run(errs, `n${told}`, `n${about}`)];
   return world({
     nodes: {
       ...Object.fromEntries(
@@ -97,7 +98,7 @@ export function treeWorld({
             .service("sum", ({ tree }) => new Summaries({ tree, value: summaryOf(2 ** at), delayMs: 0 })),
         ]),
       ),
-      judge: app({ version: 1 }).service("judge", () => new Judge(names)),
+      judge: app({ version: 1 }).service("judge", () => new Scripted(names)),
     },
     clients,
     properties: [

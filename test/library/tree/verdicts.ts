@@ -4,6 +4,7 @@
  */
 import { ref, Service, type Messages, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "maceken/services";
+import { script } from "../../lib/services.ts";
 
 export class Verdicts extends Service implements FailureDetector {
   static readonly messages: Messages<Verdicts, Pick<Verdicts, "gone" | "back">> = { gone: true, back: true };
@@ -29,26 +30,15 @@ export class Verdicts extends Service implements FailureDetector {
   }
 }
 
-export class Judge extends Service {
-  static readonly messages: Messages<Judge> = { fell: true, errs: true };
-  readonly #nodes: readonly string[];
+const at = (node: string): Ref<Verdicts> => ref<Verdicts>(`${node}/failures`);
 
-  constructor(nodes: readonly string[]) {
-    super();
-    this.#nodes = nodes;
-  }
+/** A script of the judge, which keeps the names of all nodes. */
+export const fell = script(({ kept }, node) => {
+  for (const other of kept) if (other !== node) at(other).gone(node);
+});
 
-  fell(node: string) {
-    for (const other of this.#nodes) if (other !== node) this.#at(other).gone(node);
-  }
-
-  /** Tells one node that another is gone, which it is not. */
-  errs(told: string, about: string) {
-    this.#at(told).gone(about);
-    this.#at(told).back(about);
-  }
-
-  #at(node: string): Ref<Verdicts> {
-    return ref<Verdicts>(`${node}/failures`);
-  }
-}
+/** Another: tells one node that another is gone, which it is not. */
+export const errs = script((_, told, about) => {
+  at(told).gone(about);
+  at(told).back(about);
+});
