@@ -8,27 +8,22 @@ import { test } from "node:test";
 import { builds } from "../lib/builds.ts";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 import { programVersion } from "../lib/program-version.ts";
+import { script } from "../lib/services.ts";
 
 /** The keys and values of an order that was stored by `first`, after a start with `second`. */
-function upgraded(first: string, second: string, compile = (source: string): string => source): unknown {
-  const program = (order: string): string =>
-    compile(`
-      const { app, Service } = require("maceken");
-      const later = {};
-      ${order}
-      class Shop extends Service {
-        constructor() { super(); this.order = new Order(7); }
-        show() { return Object.entries(this.order); }
-        drop(name) { delete this.order[name]; }
-      }
-      Shop.messages = { show: true, drop: true };
-      exports.default = app({ version: 1 }).service("shop", () => new Shop());`);
+function upgraded(first: string, second: string): unknown {
+  const program = (order: string): string => `
+    const later = {};
+    ${order}
+    exports.default = app({ version: 1 }).service("shop", () => new Scripted(new Order(7)));`;
+  const show = script(({ kept }) => Object.entries(kept));
+  const drop = script(({ kept }) => delete kept.dropped);
   const node = new TestWorld().node("n", programVersion(program(first)));
-  node.value("shop.drop", "dropped");
+  node.value("shop.run", drop);
   node.restart({ app: programVersion(program(second)) });
-  const shown = node.value("shop.show");
+  const shown = node.value("shop.run", show);
   node.restart();
-  assert.deepEqual(node.value("shop.show"), shown, "once is enough");
+  assert.deepEqual(node.value("shop.run", show), shown, "once is enough");
   return shown;
 }
 

@@ -96,26 +96,23 @@ test("what is bounded is not complete, and has its exit code", async () => {
 
 test("gaps stand under the verdict with their lines; --strict and runs that were cut have exit code 11", async () => {
   const folder = new Folder();
-  const clock = `import { app, Service } from "maceken";
-import { call, world } from "maceken/check";
-class Clock extends Service {
-  static readonly messages = { read: true };
-  reads = 0;
-  read() { this.reads += Math.sign(this.turn.now()); }
-}
-const { read } = call("a/clock");
-export default world({ nodes: { a: app({ version: 1 }).service("clock", () => new Clock()) }, clients: { x: [read(), read()] },
+  const clock = `import { call, world } from "maceken/check";
+import { appOf, script, Scripted } from "./services.ts";
+const read = script((self) => void (self.kept += Math.sign(self.turn.now())));
+const { run } = call("a/clock");
+export default world({ nodes: { a: appOf({ clock: Scripted }) }, clients: { x: [run(read), run(read)] },
 });`;
+  folder.write("services.ts", servicesModule);
   folder.write("clock.ts", clock);
-  folder.write("cut.ts", clock.replace(/\}\);$/, 'constraint: (view) => view.service("a/clock").reads < 1 });'));
+  folder.write("cut.ts", clock.replace(/\}\);$/, 'constraint: (view) => view.service("a/clock").kept < 1 });'));
   const { code, stdout } = await folder.run("check", "clock.ts");
   assert.equal(code, exitCode.ok);
-  assert.match(stdout, /^holds as far as explored: [^]*^not fully explored:\n {2}time: .*\(clock\.ts:6\)$/m);
+  assert.match(stdout, /^holds as far as explored: [^]*^not fully explored:\n {2}time: .*\(clock\.ts:3\)$/m);
   assert.doesNotMatch(stdout, /every reachable state/);
   assert.equal((await folder.ask("check", "clock.ts", "--strict")).code, exitCode.incomplete);
   const cut = await folder.run("check", "cut.ts");
   assert.equal(cut.code, exitCode.incomplete);
-  assert.match(cut.stdout, /runs were cut by the constraint.*\(cut\.ts:10\)/);
+  assert.match(cut.stdout, /runs were cut by the constraint.*\(cut\.ts:6\)/);
   assert.doesNotMatch(cut.stdout, /holds/);
 });
 
@@ -323,17 +320,18 @@ test("what is no world is told with a remedy; wrong command lines do nothing", a
   }
 });
 
-/** A world that does not end. */
-const endless = `import { app, Service, type Messages } from "maceken";
-import { call, world } from "maceken/check";
-class Clock extends Service {
-  static readonly messages: Messages<Clock> = { start: true };
-  ticks = 0;
-  start() { this.turn.send(this.tick); }
-  private tick() { this.ticks++; this.turn.send(this.tick); }
+/** Writes a world that does not end, in which each turn runs `more` after it has counted. */
+function writeEndless(folder: Folder, name: string, more = ""): void {
+  folder.write("services.ts", servicesModule);
+  folder.write(
+    name,
+    `import { call, world } from "maceken/check";
+import { appOf, script, Scripted } from "./services.ts";
+const tick = script((self) => { self.kept++; ${more} self.turn.send(self.run, tick); });
+const clock = appOf({ clock: Scripted });
+export default world({ nodes: { a: clock, b: clock }, clients: { x: [call("a/clock").run(tick)], y: [call("b/clock").run(tick)] } });`,
+  );
 }
-export default world({ nodes: { a: app({ version: 1 }).service("clock", () => new Clock()), b: app({ version: 1 }).service("clock", () => new Clock()) }, clients: { x: [call<Clock>("a/clock").start()], y: [call<Clock>("b/clock").start()] } });
-`;
 
 /** In a terminal of its own, with no shell that would answer Ctrl-C with an exit code of its own: what it showed, and its exit code. `keys` are pressed when what comes before them was shown. */
 function inTerminal(
@@ -375,7 +373,7 @@ test("on a terminal progress is a line that is rewritten; Ctrl-C gives what was 
   skip: noTerminal,
 }, async () => {
   const folder = new Folder();
-  folder.write("endless.ts", endless);
+  writeEndless(folder, "endless.ts");
   const { code, shown } = await inTerminal(
     folder,
     ["check", "endless.ts"],
@@ -391,7 +389,7 @@ test("Ctrl-C without a terminal as well", {
 }, async () => {
   const folder = new Folder();
   // What somebody presses before the search has begun ends the process as it ends any other.
-  folder.write("endless.ts", endless.replace("this.ticks++;", 'if (++this.ticks === 5) console.error("searches");'));
+  writeEndless(folder, "endless.ts", 'if (self.kept === 5) console.error("searches");');
   const started = folder.start(["check", "endless.ts", "--json"]);
   await started.until(/searches/, "stderr");
   const { code, stdout } = await started.kill("SIGINT");
@@ -403,7 +401,7 @@ test("Ctrl-C is heard inside a handler that never ends", {
   skip: process.platform === "win32" && "there are no signals on Windows",
 }, async () => {
   const folder = new Folder();
-  folder.write("busy.ts", endless.replace("this.ticks++;", 'console.error("searches"); for (;;) this.ticks++;'));
+  writeEndless(folder, "busy.ts", 'console.error("searches"); for (;;) self.kept++;');
   const started = folder.start(["check", "busy.ts"]);
   await started.until(/searches/, "stderr");
   const { code, stdout } = await started.kill("SIGINT");

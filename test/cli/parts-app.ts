@@ -4,9 +4,10 @@ import { spawn } from "node:child_process";
 import { after } from "node:test";
 import { partOf } from "#maceken/index.js";
 import { until } from "../lib/until.ts";
-import { call, Folder, Started } from "./harness.ts";
+import { call, Folder, servicesModule, Started } from "./harness.ts";
 
 const cartsApp = `import { app, effect, Service, type Messages } from "maceken";
+import { Counter } from "./services.ts";
 const effects = {
   mail: effect(() => Promise.reject(new Error("no answer")), { tries: 100, retryDelayMs: 3_600_000 }),
 };
@@ -22,16 +23,11 @@ class Cart extends Service<typeof effects> {
   async wait(why: string) { await this.turn.outside("mail"); return why; }
   private fail(why: string) { throw new Error(why); }
 }
-class Totals extends Service {
-  static readonly messages: Messages<Totals> = { note: true };
-  notes = 0;
-  note() { return ++this.notes; }
-}
 export default app({ version: 1 })
-  .service("totals", () => new Totals())
+  .service("totals", () => new Counter())
   .keyed(() => new Cart())
   .outside(effects)
-  .metrics({ notes_total: ({ totals }) => totals.notes, carts: (carts) => Object.keys(carts).length });
+  .metrics({ notes_total: ({ totals }) => totals.count, carts: (carts) => Object.keys(carts).length });
 `;
 
 /** A key that is in this part. */
@@ -60,6 +56,7 @@ export class Carts extends Folder {
 
   constructor() {
     super();
+    this.write("services.ts", servicesModule);
     this.write("carts.ts", cartsApp);
     this.write("start.mjs", starter);
     after(() => Promise.all(this.#processes.map((each) => each.kill("SIGKILL"))));

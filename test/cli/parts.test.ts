@@ -32,7 +32,7 @@ before(async () => {
   ]);
   for (const [i, key] of keys.entries()) await carts.call(key, "add", 10 * (i + 1));
   await carts.call(dotted, "add", 5);
-  await carts.call("totals", "note");
+  await carts.call("totals", "add");
   for (const key of keys.slice(1)) await carts.call(key, "trouble", `because of ${key}`);
   await until("three dead letters", async () => (await dead()).length === 3);
   await until("all parts are connected", async () => (await carts.json("peers", "ls", "data")).length === 1);
@@ -64,12 +64,12 @@ test("status has the totals in the usual fields, and a line for each part", asyn
 
 test("query sorts, limits and adds over all keys, and inspect finds the part of a path", async () => {
   const prices = "[...services.values()].flatMap((cart) => cart.items ?? [])";
-  const query = `[${prices}.reduce((a, b) => a + b), totals.notes, ...${prices}.sort((a, b) => b - a)]`;
+  const query = `[${prices}.reduce((a, b) => a + b), totals.count, ...${prices}.sort((a, b) => b - a)]`;
   assert.deepEqual(await carts.json("query", "data", query, "--limit", "4"), [105, 1, 40, 30]);
   for (const [path, view, part] of [
     [`${keys[1]}.items[0]`, 20, 1],
     [`${dotted}.items[0]`, 5, 3],
-    ["totals.notes", 1, 0],
+    ["totals.count", 1, 0],
   ] as const) {
     const found = await carts.json("inspect", "data", path);
     assert.deepEqual([found.view, found.part], [view, part]);
@@ -91,7 +91,7 @@ test("lists have the entries of all parts, and the log their turns by time", asy
     .split("\n")
     .map((line) => JSON.parse(line));
   const added = turns.filter(({ input }) => /\.add\b/.test(input));
-  assert.deepEqual(partsOf(added), [0, 1, 2, 3, 3]);
+  assert.deepEqual(partsOf(added), [0, 0, 1, 2, 3, 3]);
   assert.ok(added.every(({ atMs }, i) => atMs >= (added[i - 1]?.atMs ?? 0)));
   assert.match(await carts.text("log", "data", "--service", keys[2]!), /^(?:2\/\d+ .*\n(?: .*\n)*)+$/);
 });

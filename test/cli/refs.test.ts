@@ -4,21 +4,19 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { call, Folder } from "./harness.ts";
+import { call, Folder, servicesModule } from "./harness.ts";
 
-const program = `import { app, ref, Service, type Messages, type Ref } from "maceken";
-export class Desk extends Service {
-  static readonly messages: Messages<Desk> = { send: true, take: true };
-  other: Ref<Desk> = ref<Desk>("far/desk");
-  known = new Map<string, Ref<Desk>>([["other", this.other]]);
-  send() { this.other.take(this.other); this.turn.schedule(this.take, 3_600_000, this.other); return this.known.size; }
-  take(_desk: Ref<Desk>) {}
-}
-export default app({ version: 1 }).service("desk", () => new Desk());
+const program = `import { app, ref } from "maceken";
+import { script, Scripted } from "./services.ts";
+// Script 0.
+script(({ kept, turn, run }) => { kept.other.take(kept.other); turn.schedule(run, 3_600_000, 0, kept.other); return kept.known.size; });
+const desk = (other) => new Scripted({ other, known: new Map([["other", other]]) });
+export default app({ version: 1 }).service("desk", () => desk(ref("far/desk")));
 `;
 
 test("refs are read by every command that looks at a stopped node, and by restore", async () => {
   const folder = new Folder();
+  folder.write("services.ts", servicesModule);
   folder.write("desk.ts", program);
   const run = (data: string): string[] => [
     "run",
@@ -35,7 +33,7 @@ test("refs are read by every command that looks at a stopped node, and by restor
     "far=127.0.0.1:1",
   ];
   const node = folder.start(run("data"));
-  assert.equal((await call(await node.url(), "/desk/send")).body, 1);
+  assert.equal((await call(await node.url(), "/desk/run", 0)).body, 1);
   const made = await folder.run("backup", "data", "copy");
   assert.equal(made.code, 0, made.stderr);
   await node.kill("SIGTERM");
@@ -45,7 +43,7 @@ test("refs are read by every command that looks at a stopped node, and by restor
       ["status", data, "--json"],
       ["inspect", data],
       ["inspect", data, "desk"],
-      ["inspect", data, "desk.other"],
+      ["inspect", data, "desk.kept.other"],
       ["peers", "ls", data],
       ["dead", "ls", data],
       ["log", data],
@@ -60,6 +58,6 @@ test("refs are read by every command that looks at a stopped node, and by restor
   const restored = await folder.run("restore", "copy", "again");
   assert.equal(restored.code, 0, restored.stderr);
   const again = folder.start(run("again"));
-  assert.equal((await call(await again.url(), "/desk/send")).body, 1);
+  assert.equal((await call(await again.url(), "/desk/run", 0)).body, 1);
   assert.equal((await again.kill("SIGTERM")).code, 0);
 });

@@ -7,18 +7,14 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { transformSync } from "esbuild";
 import { repository } from "../lib/consumer-project.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder, servicesModule } from "./harness.ts";
 
-const shop = `import { app, ref, Service } from "maceken";
-export class Shop extends Service {
-  static messages = { add: true, tell: true };
-  items = [];
-  add(name) { return this.items.push(name); }
-  tell(node) { ref(node + "/shop").add("told"); }
-}
-export default app({ version: 1 }).service("shop", () => new Shop());
-`;
+/** In JavaScript, so that Node can load it without the loader. */
+const shop = transformSync(`${servicesModule}\nexport default appOf({ shop: Recorder, relay: Relay });`, {
+  loader: "ts",
+}).code;
 const run = ["run", "shop.js", "--name", "a", "--data", "data", "--http", "0", "--peer", "b"];
 
 test("stored data and a start without the loader: the program was not compiled", async () => {
@@ -29,7 +25,7 @@ test("stored data and a start without the loader: the program was not compiled",
     'import { startNode } from "maceken";\nimport app from "./shop.js";\nawait startNode({ app, name: "a", data: "data" });\n',
   );
   const node = folder.start(run);
-  await call(await node.url(), "/shop/add", "pen");
+  await call(await node.url(), "/shop/put", "pen");
   await node.kill("SIGKILL");
   const start = (...args: string[]): string =>
     spawnSync(process.execPath, [...args, "main.js"], { cwd: folder.path, encoding: "utf8" }).stderr;
@@ -53,10 +49,13 @@ test("a service, or a whole app, of another installed copy of maceken", async ()
   folder.write("node_modules/shared/shop.js", shop);
   folder.write(
     "shop.js",
-    'import { app } from "maceken";\nimport { Shop } from "shared";\nexport default app({ version: 1 }).service("shop", () => new Shop());\n',
+    'import { app } from "maceken";\nimport { Recorder } from "shared";\nexport default app({ version: 1 }).service("shop", () => new Recorder());\n',
   );
   const service = (await folder.start(run).ended).stderr;
-  assert.match(service, /^MK_SERVICE_INVALID: .* returned Shop, which extends Service of another copy of maceken$/m);
+  assert.match(
+    service,
+    /^MK_SERVICE_INVALID: .* returned Recorder, which extends Service of another copy of maceken$/m,
+  );
   assert.match(service, /^ {2}remedy: .*There are 2: \S+ and \S+\. /m);
   assert.ok(service.includes(copy), "both places are named");
   folder.write("shop.js", 'export { default } from "shared";\n');
@@ -70,7 +69,7 @@ test("a dry run says whose messages it has not seen", async () => {
   const url = await node.url();
   const tried = async (): Promise<string> => (await folder.run("upgrade", "--dry-run", "data", "shop.js")).stdout;
   assert.match(await tried(), /It would start\. Nothing was changed\.\n$/);
-  await call(url, "/shop/tell", "b");
+  await call(url, "/relay/tell", "b/shop.put", "told");
   await node.kill("SIGTERM");
   assert.match(await tried(), /^Not checked: messages on their way from b\./m);
 });

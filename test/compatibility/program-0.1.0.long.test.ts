@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { withoutSlowTurns } from "../cli/harness.ts";
+import { servicesModule, withoutSlowTurns } from "../cli/harness.ts";
 import { releases } from "../fixtures/releases.ts";
 import { eventually, Installation, type HttpAnswer, type RunningNode } from "./installation.ts";
 
@@ -154,44 +154,36 @@ test("a program that runs a node of its own says the same", async () => {
 test("releases start on data that name constants of the program, and read at least their content", async (t) => {
   const data = temporaryDirectory("constants");
   t.after(() => removeDirectory(data));
-  const look = async (build: Installation, method: string): Promise<unknown> => {
-    writeFiles(build.directory, { "desk.ts": desk });
+  const look = async (build: Installation): Promise<unknown> => {
+    writeFiles(build.directory, { "services.ts": servicesModule, "desk.ts": desk });
     const node = await build.node("desk.ts", "desk", data);
-    const { body } = await node.post(`desk/${method}`, []);
+    const { body } = await node.post("desk/run", [0]);
     await node.kill();
     return body;
   };
-  assert.deepEqual(await look(newest, "fill"), ["open", true, [1], true]);
+  assert.deepEqual(await look(newest), ["open", true, [1], true]);
   for (const { release, installed } of older.toReversed()) {
     const knowsConstants = release !== older[0]!.release;
-    assert.deepEqual(await look(installed, "look"), ["open", knowsConstants, [1], knowsConstants], release.version);
+    assert.deepEqual(await look(installed), ["open", knowsConstants, [1], knowsConstants], release.version);
   }
   assert.deepEqual(
-    await look(newest, "look"),
+    await look(newest),
     ["open", false, [1], true],
     "the first release has stored a copy of Status.Open",
   );
 });
 
-const desk = `import { app, Service } from "maceken";
+/** Its only script stores the constants if there are none yet, and looks at them. */
+const desk = `import { appOf, script, Scripted } from "./services.ts";
 class Status {
   static readonly Open = new Status("open");
   readonly label: string;
   constructor(label: string) { this.label = label; }
 }
 const limits = Object.freeze([Object.freeze({ max: 1 })]);
-export class Desk extends Service {
-  static readonly messages = { fill: true, look: true };
-  status: Status | null = null;
-  limits: typeof limits | null = null;
-  fill() {
-    this.status = Status.Open;
-    this.limits = limits;
-    return this.look();
-  }
-  look() {
-    return [this.status!.label, this.status === Status.Open, this.limits!.map(({ max }) => max), this.limits === limits];
-  }
-}
-export default app({ version: 1 }).service("desk", () => new Desk());
+script((self) => {
+  const kept = (self.kept ??= { status: Status.Open, limits });
+  return [kept.status.label, kept.status === Status.Open, kept.limits.map(({ max }) => max), kept.limits === limits];
+});
+export default appOf({ desk: Scripted });
 `;

@@ -11,6 +11,7 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { transformSync } from "esbuild";
 import typescript from "typescript-javascript";
+import { servicesModule } from "../cli/harness.ts";
 
 const register = new URL("../../dist/bundle/register.js", import.meta.url).href;
 const repository = fileURLToPath(new URL("../..", import.meta.url));
@@ -54,11 +55,12 @@ export async function resolve(specifier, context, next) {
   return specifier.endsWith(".shout") ? { url: new URL(specifier, context.parentURL).href, shortCircuit: true } : next(specifier, context);
 }
 `,
+  "services.ts": servicesModule,
   "main.js": `import { Loud } from "./loud.shout";
-import { app, Service, startNode } from "maceken";
-class Shop extends Service { static messages = { add: true }; items = []; add(item) { return this.items.push(item); } }
-const node = await startNode({ app: app({ version: 1 }).service("shop", () => new Shop()), name: "a", data: "data", slowTurnMs: 0 });
-console.log(new Loud().say("x"), await node.client("shop").add("pen"));
+import { startNode } from "maceken";
+import { appOf, Recorder } from "./services.ts";
+const node = await startNode({ app: appOf({ shop: Recorder }), name: "a", data: "data", slowTurnMs: 0 });
+console.log(new Loud().say("x"), await node.client("shop").put("pen"));
 await node.stop();
 `,
 };
@@ -95,10 +97,11 @@ require.extensions[".js"] = require.extensions[".ts"] = (module, file) => {
   module._compile(transformSync(require("node:fs").readFileSync(file, "utf8"), options).code, file);
 };`,
       "main.cjs": `require("./shop.ts"); // not in the cache: ${order}`,
-      "shop.ts": `import { app, Service, startNode } from "maceken";
-class Shop extends Service { static messages = { add: true }; items: string[] = []; add() { return this.items.push("pen"); } }
-startNode({ app: app({ version: 1 }).service("shop", () => new Shop()), name: "a", data: "data", slowTurnMs: 0 })
-  .then((node) => node.client("shop").add().then(console.log).then(node.stop));`,
+      "services.ts": servicesModule,
+      "shop.ts": `import { startNode } from "maceken";
+import { appOf, Recorder } from "./services.ts";
+startNode({ app: appOf({ shop: Recorder }), name: "a", data: "data", slowTurnMs: 0 })
+  .then((node) => node.client("shop").put("pen").then(console.log).then(node.stop));`,
     });
     for (const added of [1, 2]) assert.equal(run(folder, ...order, "main.cjs"), `${added}\n`, order.join(" "));
   }

@@ -8,34 +8,21 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { app, ref, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
+import { startNode, type MaceNode } from "#maceken/index.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
+import { appOf, Relay, script, Scripted, Store } from "../lib/services.ts";
 import { until as untilSo } from "../lib/until.ts";
 
 const token = "0123456789abcdef";
 const hostile = `</script><img src=x onerror="document.title='taken'">\u202e`;
 
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { open: true, transfer: true, wrong: true };
-  readonly accounts = new Map<string, { owner: string; balance: number }>();
-  readonly north: Ref<Bank> = ref<Bank>("north/bank");
-
-  open(owner: string, balance: number): void {
-    this.accounts.set(owner, { owner, balance });
-  }
-  async transfer(owner: string): Promise<void> {
-    await this.north.open(owner, 1);
-    this.accounts.delete(owner);
-  }
-  wrong(why: string): void {
-    this.turn.schedule(this.fail, 0, why);
-    this.turn.schedule(this.fail, 3_600_000, why);
-  }
-  private fail(why: string): void {
-    throw new Error(why);
-  }
-}
+const fail = script((_, why) => {
+  throw new Error(why);
+});
+const wrong = script(({ turn, run }, why) => {
+  for (const delayMs of [0, 3_600_000]) turn.schedule(run, delayMs, fail, why);
+});
 
 test("the page is one file that names no other, with the licences of what is in it", () => {
   const page = readFileSync(join(repository, "dist/bundle/dashboard.html"), "utf8");
@@ -60,14 +47,14 @@ describe("in a browser", {
     "there is no Chromium: install one, or name it in $CHROMIUM",
 }, () => {
   const data = mkdtempSync(join(tmpdir(), "maceken-dashboard-page-"));
-  let node: MaceNode<{ bank: Bank }>;
+  let node: MaceNode<{ bank: Store; relay: Relay; faulty: Scripted }>;
   let browser: Browser;
   let url = "";
 
   before(async () => {
     assert.ok(program !== undefined, "there is no Chromium, and CI demands one");
     node = await startNode({
-      app: app({ version: 1 }).service("bank", () => new Bank()),
+      app: appOf({ bank: Store, relay: Relay, faulty: Scripted }),
       name: "city",
       data,
       admin: "127.0.0.1:0",
@@ -75,10 +62,12 @@ describe("in a browser", {
       peers: { north: "127.0.0.1:1" },
       onNote() {},
     });
-    const bank = node.client("bank");
-    await bank.open("anna", 90);
-    await bank.wrong(hostile);
-    void bank.transfer("anna").catch(() => {});
+    await node.client("bank").put("anna", { owner: "anna", balance: 90 });
+    await node.client("faulty").run(wrong, hostile);
+    void node
+      .client("relay")
+      .call("north/bank.put", "anna", 1)
+      .catch(() => {});
     url = `http://127.0.0.1:${node.address.admin!.port}/`;
     browser = await Browser.start(program, { width: 390, height: 800 });
     await browser.visit(url);
@@ -127,14 +116,14 @@ describe("in a browser", {
 
   test("each view shows its part, fits a phone, and shows what users typed as text", async () => {
     const views: Readonly<Record<string, RegExp>> = {
-      overview: /north is away.*Start north if it does not run.*1 dead letter.*bank\.open/s,
+      overview: /north is away.*Start north if it does not run.*1 dead letter.*bank\.put/s,
       turns: /bank/,
-      state: /bank Bank/,
+      state: /bank Store/,
       peers: /north\s+unreachable/,
-      calls: /bank\.transfer.*owner = "anna".*reply of north\/bank\.open/s,
+      calls: /relay\.call.*target = "north\/bank\.put".*reply of north\/bank\.put/s,
       effects: /No effect waits/,
-      dead: /bank\.fail\("<\/script><img src=x onerror=\\"document\.title='taken'\\">\\u202e"\).*<\/script><img src=x onerror="document.title='taken'">\\u202e/s,
-      timers: /bank\.fail/,
+      dead: /faulty\.run\(\d+, "<\/script><img src=x onerror=\\"document\.title='taken'\\">\\u202e"\).*<\/script><img src=x onerror="document.title='taken'">\\u202e/s,
+      timers: /faulty\.run/,
     };
     for (const [view, pattern] of Object.entries(views)) {
       await open(view);
@@ -173,38 +162,38 @@ describe("in a browser", {
 
   test("the state opens by keyboard, as it is and as it was", async () => {
     await open("state");
-    await until(/bank Bank/);
+    await until(/bank Store/);
     await browser.evaluate("document.querySelector('summary').focus()");
     await browser.press("Enter");
-    await until(/accounts\s+Map\(1\)/);
+    await until(/values\s+Map\(1\)/);
     const { turn } = node;
-    await node.client("bank").open("bob", 5);
-    await open(`state?path=bank.accounts&turn=${turn}`);
+    await node.client("bank").put("bob", 5);
+    await open(`state?path=bank.values&turn=${turn}`);
     const before = await until(/"anna"/);
     assert.doesNotMatch(before, /"bob"/);
-    await open("state?path=bank.accounts");
+    await open("state?path=bank.values");
     await until(/"bob"/);
   });
 
   test("dead letters are dropped by keyboard, after a question, and the focus goes on to the next one", async () => {
     await open("dead");
-    await until(/bank\.fail/);
-    await node.client("bank").wrong("again");
+    await until(/faulty\.run/);
+    await node.client("faulty").run(wrong, "again");
     await until(/again/);
-    const [, old, fresh] = /(\d+)\s+bank\.fail.*?(\d+)\s+bank\.fail/s.exec(await text())!;
-    assert.ok((await said()).includes(`New letter ${fresh}, bank.fail`));
+    const [, old, fresh] = /(\d+)\s+faulty\.run.*?(\d+)\s+faulty\.run/s.exec(await text())!;
+    assert.ok((await said()).includes(`New letter ${fresh}, faulty.run`));
     const heard = await browser.heard();
     for (const part of [
       "table Dead letters",
       "columnheader Error",
       `rowheader ${old}`,
-      `button Retry letter ${old}, bank.fail`,
+      `button Retry letter ${old}, faulty.run`,
     ])
       assert.ok(heard.includes(part), `${part} is not in\n${heard.join("\n")}`);
     await browser.evaluate("document.querySelector('button.grave').focus()");
     await browser.press("Enter");
     const [question] = (await browser.heard()).filter((part) => part.startsWith("dialog"));
-    assert.match(question!, new RegExp(`^dialog Drop letter ${old}, bank.fail\\?; .*will never run`));
+    assert.match(question!, new RegExp(`^dialog Drop letter ${old}, faulty.run\\?; .*will never run`));
     // The answer that changes nothing has the focus.
     await browser.press("Enter");
     assert.equal(await browser.evaluate("document.querySelector(':popover-open')"), null);
@@ -215,7 +204,7 @@ describe("in a browser", {
     };
     await drop();
     await becomes("document.activeElement.matches('tr:only-child code')");
-    assert.match(await focused(), /bank\.fail/);
+    assert.match(await focused(), /faulty\.run/);
     for (let tabs = 0; tabs < 3; tabs++) await browser.press("Tab");
     await drop();
     await until(/There are no dead letters/);
@@ -225,13 +214,13 @@ describe("in a browser", {
 
   test("a node that is silent is named once, and a turn that somebody reads stays", async () => {
     await open("turns");
-    await until(/bank\.wrong/);
+    await until(/faulty\.run/);
     await browser.evaluate("document.querySelector('summary').focus()");
     await browser.press("Enter");
     const read = await focused();
     const { length } = await said();
     await browser.evaluate("window.ask = fetch; window.fetch = () => Promise.reject(new TypeError('away'))");
-    await node.client("bank").open("carl", 1);
+    await node.client("bank").put("carl", 1);
     await becomes(`said.length > ${length}`);
     await becomes("/for [2-9] s/.test(document.querySelector('.trouble').textContent)");
     await browser.evaluate("window.fetch = ask");
@@ -246,7 +235,7 @@ describe("in a browser", {
 
   test("the address of a peer's dashboard is typed once, and no link runs a script", async () => {
     await open("overview");
-    await until(/bank\.transfer waits|north is away/);
+    await until(/relay\.call waits|north is away/);
     await open("peers");
     await until(/Dashboard…/);
     const type = async (address: string): Promise<void> => {

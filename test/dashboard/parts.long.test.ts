@@ -65,7 +65,7 @@ test("one page shows all parts, and leads to the views and buttons of each", { s
   await click("header a", "State");
   await shows(new RegExp(`${keys[3]} Cart`));
   await click("main nav a", "Part 0");
-  await shows(/totals Totals/);
+  await shows(/totals Counter/);
   // A search first asks without the token.
   assert.deepEqual(
     browser.errors.filter((error) => !error.includes("/find?node=")),

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseAllDocuments } from "yaml";
+import { servicesModule } from "../cli/harness.ts";
 import { removeDirectory, repository, temporaryDirectory, typeCheck, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { readDocument } from "../lib/markdown.ts";
@@ -60,19 +61,18 @@ function makeVersion(parent: string, version: number, maceken = repository): str
   symlinkSync("../maceken/dist/bundle/maceken.js", join(folder, "node_modules/.bin/maceken"));
   writeFiles(folder, {
     "package.json": JSON.stringify({ name: "shop", type: "module", version: `${version}.0.0` }),
-    "bank.ts": `import { app, Service, type Messages } from "maceken";
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { version: true };
-  version() { return ${version}; }
-}
-export default app({ version: ${version} }).service("bank", () => new Bank());\n`,
+    "services.ts": servicesModule,
+    "bank.ts": `import { appOf, script, Scripted } from "./services.ts";
+script(() => ${version});
+export default appOf({ bank: Scripted }, ${version});\n`,
   });
   return folder;
 }
 
+/** Asks the only script of the program. */
 async function versionAt(port: number): Promise<unknown> {
-  const options = { method: "POST", headers: { "content-type": "application/json" }, body: "[]" };
-  return fetch(`http://127.0.0.1:${port}/bank/version`, options).then(
+  const options = { method: "POST", headers: { "content-type": "application/json" }, body: "[0]" };
+  return fetch(`http://127.0.0.1:${port}/bank/run`, options).then(
     (response) => response.json(),
     () => undefined,
   );

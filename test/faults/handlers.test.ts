@@ -4,68 +4,21 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  app,
-  MaceKenError,
-  ref,
-  Rejection,
-  Service,
-  watch,
-  type Messages,
-  type Outcome,
-  type Ref,
-} from "#maceken/index.js";
+import { app, MaceKenError, ref, Rejection, Service, watch, type Messages, type Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/state/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { helloFrame, written } from "../lib/written.ts";
-import { appOf, Counter, Relay, script, Scripted } from "../lib/services.ts";
+import { appOf, Counter, Recorder, Relay, script, Scripted } from "../lib/services.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
 
-class Desk extends Service<typeof labels> {
-  static readonly messages: Messages<Desk> = { put: true, spoil: true, ask: true, print: true, seen: true, two: true };
-  log: string[] = [];
-  tries = 0;
-
-  put(text: string): number {
-    return this.log.push(text);
-  }
-  /** Does everything a turn can do, and fails. */
-  spoil(): void {
-    this.log.push("spoilt");
-    this.turn.schedule(this.rang, 1);
-    ref<Desk>("b/desk").put("from a spoilt turn");
-    this.turn.send(this.hidden);
-    this.turn.outside("label", "spoilt");
-    throw new Error("broken");
-  }
-  private rang(): void {
-    this.log.push("rang");
-  }
-  private hidden(): void {
-    this.log.push("hidden");
-  }
-  ask(address: string, method: string): void {
-    const desk = ref<Desk>(address as "b/desk") as Ref<Desk>;
-    this.turn.when((desk as any)[method]("x"), this.onAnswer, `${address}.${method}`);
-  }
-  private onAnswer(outcome: Outcome<unknown>, what: string): void {
-    this.log.push(`${what} ${codeOf(outcome)}`);
-  }
-  print(item: string): void {
-    this.turn.when(this.turn.outside("label", item), this.onAnswer, item);
-  }
-  seen(): string[] {
-    return this.log;
-  }
-  two(): void {}
-}
-
 const deskApp = () =>
   app({ version: 1 })
-    .service("desk", () => new Desk())
+    .service("desk", () => new Recorder())
+    .service("relay", () => new Relay())
+    .service("scripted", () => new Scripted([]))
     .outside(labels);
 
 function pair() {
@@ -76,7 +29,10 @@ function pair() {
   return { test, a, b };
 }
 
-const logOf = (node: TestNode): string[] => node.service<Desk>("desk").log;
+const logOf = (node: TestNode): unknown[] => node.service<Recorder>("desk").got;
+const answersOf = (node: TestNode): unknown[] => node.service<Relay>("relay").answers();
+const keptBy = (node: TestNode): unknown => node.service<Scripted>("scripted").kept;
+const keep = script(({ kept }, what) => kept.push(what));
 
 test("F16: whatever a handler throws is told in words, and the node goes on", () => {
   const test = new TestWorld();
@@ -198,13 +154,21 @@ test("F16, F26: an error that is too long for whoever asked, or has what no mess
 
 test("F16: of a handler that throws, nothing stays: heap, sends, timers, effects, messages to itself; then the next one runs", () => {
   const { test, a, b } = pair();
+  const spoil = script(({ kept, turn, run }) => {
+    kept.push("spoilt");
+    turn.schedule(run, 1, keep, "rang");
+    ref<Recorder>("b/desk").put("from a spoilt turn");
+    turn.send(run, keep, "hidden");
+    turn.outside("label", "spoilt");
+    throw new Error("broken");
+  });
   // As a request, as a peer's message, and again after a restart.
-  assert.equal(codeOf(a.call("desk.spoil")), "MK_HANDLER_FAILED");
-  a.call("desk.ask", ["b/desk", "spoil"]);
-  a.call("desk.ask", ["b/desk", "put"]);
+  assert.equal(codeOf(a.call("scripted.run", [spoil])), "MK_HANDLER_FAILED");
+  a.call("relay.ask", ["b/scripted.run", spoil]);
+  a.call("relay.ask", ["b/scripted.run", keep, "x"]);
   test.pass(5_000);
-  assert.deepEqual(logOf(a), ["b/desk.spoil MK_PARKED", "b/desk.put ok"]);
-  assert.deepEqual(logOf(b), ["x"]);
+  assert.deepEqual(answersOf(a), ["MK_PARKED", 1]);
+  assert.deepEqual([keptBy(a), keptBy(b), logOf(b)], [[], ["x"], []]);
   for (const node of [a, b]) {
     node.restart();
     const { state } = node.kernel;
@@ -267,25 +231,24 @@ test("F32: a peer that is who it says reaches nothing but what `messages` lists"
     "prototype",
     "toString",
     "hasOwnProperty",
-    "onAnswer",
-    "hidden",
+    "onOutcome",
     "turn",
-    "log",
+    "outcomes",
     "born",
     "",
   ];
   const executed = b.kernel.executed;
   for (const [i, name] of names.entries())
-    channel.outbox.push(requestPayload("desk", name, encodeArguments(["x"], "x"), 900 + i));
+    channel.outbox.push(requestPayload("relay", name, encodeArguments(["x"], "x"), 900 + i));
   for (const service of ["__proto__", "constructor", "nobody", ""])
     channel.outbox.push(requestPayload(service, "put", encodeArguments(["x"], "x"), 990));
-  a.call("desk.ask", ["b/desk", "put"]);
+  a.call("relay.ask", ["b/desk.put", "x"]);
   test.pass(1_000);
-  assert.deepEqual(logOf(b), ["x"], "the next proper message is handled, nothing else was");
+  assert.deepEqual([logOf(b), answersOf(b)], [["x"], []], "the next proper message is handled, nothing else was");
   assert.ok(b.kernel.executed >= executed + names.length + 4, "refusals are turns that consume");
   assert.equal(b.kernel.state.dead.size, 0);
   assert.equal(channel.outbox.length, 0, "all of them are acknowledged");
-  assert.deepEqual(logOf(a), ["b/desk.put ok"]);
+  assert.deepEqual(answersOf(a), [1]);
 });
 
 test("F30: a peer cannot answer a call that another one was asked, nor one to this node itself", () => {
@@ -294,30 +257,30 @@ test("F30: a peer cannot answer a call that another one was asked, nor one to th
   test.pass(1_000);
   test.world.crash([...test.world.nodes.values()].find(({ name }) => name === "b")!, "none");
   test.world.nodes.get("b")!.staysDown = true;
-  a.call("desk.ask", ["b/desk", "put"]);
+  a.call("relay.ask", ["b/desk.put", "x"]);
   const [call] = [...a.kernel.state.calls.keys()];
   // To c, whose channel is this test's to speak on: every number that a may have given.
   const channel = c.kernel.channels.getOrCreate("a");
   for (let number = 0; number <= call! + 5; number++)
     channel.outbox.push(outcomePayload(number, { ok: true, value: "forged" }, "x"));
-  c.call("desk.ask", ["a/desk", "put"]);
+  c.call("relay.ask", ["a/desk.put", "x"]);
   test.pass(1_000);
   assert.equal(channel.outbox.length, 0, "all of it was consumed");
-  assert.deepEqual(logOf(a), ["x"]);
+  assert.deepEqual([logOf(a), answersOf(a)], [["x"], []]);
   test.world.start(test.world.nodes.get("b")!);
   test.pass(1_000);
-  assert.deepEqual(logOf(a), ["x", "b/desk.put ok"]);
+  assert.deepEqual([logOf(a), answersOf(a)], [["x"], [1]]);
 });
 
 test("F34: to itself a copy in a turn of its own; to an unknown node kept and warned about, and delivered when it is there; to a service that is not there an error", () => {
   const { test, a } = pair();
-  a.call("desk.ask", ["a/desk", "put"]);
-  assert.deepEqual(logOf(a), ["x", "a/desk.put ok"]);
-  a.call("desk.ask", ["b/later", "put"]);
+  a.call("relay.ask", ["a/desk.put", "x"]);
+  assert.deepEqual([logOf(a), answersOf(a)], [["x"], [1]]);
+  a.call("relay.ask", ["b/later.put", "x"]);
   test.pass(100);
-  assert.equal(logOf(a)[2], "b/later.put MK_SERVICE_UNKNOWN");
-  a.call("desk.ask", ["c/desk", "put"]);
-  a.call("desk.ask", ["c/desk", "put"]);
+  assert.equal(answersOf(a)[1], "MK_SERVICE_UNKNOWN");
+  a.call("relay.ask", ["c/desk.put", "x"]);
+  a.call("relay.ask", ["c/desk.put", "x"]);
   test.pass(1_000);
   assert.equal(a.node.notes.filter(({ code }) => code === "MK_PEER_UNKNOWN").length, 1, "said once");
   assert.equal(a.kernel.channels.get("c")!.outbox.length, 2);
@@ -327,7 +290,7 @@ test("F34: to itself a copy in a turn of its own; to an unknown node kept and wa
   a.restart();
   test.pass(1_000);
   assert.deepEqual(logOf(c), ["x", "x"]);
-  assert.deepEqual(logOf(a).slice(3), ["c/desk.put ok", "c/desk.put ok"]);
+  assert.deepEqual(answersOf(a).slice(2), [1, 2]);
 });
 
 test("F39: killed between an effect and its outcome, it is tried again with the same key, and its outcome comes once", () => {
@@ -340,11 +303,14 @@ test("F39: killed between an effect and its outcome, it is tried again with the 
     return boundary === strikeAt ? "none" : undefined;
   };
   // The effect is out, and what its outcome changed is not appended yet.
-  a.call("desk.print", ["page"]);
+  const onPrinted = script(({ kept }, outcome) => kept.push(codeOf(outcome)));
+  a.call("scripted.run", [
+    script(({ turn, onOutcome }) => turn.when(turn.outside("label", "page"), onOutcome, onPrinted)),
+  ]);
   test.pass(1_000);
   assert.equal(a.node.crashes, 1);
   assert.equal(a.node.outside.length, 2, "it was run before the crash and after it");
   assert.equal(new Set(a.node.outside.map(({ key }) => key)).size, 1);
-  assert.deepEqual(logOf(a), ["page ok"]);
+  assert.deepEqual(keptBy(a), ["ok"]);
   assert.equal(a.kernel.state.effects.size, 0);
 });

@@ -21,30 +21,16 @@ import type { Outcome } from "#maceken/base/rejection.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { appOf } from "../lib/services.ts";
+import { appOf, Idle, script, Scripted } from "../lib/services.ts";
 
-class Bank extends Service {
-  static readonly messages: Messages<Bank> = { hold: true, settle: true, release: true, never: true, fail: true };
-  readonly log: string[] = [];
-
-  hold(who: string, amount: number): string {
-    if (amount > 100) throw new Rejection("too much", { have: 100 });
-    this.log.push(`hold ${who} ${amount}`);
-    return `${who}:${amount}`;
-  }
-  settle(hold: string): void {
-    this.log.push(`settle ${hold}`);
-  }
-  release(hold: string): void {
-    this.log.push(`release ${hold}`);
-  }
-  never(): unknown {
-    return this.turn.deferReply<string>();
-  }
-  fail(): void {
-    throw new Error("the bank is broken");
-  }
-}
+// What the bank does. It keeps a log.
+const hold = script(({ kept }, who, amount) => {
+  if (amount > 100) throw new Rejection("too much", { have: 100 });
+  kept.push(`hold ${who} ${amount}`);
+  return `${who}:${amount}`;
+});
+const note = script(({ kept }, text) => void kept.push(text));
+const never = script(({ turn }) => turn.deferReply());
 
 /** Checks, waits, acts: what nobody must come between. */
 class Seats extends Service {
@@ -118,7 +104,7 @@ class Shop extends Service {
     returnsCall: true,
     gives: true,
   };
-  readonly bank: Ref<Bank> = ref<Bank>("b/bank");
+  readonly bank: Ref<Scripted> = ref<Scripted>("b/bank");
   readonly seen: unknown[] = [];
   stored: Reply<string> | null = null;
   opened: Promise<void> | null = null;
@@ -126,15 +112,15 @@ class Shop extends Service {
 
   async buy(who: string, amount: number): Promise<{ parcel: string }> {
     this.seen.push(`begin ${who}`);
-    const hold = await this.bank.hold(who, amount);
-    this.seen.push(`held ${hold}`);
+    const held = await this.bank.run(hold, who, amount);
+    this.seen.push(`held ${held}`);
     try {
       await this.turn.sleep(1000);
       if (who === "thief") throw new Rejection("no thieves");
-      await this.bank.settle(hold);
-      return { parcel: hold };
+      await this.bank.run(note, `settle ${held}`);
+      return { parcel: held };
     } catch (error) {
-      await this.bank.release(hold);
+      await this.bank.run(note, `release ${held}`);
       throw error;
     }
   }
@@ -145,7 +131,7 @@ class Shop extends Service {
     return n * 2;
   }
   async forward(): Promise<string> {
-    return this.bank.hold("forward", 1);
+    return this.bank.run(hold, "forward", 1);
   }
   async sleepy(ms: number): Promise<number> {
     const from = this.turn.now();
@@ -154,18 +140,18 @@ class Shop extends Service {
   }
   async tooLate(): Promise<string> {
     try {
-      await this.turn.within(500, this.bank.never());
+      await this.turn.within(500, this.bank.run(never));
       return "came";
     } catch (error) {
       return (error as MaceKenError).code;
     }
   }
   async inTime(): Promise<string> {
-    return await this.turn.within(5000, this.bank.hold("soon", 1));
+    return await this.turn.within(5000, this.bank.run(hold, "soon", 1));
   }
   async failAfter(kind: string): Promise<void> {
     this.seen.push("kept");
-    await this.bank.hold("x", 1);
+    await this.bank.run(hold, "x", 1);
     this.seen.push("undone");
     this.turn.send(this.note, "undone too");
     if (kind === "rejection") throw new Rejection("no", { why: "because" });
@@ -176,7 +162,7 @@ class Shop extends Service {
   }
   async catches(): Promise<string> {
     try {
-      await this.bank.hold("x", 1000);
+      await this.bank.run(hold, "x", 1000);
     } catch (error) {
       const { message, details } = error as Rejection<{ have: number }>;
       return `${message}, ${details.have}`;
@@ -185,7 +171,7 @@ class Shop extends Service {
   }
   async senders(): Promise<Sender[]> {
     const first = this.turn.sender;
-    await this.bank.hold("x", 1);
+    await this.bank.run(hold, "x", 1);
     const second = this.turn.sender;
     await this.turn.sleep(5);
     return [first, second, await this.innerSender()];
@@ -196,9 +182,9 @@ class Shop extends Service {
   }
   async both(): Promise<string[]> {
     return await Promise.all([
-      this.bank.hold("one", 1),
-      this.bank.hold("two", 2),
-      this.twice(3).then === undefined ? "never" : this.bank.hold("three", 3),
+      this.bank.run(hold, "one", 1),
+      this.bank.run(hold, "two", 2),
+      this.twice(3).then === undefined ? "never" : this.bank.run(hold, "three", 3),
     ]);
   }
   /** Several handlers wait for the same. */
@@ -235,7 +221,7 @@ class Shop extends Service {
     this.turn.schedule(this.onTimer, 10, "timer");
   }
   private async onTimer(what: string): Promise<void> {
-    await this.bank.hold(what, 1);
+    await this.bank.run(hold, what, 1);
     this.seen.push(`${what} held`);
   }
   async keeps(): Promise<void> {
@@ -257,7 +243,7 @@ class Shop extends Service {
   async gives(amount: number): Promise<void> {
     this.seen.push("taken");
     try {
-      await this.bank.hold("x", amount);
+      await this.bank.run(hold, "x", amount);
     } finally {
       this.seen.push("given back");
     }
@@ -268,15 +254,15 @@ class Shop extends Service {
   async sendsBad(): Promise<unknown> {
     await this.turn.sleep(5);
     this.seen.push("undone");
-    return new Bank();
+    return new Idle();
   }
   async times(): Promise<string> {
     let text = "";
-    for (const who of ["a", "b", "c"]) text += await this.bank.hold(who, 1);
+    for (const who of ["a", "b", "c"]) text += await this.bank.run(hold, who, 1);
     return text;
   }
   storeReply(): void {
-    this.stored = this.bank.hold("stored", 1);
+    this.stored = this.bank.run(hold, "stored", 1);
   }
   async useReply(): Promise<string> {
     return `${await this.stored!}${await this.stored!}`;
@@ -289,7 +275,7 @@ class Shop extends Service {
 }
 
 const shopApp = app({ version: 1 }).service("shop", () => new Shop());
-const bankApp = app({ version: 1 }).service("bank", () => new Bank());
+const bankApp = app({ version: 1 }).service("bank", () => new Scripted([]));
 
 function begin(): { readonly test: TestWorld; readonly a: TestNode; readonly b: TestNode; seen(): unknown[] } {
   const test = new TestWorld();
@@ -322,7 +308,7 @@ describe("an async handler", () => {
     assert.equal(world.a.kernel.state.suspended?.size, 1);
     world.test.pass(2000);
     assert.deepEqual(world.a.answerOf(request), { ok: true, value: { parcel: "alice:5" } });
-    assert.deepEqual(world.b.service<Bank>("bank").log, ["hold alice 5", "settle alice:5"]);
+    assert.deepEqual(world.b.service<Scripted<string[]>>("bank").kept, ["hold alice 5", "settle alice:5"]);
     assert.equal(world.a.kernel.state.suspended?.size, 0);
     assert.equal(world.a.kernel.state.calls.size, 0);
     assert.equal(world.a.kernel.state.timers.size, 0);
@@ -332,7 +318,7 @@ describe("an async handler", () => {
     const world = begin();
     const outcome = ask(world, "buy", ["thief", 5]);
     assert.equal(outcome?.error?.message, "no thieves");
-    assert.deepEqual(world.b.service<Bank>("bank").log, ["hold thief 5", "release thief:5"]);
+    assert.deepEqual(world.b.service<Scripted<string[]>>("bank").kept, ["hold thief 5", "release thief:5"]);
     assert.equal(valueOf(ask(world, "catches")), "too much, 100");
   });
 
@@ -474,13 +460,13 @@ describe("exclusive", () => {
 
   it("for no longer than it may: then finally blocks run, and the next is next", () => {
     const { test, a, seats: service, ask } = seats();
-    const never = ask("never");
+    const endless = ask("never");
     test.pass(10);
     const next = ask("take", "bob");
     test.pass(4000);
     assert.equal(a.answerOf(next), undefined);
     test.pass(2000);
-    assert.equal(codeOf(a.answerOf(never)!), "MK_CANCELLED");
+    assert.equal(codeOf(a.answerOf(endless)!), "MK_CANCELLED");
     assert.deepEqual(a.answerOf(next), { ok: true, value: true });
     assert.deepEqual(service().order, ["finally", "bob"]);
   });
@@ -512,7 +498,7 @@ describe("a call that waits", () => {
     const answer = { ok: true, value: { parcel: "ann:1" } };
     assert.deepEqual([a.answerOf(again), a.answerOf(ask_("ann"))], [answer, undefined]);
     test.pass(10);
-    assert.equal(b.service<Bank>("bank").log.length, 2);
+    assert.equal(b.service<Scripted<string[]>>("bank").kept.length, 2);
     void [first, joined];
   });
 
@@ -538,7 +524,7 @@ describe("a call that waits", () => {
     test.world.operate(a.node, { kind: "cancelCall", id: idOf(call!.promise) });
     test.pass(3000);
     assert.equal(codeOf(a.answerOf(request)!), "MK_CANCELLED");
-    assert.deepEqual(b.service<Bank>("bank").log, ["hold cancelled 1", "release cancelled:1"]);
+    assert.deepEqual(b.service<Scripted<string[]>>("bank").kept, ["hold cancelled 1", "release cancelled:1"]);
   });
 
   it("ends with the error when what it waits for is parked, and runs no more", () => {

@@ -5,41 +5,28 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import { app, ref } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
-import { appOf, Recorder } from "../lib/services.ts";
+import { appOf, Recorder, script, Scripted } from "../lib/services.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
 
-class Source extends Service<typeof labels> {
-  static readonly messages: Messages<Source> = { begin: true };
-  sink: Ref<Recorder> = ref<Recorder>("b/sink");
-  answers: number[] = [];
-  fired = 0;
-  labelled: string[] = [];
+const begin = script(({ turn, run, onOutcome }, items: string[]) => {
+  for (const item of items) turn.when(ref<Recorder>("b/sink").put(item), onOutcome, onAnswer, item);
+  turn.schedule(run, 5, onTimer);
+  return items.length;
+});
+const onAnswer = script(({ kept, turn, onOutcome }, { value }, item) => {
+  kept.answers.push(value ?? -1);
+  turn.when(turn.outside("label", item), onOutcome, onLabel, item);
+});
+const onTimer = script(({ kept }) => kept.fired++);
+const onLabel = script(({ kept }, { ok }, item) => ok && kept.labelled.push(item));
+const newSource = () => new Scripted({ answers: [] as number[], fired: 0, labelled: [] as string[] });
 
-  begin(items: string[]): number {
-    for (const item of items) this.turn.when(this.sink.put(item), this.onAnswer, item);
-    this.turn.schedule(this.onTimer, 5);
-    return items.length;
-  }
-  private onAnswer(outcome: Outcome<number>, item: string) {
-    this.answers.push(outcome.value ?? -1);
-    this.turn.when(this.turn.outside("label", item), this.onLabel, item);
-  }
-  private onTimer() {
-    this.fired++;
-  }
-  private onLabel(outcome: Outcome<string>, item: string) {
-    if (outcome.ok) this.labelled.push(item);
-  }
-}
-
-const sourceApp = app({ version: 1 })
-  .service("source", () => new Source())
-  .outside(labels) as unknown as AppDefinition;
+const sourceApp = app({ version: 1 }).service("source", newSource).outside(labels) as unknown as AppDefinition;
 const sinkApp = appOf({ sink: Recorder }) as unknown as AppDefinition;
 const items = ["x", "y", "z"];
 
@@ -80,18 +67,18 @@ function run(
   const a = world.add("a", { app: sourceApp, dials: ["b"], limits: { turnsPerStep: 1 } });
   const b = world.add("b", { app: sinkApp, dials: [], limits: { turnsPerStep: 1 } });
   // A client with a key repeats its request until it is answered: exactly once (K10).
-  let request = world.request(a, { service: "source", method: "begin", args: [items], key: "k1" });
+  let request = world.request(a, { service: "source", method: "run", args: [begin, items], key: "k1" });
   for (let round = 0; round < 6; round++) {
     assert.ok(world.run(2_000), "the world becomes quiet");
     if (a.answers.has(request)) break;
-    request = world.request(a, { service: "source", method: "begin", args: [items], key: "k1" });
+    request = world.request(a, { service: "source", method: "run", args: [begin, items], key: "k1" });
   }
   assert.ok(world.run(10_000), "the world becomes quiet");
   return { world, a, b, crashed, request };
 }
 
 function check({ a, b, request }: ReturnType<typeof run>, what: string): void {
-  const source = a.kernel!.state.services.get("source") as Source;
+  const { kept: source } = a.kernel!.state.services.get("source") as ReturnType<typeof newSource>;
   const sink = b.kernel!.state.services.get("sink") as Recorder;
   assert.deepEqual(sink.got, items, `${what}: each message once and in order`);
   assert.deepEqual(source.answers, [1, 2, 3], `${what}: each answer once and in order`);

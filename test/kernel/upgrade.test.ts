@@ -329,8 +329,8 @@ describe("classes that are gone", () => {
 
   it("do not matter when only a removed service holds them", () => {
     const { a } = node(
-      `class Gone extends Service { old = new (class Old { #p = 1; })(); }
-       exports.default = app({ version: 1 }).service("gone", () => new Gone()).service("bank", () => new Counter());`,
+      `class Old { #p = 1; }
+       exports.default = app({ version: 1 }).service("gone", () => new Scripted(new Old())).service("bank", () => new Counter());`,
       `exports.default = app({ version: 2, removed: ["gone"] }).service("bank", () => new Counter());`,
     );
     assert.equal(a.value("bank.add"), 1);
@@ -343,15 +343,16 @@ describe("classes that are gone", () => {
 });
 
 describe("services that come and go", () => {
-  const first = `class One extends Service { log = ["one"]; }`;
-  const two = `${first} class Two extends Service {}
-    exports.default = app({ version: 1 }).service("one", () => new One()).service("two", () => new Two());`;
+  const classOne = (log: string, more = ""): string => `class One extends Service { log = ${log}; ${more} }`;
+  const first = classOne(`["one"]`);
+  const two = `${first}
+    exports.default = app({ version: 1 }).service("one", () => new One()).service("two", () => new Idle());`;
 
   it("what is there is upgraded before what is new is made, and all of it is one turn", () => {
     const { a } = node(
       two,
       `
-      class One extends Service { log = []; upgraded(from) { this.log.push("upgraded " + from); } restarted() { this.log.push("restarted"); } }
+      ${classOne("[]", `upgraded(from) { this.log.push("upgraded " + from); } restarted() { this.log.push("restarted"); }`)}
       class Three extends Service { constructor(one) { super(); one.log.push("three made"); } born() { this.wasBorn = true; } upgraded() { throw new Error("new"); } restarted() { this.again = true; } }
       exports.default = app({ version: 2, removed: ["two"] }).service("one", () => new One()).service("three", ({ one }) => new Three(one));`,
     );
@@ -387,8 +388,8 @@ describe("services that come and go", () => {
       const { a } = node(two);
       refused(
         a,
-        `class One extends Service { log = []; extra = 1; ${body} } class Two extends Service {} class Late extends Service { constructor() { super(); throw new Error("never"); } }
-        exports.default = app({ version: 2 }).service("one", () => new One()).service("two", () => new Two()).service("late", () => new Late());`,
+        `${classOne("[]", `extra = 1; ${body}`)} class Late extends Service { constructor() { super(); throw new Error("never"); } }
+        exports.default = app({ version: 2 }).service("one", () => new One()).service("two", () => new Idle()).service("late", () => new Late());`,
         two,
         "MK_UPGRADE_FAILED",
         message,

@@ -16,7 +16,7 @@ import {
 } from "maceken/services";
 import { call, world, type AnyProperty, type WorldDefinition } from "maceken/sim";
 import { Pool } from "pg";
-import { Store } from "./services.ts";
+import { Scripted, Store } from "./services.ts";
 
 export const pool: Pool = new Pool();
 
@@ -60,13 +60,9 @@ export class Money {
   }
 }
 
-export class Cart extends Service {
-  readonly customer: string;
-  constructor(customer: string) {
-    super();
-    this.customer = customer;
-  }
-}
+/** Examples only make one for each customer. */
+export const Cart = Scripted<string>;
+export type Cart = Scripted<string>;
 
 export class Orders extends Service {
   static readonly messages: Messages<Orders> = { place: true };

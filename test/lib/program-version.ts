@@ -26,7 +26,12 @@ function requireFor(exported: object): (name: string) => unknown {
  * A single text is the module `shop/bank`. Exports are written as `exports.Name = …`, the app as `exports.default`. `changed` is given the compiled code.
  * The names of maceken need no import, nor do `Counter`, `Idle` and `Scripted`.
  */
-export function programVersion(source: string | Modules, changed = (code: string) => code): AppDefinition {
+export function programVersion(source: string | Modules, changed?: (code: string) => string): AppDefinition {
+  return programExports(source, changed)["default"];
+}
+
+/** The same, but returns all that the program exports, for scripts that use its classes. */
+export function programExports(source: string | Modules, changed = (code: string) => code): Record<string, any> {
   forgetPackage("shop");
   const modules = typeof source === "string" ? { "shop/bank": source } : source;
   const exported: Record<string, unknown> = {};
@@ -37,5 +42,5 @@ export function programVersion(source: string | Modules, changed = (code: string
     new Function(...Object.keys(scope), `{ ${changed(code)}\n}`)(...Object.values(scope));
     if (module.exports !== exported) Object.assign(exported, module.exports);
   }
-  return exported["default"] as AppDefinition;
+  return exported;
 }

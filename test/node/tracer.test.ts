@@ -20,7 +20,7 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
 import { freePorts } from "../lib/free-ports.ts";
-import { Counter } from "../lib/services.ts";
+import { appOf, Counter, script, Scripted } from "../lib/services.ts";
 import { app, type Messages, ref, Service, startNode } from "#maceken/index.js";
 
 const exporter = new InMemorySpanExporter();
@@ -35,30 +35,20 @@ after(() => {
   context.disable();
 });
 
-class Carrier extends Service {
-  static readonly messages: Messages<Carrier> = { book: true };
-  book(item: string): string {
-    trace.getActiveSpan()!.setAttribute("item", item);
-    return `a van for ${item}`;
-  }
-}
+const book = script((_, item) => {
+  trace.getActiveSpan()!.setAttribute("item", item);
+  return `a van for ${item}`;
+});
 
-class Stock extends Service {
-  static readonly messages: Messages<Stock> = { reserve: true, restock: true };
-  readonly carrier = ref<Carrier>("carrier/carrier");
-  async reserve(item: string): Promise<string> {
-    await this.turn.sleep(1);
-    return this.carrier.book(item);
-  }
-  restock(): void {}
-}
+const reserve = script((_, item) => ref<Scripted>("carrier/carrier").run(book, item));
+const restock = script(() => {});
 
 class Shop extends Service<{ mail: (args: [string]) => Promise<string> }> {
   static readonly messages: Messages<Shop> = { order: true, forget: true };
-  readonly stock = ref<Stock>("stock/stock");
+  readonly stock = ref<Scripted>("stock/stock");
   async order(item: string): Promise<string> {
-    const van = await this.stock.reserve(item);
-    this.stock.restock();
+    const van = await this.stock.runAfter(1, reserve, item);
+    this.stock.run(restock);
     return this.turn.outside("mail", van);
   }
   forget(): never {
@@ -67,8 +57,8 @@ class Shop extends Service<{ mail: (args: [string]) => Promise<string> }> {
 }
 
 const apps = {
-  carrier: app({ version: 1 }).service("carrier", () => new Carrier()),
-  stock: app({ version: 1 }).service("stock", () => new Stock()),
+  carrier: appOf({ carrier: Scripted }),
+  stock: appOf({ stock: Scripted }),
   shop: app({ version: 1 })
     .service("shop", () => new Shop())
     .outside({
@@ -127,7 +117,7 @@ test("a trace follows an order over three nodes and a restart", async () => {
   const traceparent = `00-${"12".repeat(16)}-${"34".repeat(8)}-01`;
   const headers = { traceparent, "content-type": "application/json" };
   await fetch(`http://${at(nodes[2]!.address.http!.port)}/shop/forget`, { method: "POST", headers, body: "[]" });
-  await finished("stock.restock");
+  await finished("stock.run");
   for (const node of nodes) await node.stop();
   const all = exporter.getFinishedSpans();
   const failed = all.find(({ name }) => name === "shop.forget")!;
@@ -136,7 +126,7 @@ test("a trace follows an order over three nodes and a restart", async () => {
   const { traceId } = root.spanContext();
   const spans = all.filter((span) => span.spanContext().traceId === traceId);
   const order1 = "POST /order > shop.order";
-  const reserved = `${order1} > stock.reserve`;
+  const reserved = `${order1} > stock.runAfter`;
   // Below each turn are those that it caused, also the later turns of its own handler.
   assert.deepEqual([...new Set(spans.map(pathOf))].toSorted(), [
     "POST /order",
@@ -145,20 +135,20 @@ test("a trace follows an order over three nodes and a restart", async () => {
     `${order1} > shop.order > mail`,
     `${order1} > shop.order > mail > smtp`,
     `${order1} > shop.order > shop.order`,
-    `${order1} > shop.order > stock.restock`,
+    `${order1} > shop.order > stock.run`,
     reserved,
-    `${reserved} > stock.reserve`,
-    `${reserved} > stock.reserve > carrier.book`,
-    `${reserved} > stock.reserve > stock.reserve`,
+    `${reserved} > stock.runAfter`,
+    `${reserved} > stock.runAfter > carrier.run`,
+    `${reserved} > stock.runAfter > stock.runAfter`,
   ]);
-  const booked = spans.find(({ name }) => name === "carrier.book")!;
+  const booked = spans.find(({ name }) => name === "carrier.run")!;
   assert.deepEqual(booked.attributes, {
     item: "a piano",
     "maceken.node": "carrier",
     "maceken.service": "carrier",
-    "maceken.method": "book",
+    "maceken.method": "run",
     "rpc.system.name": "maceken",
-    "rpc.method": "carrier/book",
+    "rpc.method": "carrier/run",
   });
   assert.deepEqual(spans.find(({ name }) => name === "mail")!.attributes, {
     "maceken.node": "shop",
@@ -171,21 +161,22 @@ test("requests do not belong to the span in which the program has started the no
   const starting = trace.getTracer("test").startSpan("start");
   const node = await context.with(trace.setSpan(context.active(), starting), () => start("carrier", undefined, {}));
   starting.end();
-  const url = `http://${at(node.address.http!.port)}/carrier/book`;
+  const url = `http://${at(node.address.http!.port)}/carrier/run`;
   const headers = { "content-type": "application/json" };
+  const harp = JSON.stringify([book, "a harp"]);
   // The second one says no length, so Node's own parser reads it.
-  const inPieces = () => new Blob(['["a harp"]']).stream();
-  for (const body of ['["a harp"]', inPieces()])
+  const inPieces = () => new Blob([harp]).stream();
+  for (const body of [harp, inPieces()])
     await fetch(url, { method: "POST", headers, body, duplex: "half" } as RequestInit);
   await node.stop();
   const booked = exporter.getFinishedSpans().filter(({ attributes }) => attributes["item"] === "a harp");
-  assert.deepEqual(booked.map(pathOf), ["carrier.book", "carrier.book"]);
+  assert.deepEqual(booked.map(pathOf), ["carrier.run", "carrier.run"]);
 });
 
 test("a name that a caller has invented is no name of a span", async () => {
   const node = await start("carrier", undefined, {});
   const headers = { "content-type": "application/json" };
-  for (const path of ["carrier/fly", "plane/book"])
+  for (const path of ["carrier/fly", "plane/run"])
     await fetch(`http://${at(node.address.http!.port)}/${path}`, { method: "POST", headers, body: "[]" });
   await node.stop();
   const names = exporter.getFinishedSpans().map(({ name }) => name);
@@ -204,7 +195,7 @@ async function routeOf(handle: () => unknown, known?: string, sent?: string): Pr
 }
 
 const posted = (path: string, origin = "http://shop.example"): Request =>
-  new Request(origin + path, { method: "POST", headers: { "content-type": "application/json" }, body: '["a"]' });
+  new Request(origin + path, { method: "POST", headers: { "content-type": "application/json" }, body: `[${book}]` });
 
 test("a request is named by its route, and a caller cannot invent routes", async () => {
   const node = await startNode({
@@ -222,18 +213,18 @@ test("a request is named by its route, and a caller cannot invent routes", async
   await once(cut.listen(0, "127.0.0.1"), "listening");
   const origin = `http://${at((cut.address() as AddressInfo).port)}`;
   try {
-    assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/b%6Fok?a=1"))), "/api/carrier/book");
-    assert.equal(await routeOf(() => node.fetch(posted("/carrier/book"))), "/carrier/book");
+    assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/r%75n?a=1"))), "/api/carrier/run");
+    assert.equal(await routeOf(() => node.fetch(posted("/carrier/run"))), "/carrier/run");
     assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/fly"))), "/api/{service}/{message}");
     assert.equal(await routeOf(() => node.fetch(posted("/a/b/c/d"))), undefined);
     // Hono has removed the path of the mount; a route of the program makes a request of its own.
-    const book = (): Promise<Response> => node.fetch(posted("/carrier/book"));
-    assert.equal(await routeOf(book, undefined, "/api/carrier/book"), "/api/carrier/book");
-    assert.equal(await routeOf(book, "/hooks/:id", "/hooks/7"), "/hooks/:id");
+    const run = (): Promise<Response> => node.fetch(posted("/carrier/run"));
+    assert.equal(await routeOf(run, undefined, "/api/carrier/run"), "/api/carrier/run");
+    assert.equal(await routeOf(run, "/hooks/:id", "/hooks/7"), "/hooks/:id");
     assert.equal(await routeOf(() => node.admin(new Request("http://shop.example/admin/metrics"))), "/admin/metrics");
-    await fetch(posted("/ann/carrier/book", origin), { headers: { "x-route": "/:tenant" } });
-    for (let i = 0; i < 20; i++) await fetch(posted(`/t${i}/carrier/book`, origin));
-    const prefixes = (await Promise.all(routes)).map((route) => route!.replace("/carrier/book", ""));
+    await fetch(posted("/ann/carrier/run", origin), { headers: { "x-route": "/:tenant" } });
+    for (let i = 0; i < 20; i++) await fetch(posted(`/t${i}/carrier/run`, origin));
+    const prefixes = (await Promise.all(routes)).map((route) => route!.replace("/carrier/run", ""));
     assert.deepEqual([...new Set(prefixes)], ["/:tenant", "/t0", "/t1", "/t2", "/t3", "/*"]);
   } finally {
     cut.closeAllConnections();

@@ -6,11 +6,12 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { test } from "node:test";
-import { app, type Messages, partOf, ref, type Reply, Service, startNode } from "maceken";
+import { partOf, ref, startNode } from "maceken";
 import { manifestName, unfinishedName } from "#maceken/log/disk/manifest.js";
 import { call } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { appOf, script, Scripted } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { Account, accountsApp } from "./accounts.ts";
 import { type Accounts, beginAll, beginChains, demandChains, entries, finish, keys, Site } from "./restoring.ts";
@@ -36,13 +37,6 @@ test("all kinds of pending work go on in parts as they do in one piece, also aft
   assert.deepEqual(await finish(site, "eight", 8, before), expected);
 });
 
-class Caller extends Service {
-  static readonly messages: Messages<Caller> = { add: true };
-  add(service: string): Reply<number> {
-    return ref<{ add(amount: number): number }>("accounts", service).add(1);
-  }
-}
-
 test("named services, sessions of clients and peers go on", async (t) => {
   const site = new Site(t);
   const withTotal = accountsApp().service("total", () => new Account("total"));
@@ -59,17 +53,19 @@ test("named services, sessions of clients and peers go on", async (t) => {
   };
   const services = [...keys, "total"];
   await using caller = await startNode({
-    app: app({ version: 1 }).service("caller", () => new Caller()),
+    app: appOf({ caller: Scripted }),
     name: "caller",
     data: site.at("caller"),
     listen: "127.0.0.1:0",
     peers: { accounts: `127.0.0.1:${port}` },
     onNote() {},
   });
+  const addOne = script((_, service) => ref<Account>("accounts", service).add(1));
+  const add = (service: string) => caller.client("caller").run(addOne, service);
   options.peers.caller = `127.0.0.1:${caller.address.listen!.port}`;
   const node = await site.start("data", options, withTotal);
   for (const [at, key] of services.entries()) assert.equal(await inSession(node, key, at + 1), 10);
-  assert.equal(await caller.client("caller").add("bob"), 11);
+  assert.equal(await add("bob"), 11);
   await node.stop();
 
   await site.json("restore", "data", "new", "--parts", "4");
@@ -77,13 +73,8 @@ test("named services, sessions of clients and peers go on", async (t) => {
   assert.equal(grown.key, node.key);
   for (const [at, key] of services.entries())
     assert.equal(await inSession(grown, key, at + 1), at === 0 ? "MK_KEY_REUSED" : 10, key);
-  await until("the peer has noticed", () =>
-    caller
-      .client("caller")
-      .add("nobody")
-      .catch(() => false),
-  );
-  for (const key of services) assert.equal(await caller.client("caller").add(key), key === "bob" ? 12 : 11);
+  await until("the peer has noticed", () => add("nobody").catch(() => false));
+  for (const key of services) assert.equal(await add(key), key === "bob" ? 12 : 11);
   assert.deepEqual((await grown.client("total").look()).hooks, [1, 0]);
 });
 

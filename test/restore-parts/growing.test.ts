@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { app, type Messages, partOf, Service, startNode } from "maceken";
-import { appOf, Counter } from "../lib/services.ts";
+import { app, partOf, startNode } from "maceken";
+import { appOf, Counter, script, Scripted } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { keys, lookAtAll, Site } from "./restoring.ts";
 
@@ -36,22 +36,14 @@ test("messages under way between parts arrive once and in order, with values tha
   );
 });
 
-class Sharing extends Service {
-  static readonly messages: Messages<Sharing> = { keep: true };
-  static common: object | undefined;
-  kept: object | undefined;
-  keep(what: "object" | "event"): void {
-    this.kept = Sharing.common ??= what === "object" ? { count: 0 } : this.turn.event();
-  }
-}
-
 test("shared objects are copied with a warning, and shared work is refused", async (t) => {
   const site = new Site(t);
   for (const what of ["object", "event"] as const) {
-    Sharing.common = undefined;
-    const sharing = app({ version: 1 }).keyed(() => new Sharing());
+    let common: object | undefined;
+    const keep = script((self) => void (self.kept = common ??= what === "object" ? { count: 0 } : self.turn.event()));
+    const sharing = app({ version: 1 }).keyed(() => new Scripted());
     await using node = await startNode({ app: sharing, name: "sharing", data: site.at(what), onNote() {} });
-    for (const key of keys) await node.client(key).keep(what);
+    for (const key of keys) await node.client(key).run(keep);
   }
   const { stdout } = await site.folder.run("restore", "object", "--parts", "2", "--dry-run");
   assert.match(stdout, /WARNING: keys of different parts share objects \(1\)/);

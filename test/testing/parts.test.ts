@@ -10,6 +10,7 @@ import { app, partOf, ref, Service, startNode, type Messages } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { Store } from "../lib/services.ts";
 
 const effects = { mail: async ([_to]: [string]): Promise<void> => {} };
 
@@ -27,7 +28,7 @@ class Cart extends Service<typeof effects> {
   restarts = 0;
   upgrades = 0;
   add(item: string): number {
-    if (this.items.length === 0) ref<List>("carts/list").enter(this.turn.self.service);
+    if (this.items.length === 0) ref<Store>("carts/list").put(this.turn.self.service, true);
     return this.items.push(item);
   }
   count(): number {
@@ -61,14 +62,6 @@ class Cart extends Service<typeof effects> {
   }
 }
 
-class List extends Service {
-  static readonly messages: Messages<List> = { enter: true };
-  readonly keys = new Set<string>();
-  enter(key: string): void {
-    this.keys.add(key);
-  }
-}
-
 class Shop extends Service {
   static readonly messages: Messages<Shop> = { deliver: true };
   async deliver(to: string): Promise<string | undefined> {
@@ -81,7 +74,7 @@ class Shop extends Service {
 const cartsOf = (version: number) =>
   app({ version })
     .keyed(() => new Cart())
-    .service("list", () => new List())
+    .service("list", () => new Store())
     .outside(effects);
 const carts = cartsOf(1);
 const shop = app({ version: 1 }).service("shop", () => new Shop());
@@ -110,7 +103,7 @@ for (const parts of [1, 2, 4])
       await system.client("carts/ann@example.org").add("pears");
       assert.deepEqual(system.read(`carts/${far}`).items, ["apples", "parcel"]);
       assert.match(system.inspect("carts/ann@example.org"), /pears/);
-      assert.equal(system.read("carts/list").keys.size, 2);
+      assert.equal(system.read("carts/list").values.size, 2);
       assert.deepEqual(system.sent(`carts/${far}`), [
         { from: "carts", method: "add", args: ["apples"] },
         { from: "client", method: "order", args: [] },
@@ -127,7 +120,7 @@ for (const parts of [1, 2, 4])
         const read = await system.fetch("carts", new Request(`http://carts/${key}/count`));
         assert.match(await read.text(), /\b1\b/);
       }
-      assert.ok((await system.fetch("carts", post("list/enter", "x"))).ok);
+      assert.ok((await system.fetch("carts", post("list/put", "x", true))).ok);
       assert.equal((await system.fetch("carts", post(`${far}/nothing`))).status, 404);
       system.crash("carts");
       await assert.rejects(system.fetch("carts", post(`${far}/add`, "x")), { code: "MK_CLIENT_UNREACHABLE" });

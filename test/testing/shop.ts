@@ -11,7 +11,7 @@ import {
   type Ref,
 } from "maceken";
 import { z } from "zod";
-import { Recorder } from "../lib/services.ts";
+import { Counter, Recorder } from "../lib/services.ts";
 
 export interface User {
   readonly id: string;
@@ -32,24 +32,13 @@ const effects = {
   charge: async ([_cents]: [cents: number], _context: EffectContext): Promise<string> => real(),
 };
 
-export class Stock extends Service {
-  static readonly messages: Messages<Stock> = { reserve: true, release: { args: [z.string(), z.number()] } };
-  reserved = 0;
-  reserve(_item: string, count: number): number {
-    return (this.reserved += count);
-  }
-  release(_item: string, count: number): void {
-    this.reserved -= count;
-  }
-}
-
 export class Orders extends Service<typeof effects, User> {
   static readonly messages: Messages<Orders> = {
     place: { args: [z.string(), z.number().int()], from: "http" },
     pay: { guard: (orders) => orders.state === "reserved", otherwise: "defer", failure: "hold" },
   };
   state: "new" | "reserved" | "paid" | "expired" = "new";
-  readonly stock: Ref<Stock> = ref<Stock>("stock/stock");
+  readonly stock: Ref<Counter> = ref<Counter>("stock/stock");
   // biome-ignore lint: for `inspect`.
   #mails = 0;
 
@@ -59,11 +48,11 @@ export class Orders extends Service<typeof effects, User> {
   restarted(): void {
     this.turn.every(this.report, { cron: "0 2 * * *", timeZone: "Europe/Berlin", name: "report" }, "nightly");
   }
-  async place(item: string, count: number): Promise<string> {
+  async place(_item: string, count: number): Promise<string> {
     if (this.turn.sender.user?.role !== "customer") throw new Rejection("customers only", { code: "FORBIDDEN" });
-    await this.stock.reserve(item, count);
+    await this.stock.add(count);
     this.state = "reserved";
-    this.turn.schedule(() => this.expire(item, count), "30 min");
+    this.turn.schedule(() => this.expire(count), "30 min");
     return this.turn.self.node;
   }
   async pay(order: string, cents: number): Promise<string> {
@@ -75,10 +64,10 @@ export class Orders extends Service<typeof effects, User> {
     this.state = "paid";
     return receipt;
   }
-  private expire(item: string, count: number): void {
+  private expire(count: number): void {
     if (this.state !== "reserved") return;
     this.state = "expired";
-    this.stock.release(item, count);
+    this.stock.add(-count);
   }
   private mailed(outcome: Outcome<{ id: string }>, order: string): void {
     if (outcome.ok) this.#mails++;
@@ -89,7 +78,8 @@ export class Orders extends Service<typeof effects, User> {
   }
 }
 
-export const stock = app({ version: 1 }).service("stock", () => new Stock());
+/** Counts what is reserved. */
+export const stock = app({ version: 1 }).service("stock", () => new Counter());
 export const ordersOf = (version: number) =>
   app({ version })
     .outside(effects)

@@ -12,8 +12,8 @@ import { startSystem } from "maceken/testing";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { hallWith } from "./hall.ts";
 import hallBefore from "./hall.v1.ts";
-import { ann as user, carts, orders, ordersOf, stock, type Stock } from "./shop.ts";
-import { appOf, Clock, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
+import { ann as user, carts, orders, ordersOf, stock } from "./shop.ts";
+import { appOf, Clock, type Counter, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
 
 const readTime = script(({ turn }) => [new Date(turn.now()).toISOString(), new Date().toISOString()]);
 const breaks = script(() => {
@@ -33,14 +33,15 @@ describe("a shop", () => {
     await using system = await startSystem({ orders, stock });
     await system.client("orders/orders", { user }).place("apples", 2);
     await system.advance("29 min");
-    assert.equal(system.read("stock/stock").reserved, 2);
+    assert.equal(system.read("stock/stock").count, 2);
     await system.advance("1 min");
     assert.equal(system.read("orders/orders").state, "expired");
+    assert.deepEqual(system.sent("orders/orders")[0]!.args, ["apples", 2]);
     assert.deepEqual(
       system.sent("stock/stock").map(({ method, args }) => [method, ...args]),
       [
-        ["reserve", "apples", 2],
-        ["release", "apples", 2],
+        ["add", 2],
+        ["add", -2],
       ],
     );
   });
@@ -67,28 +68,28 @@ describe("a shop", () => {
   test("a crash while the stock reserves loses and doubles nothing", async () => {
     await using system = await startSystem({ orders, stock });
     const placing = system.client("orders/orders", { user }).place("apples", 2);
-    await system.waitUntil(() => system.read("stock/stock").reserved === 2);
+    await system.waitUntil(() => system.read("stock/stock").count === 2);
     assert.equal(system.read("orders/orders").state, "new");
     system.crash("orders");
     system.crash("stock", { downMs: 60_000 });
     await system.advance("2 min");
     assert.equal(await placing, "orders");
-    assert.equal(system.read("stock/stock").reserved, 2);
+    assert.equal(system.read("stock/stock").count, 2);
     assert.equal(system.sent("stock/stock").length, 1);
   });
 
   test("an order placed under version 1 expires under version 2, with stock of production", async () => {
     const data = join(folder, "monday");
     const node = await startNode({ app: stock, name: "stock", data });
-    await node.client("stock").reserve("pears", 5);
+    await node.client("stock").add(5);
     await node.stop();
     await using before = await startSystem({ orders, stock }, { from: { stock: data } });
     await before.client("orders/orders", { user }).place("apples", 2);
-    assert.equal(before.read("stock/stock").reserved, 7);
+    assert.equal(before.read("stock/stock").count, 7);
     const system = await before.upgrade("orders", ordersOf(2));
     await system.advance("30 min");
     assert.equal(system.read("orders/orders").state, "expired");
-    assert.equal(system.read("stock/stock").reserved, 5);
+    assert.equal(system.read("stock/stock").count, 5);
   });
 
   test("each cart is its own", async () => {
@@ -133,13 +134,13 @@ test("half an hour of three nodes takes less than a tenth of a second", async (t
 describe("what a test can ask for", () => {
   test("state can be read, with its methods, and not changed", async () => {
     await using system = await startSystem({ orders, stock });
-    await system.client("stock/stock").reserve("pears", 1);
+    await system.client("stock/stock").add(1);
     const found = system.read("stock/stock");
-    assert.throws(() => found.reserve("pears", 1), { code: "MK_WRITE_OUTSIDE_TURN" });
-    assert.throws(() => (found.reserved = 5), { code: "MK_WRITE_OUTSIDE_TURN" });
-    assert.equal(found.reserved, 1);
+    assert.throws(() => found.add(1), { code: "MK_WRITE_OUTSIDE_TURN" });
+    assert.throws(() => (found.count = 5), { code: "MK_WRITE_OUTSIDE_TURN" });
+    assert.equal(found.count, 1);
     assert.equal(system.inspect("orders/orders"), 'Orders { state: "new", stock: ref stock/stock, #mails: 0 }');
-    assert.deepEqual(system.sent("stock/stock"), [{ from: "client", method: "reserve", args: ["pears", 1] }]);
+    assert.deepEqual(system.sent("stock/stock"), [{ from: "client", method: "add", args: [1] }]);
   });
 
   test("time is the system's: for the test, for services, and at the start", async () => {
@@ -169,10 +170,10 @@ describe("what a test can ask for", () => {
     {
       using _ = system.partition("orders", "stock");
       await system.advance("1 h");
-      assert.equal(system.read("stock/stock").reserved, 0);
+      assert.equal(system.read("stock/stock").count, 0);
     }
     assert.equal(await placing, "orders");
-    assert.equal(system.read("stock/stock").reserved, 2);
+    assert.equal(system.read("stock/stock").count, 2);
   });
 
   test("a node that was killed answers as soon as it is back", async () => {
@@ -184,7 +185,7 @@ describe("what a test can ask for", () => {
       await system.advance("1 s");
       await buyer.place("apples", count);
     }
-    assert.equal(system.read("stock/stock").reserved, 6);
+    assert.equal(system.read("stock/stock").count, 6);
   });
 
   test("a node that is restored has forgotten what came after the backup, and the others go on with it", async () => {
@@ -194,9 +195,9 @@ describe("what a test can ask for", () => {
     const backup = system.backup("stock");
     await buyer.place("apples", 3);
     await system.restore("stock", backup);
-    assert.equal(system.read("stock/stock").reserved, 2);
+    assert.equal(system.read("stock/stock").count, 2);
     await buyer.place("apples", 4);
-    assert.equal(system.read("stock/stock").reserved, 6);
+    assert.equal(system.read("stock/stock").count, 6);
     await assert.rejects(system.restore("orders", backup), { code: "MK_DIRECTORY_OTHER_NODE" });
   });
 
@@ -218,7 +219,7 @@ describe("what a test can ask for", () => {
     assert.deepEqual(await place("ann"), [200, '"orders"']);
     assert.equal((await place())[0], 401);
     assert.deepEqual(await place("old"), [403, "renew your token"]);
-    assert.equal(system.read("stock/stock").reserved, 2);
+    assert.equal(system.read("stock/stock").count, 2);
     assert.equal(system.sent("orders/orders")[0]!.from, "http");
     system.crash("orders");
     await assert.rejects(place("ann"), { code: "MK_CLIENT_UNREACHABLE" });
@@ -239,7 +240,7 @@ describe("what a test can ask for", () => {
         effects: {
           orders: {
             sendMail: (to) => ({ id: to }),
-            charge: async (cents): Promise<string> => `${await system.client("stock/stock").reserve("gift", cents)}`,
+            charge: async (cents): Promise<string> => `${await system.client("stock/stock").add(cents)}`,
           },
         },
       },
@@ -428,7 +429,7 @@ describe("a mistake is named", () => {
     const nodes = { orders, stock };
     const shop = world({
       nodes,
-      properties: [always("never more than three", (view) => view.service<Stock>("stock/stock")?.reserved !== 4)],
+      properties: [always("never more than three", (view) => view.service<Counter>("stock/stock")?.count !== 4)],
       effects: { charge: () => [{ ok: true, value: "receipt" }] },
     });
     const system = await startSystem<typeof nodes>(shop);
