@@ -54,7 +54,7 @@ const testOf = (runner: "vitest" | "@jest/globals"): string => `
   }, 60_000);`;
 const counter = `
   import { app, Service, type Messages } from "maceken";
-  ${counterText()}
+  ${counterText({ isExported: true })}
   export default counter;`;
 
 async function run(folder: string, program: string, args: readonly string[], env: object = {}): Promise<string> {

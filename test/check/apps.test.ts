@@ -275,6 +275,7 @@ test("a world that cannot be is refused, with what is wrong", () => {
 });
 
 test("numbers of calls come back, so an app that goes in circles has finitely many states", async () => {
+  // Two circles: a call whose answer leads to the next one, and a message to itself.
   const hit = script(() => {});
   const serve: number = script(({ turn, onOutcome }) => turn.when(ref<Scripted>("b/ball").run(hit), onOutcome, again));
   const again = script(({ turn, run }) => void turn.send(run, serve));
@@ -282,7 +283,10 @@ test("numbers of calls come back, so an app that goes in circles has finitely ma
     self.kept = !self.kept;
     self.turn.send(self.run, count);
   });
-  const play = script((self) => (self.run(serve), void self.turn.send(self.run, count)));
+  const play = script((self) => {
+    self.run(serve);
+    self.turn.send(self.run, count);
+  });
   const ball = app({ version: 1 }).service("ball", () => new Scripted(false));
   const result = await check(
     world({ nodes: { a: ball, b: ball }, clients: { x: [call<Scripted>("a/ball").run(play)] } }),

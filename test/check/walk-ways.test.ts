@@ -70,7 +70,8 @@ test("a walk that could go on for ever is dead: it ends with the turn after whic
   assert.equal(violation!.criticalAt, violation!.trace.length - 1);
   const told = violation!.trace.map(({ what }) => what);
   assert.equal(told.filter((what) => what === "counter.run by itself").length, 4, "the fourth count decides it");
-  assert.ok(!told.some((what) => what.startsWith(`counter.run(${finish})`)));
+  const ran = (script: number): boolean => told.some((what) => what.startsWith(`counter.run(${script})`));
+  assert.deepEqual([ran(start), ran(finish)], [true, false]);
 });
 
 test("what only takes long is not dead", async () => {

@@ -4,12 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { firstScript } from "../lib/services.ts";
 import { call, Folder, servicesModule } from "./harness.ts";
 
 const program = `import { app, ref } from "maceken";
 import { script, Scripted } from "./services.ts";
-// Script 0.
-script(({ kept, turn, run }) => { kept.other.take(kept.other); turn.schedule(run, 3_600_000, 0, kept.other); return kept.known.size; });
+const send = script(({ kept, turn, run }) => {
+  kept.other.take(kept.other);
+  turn.schedule(run, 3_600_000, send, kept.other);
+  return kept.known.size;
+});
 const desk = (other) => new Scripted({ other, known: new Map([["other", other]]) });
 export default app({ version: 1 }).service("desk", () => desk(ref("far/desk")));
 `;
@@ -33,7 +37,7 @@ test("refs are read by every command that looks at a stopped node, and by restor
     "far=127.0.0.1:1",
   ];
   const node = folder.start(run("data"));
-  assert.equal((await call(await node.url(), "/desk/run", 0)).body, 1);
+  assert.equal((await call(await node.url(), "/desk/run", firstScript)).body, 1);
   const made = await folder.run("backup", "data", "copy");
   assert.equal(made.code, 0, made.stderr);
   await node.kill("SIGTERM");
@@ -58,6 +62,6 @@ test("refs are read by every command that looks at a stopped node, and by restor
   const restored = await folder.run("restore", "copy", "again");
   assert.equal(restored.code, 0, restored.stderr);
   const again = folder.start(run("again"));
-  assert.equal((await call(await again.url(), "/desk/run", 0)).body, 1);
+  assert.equal((await call(await again.url(), "/desk/run", firstScript)).body, 1);
   assert.equal((await again.kill("SIGTERM")).code, 0);
 });

@@ -14,14 +14,14 @@ import { programVersion } from "../lib/program-version.ts";
 const data = mkdtempSync(join(tmpdir(), "maceken-way-back-"));
 after(() => rmSync(data, { recursive: true, force: true }));
 
-const bank = (version: number, more = ""): string => `class Bank extends Service {
-    accounts = new Map([["ann", { sum: 5 }], ["bob", { sum: 8 }]]); limit = 1; static messages = { read: true };
-    read() { return [...this.accounts.values()].map(({ sum }) => sum); } ${more} }
-  exports.default = app({ version: ${version} }).service("bank", () => new Bank())`;
-const euros = bank(1);
-const inCents = `note = "new"; upgraded() { for (const account of this.accounts.values()) account.sum *= 100; }`;
-const cents = `class Audit extends Service { timer = this.turn.every(this.look, 1_000); look() {} }
-  ${bank(2, inCents)}.service("audit", () => new Audit())`;
+const accounts = `accounts = new Map([["ann", { sum: 5 }], ["bob", { sum: 8 }]]); limit = 1; static messages = { read: true };
+  read() { return [...this.accounts.values()].map(({ sum }) => sum); }`;
+const euros = `class Bank extends Service { ${accounts} }
+  exports.default = app({ version: 1 }).service("bank", () => new Bank());`;
+const cents = `class Bank extends Service { ${accounts} note = "new";
+    upgraded() { for (const account of this.accounts.values()) account.sum *= 100; } }
+  class Audit extends Service { timer = this.turn.every(this.look, 1_000); look() {} }
+  exports.default = app({ version: 2 }).service("bank", () => new Bank()).service("audit", () => new Audit());`;
 
 async function run(program: string, options: object = {}): Promise<unknown> {
   const node = await startNode({ app: programVersion(program), name: "bank", data, onNote() {}, ...options } as never);

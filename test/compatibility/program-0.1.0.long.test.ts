@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { firstScript } from "../lib/services.ts";
 import { servicesModule, withoutSlowTurns } from "../cli/harness.ts";
 import { releases } from "../fixtures/releases.ts";
 import { eventually, Installation, type HttpAnswer, type RunningNode } from "./installation.ts";
@@ -154,14 +155,14 @@ test("a program that runs a node of its own says the same", async () => {
 test("releases start on data that name constants of the program, and read at least their content", async (t) => {
   const data = temporaryDirectory("constants");
   t.after(() => removeDirectory(data));
-  const look = async (build: Installation): Promise<unknown> => {
+  const look = async (build: Installation, { fill = false } = {}): Promise<unknown> => {
     writeFiles(build.directory, { "services.ts": servicesModule, "desk.ts": desk });
     const node = await build.node("desk.ts", "desk", data);
-    const { body } = await node.post("desk/run", [0]);
+    const { body } = await node.post("desk/run", [firstScript, fill]);
     await node.kill();
     return body;
   };
-  assert.deepEqual(await look(newest), ["open", true, [1], true]);
+  assert.deepEqual(await look(newest, { fill: true }), ["open", true, [1], true]);
   for (const { release, installed } of older.toReversed()) {
     const knowsConstants = release !== older[0]!.release;
     assert.deepEqual(await look(installed), ["open", knowsConstants, [1], knowsConstants], release.version);
@@ -173,7 +174,7 @@ test("releases start on data that name constants of the program, and read at lea
   );
 });
 
-/** Its only script stores the constants if there are none yet, and looks at them. */
+/** Its only script looks at the stored constants; with `fill`, it stores them first. */
 const desk = `import { appOf, script, Scripted } from "./services.ts";
 class Status {
   static readonly Open = new Status("open");
@@ -181,8 +182,9 @@ class Status {
   constructor(label: string) { this.label = label; }
 }
 const limits = Object.freeze([Object.freeze({ max: 1 })]);
-script((self) => {
-  const kept = (self.kept ??= { status: Status.Open, limits });
+script((self, fill) => {
+  if (fill) self.kept = { status: Status.Open, limits };
+  const { kept } = self;
   return [kept.status.label, kept.status === Status.Open, kept.limits.map(({ max }) => max), kept.limits === limits];
 });
 export default appOf({ desk: Scripted });

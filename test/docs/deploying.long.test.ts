@@ -14,6 +14,7 @@ import { servicesModule } from "../cli/harness.ts";
 import { removeDirectory, repository, temporaryDirectory, typeCheck, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { readDocument } from "../lib/markdown.ts";
+import { firstScript } from "../lib/services.ts";
 import { createPair, findPostgres } from "../lib/postgres.ts";
 import { noSystemd, SystemdMachine } from "../lib/systemd-machine.ts";
 
@@ -69,9 +70,8 @@ export default appOf({ bank: Scripted }, ${version});\n`,
   return folder;
 }
 
-/** Asks the only script of the program. */
 async function versionAt(port: number): Promise<unknown> {
-  const options = { method: "POST", headers: { "content-type": "application/json" }, body: "[0]" };
+  const options = { method: "POST", headers: { "content-type": "application/json" }, body: `[${firstScript}]` };
   return fetch(`http://127.0.0.1:${port}/bank/run`, options).then(
     (response) => response.json(),
     () => undefined,

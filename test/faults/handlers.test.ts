@@ -10,7 +10,7 @@ import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/state/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { helloFrame, written } from "../lib/written.ts";
-import { appOf, Counter, Recorder, Relay, script, Scripted } from "../lib/services.ts";
+import { appOf, Clock, Counter, Recorder, Relay, script, Scripted } from "../lib/services.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
 
@@ -18,6 +18,7 @@ const deskApp = () =>
   app({ version: 1 })
     .service("desk", () => new Recorder())
     .service("relay", () => new Relay())
+    .service("clock", () => new Clock())
     .service("scripted", () => new Scripted([]))
     .outside(labels);
 
@@ -240,12 +241,15 @@ test("F32: a peer that is who it says reaches nothing but what `messages` lists"
   const executed = b.kernel.executed;
   for (const [i, name] of names.entries())
     channel.outbox.push(requestPayload("relay", name, encodeArguments(["x"], "x"), 900 + i));
+  // The private method behind a timer, besides the continuation above.
+  channel.outbox.push(requestPayload("clock", "fire", encodeArguments(["x"], "x"), 980));
   for (const service of ["__proto__", "constructor", "nobody", ""])
     channel.outbox.push(requestPayload(service, "put", encodeArguments(["x"], "x"), 990));
   a.call("relay.ask", ["b/desk.put", "x"]);
   test.pass(1_000);
   assert.deepEqual([logOf(b), answersOf(b)], [["x"], []], "the next proper message is handled, nothing else was");
-  assert.ok(b.kernel.executed >= executed + names.length + 4, "refusals are turns that consume");
+  assert.deepEqual(b.service<Clock>("clock").fired, []);
+  assert.ok(b.kernel.executed >= executed + names.length + 5, "refusals are turns that consume");
   assert.equal(b.kernel.state.dead.size, 0);
   assert.equal(channel.outbox.length, 0, "all of them are acknowledged");
   assert.deepEqual(answersOf(a), [1]);

@@ -9,7 +9,7 @@ import { runInNewContext } from "node:vm";
 import { z } from "zod";
 import { Service, type Messages } from "#maceken/index.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
-import { appOf } from "../lib/services.ts";
+import { appOf, Relay } from "../lib/services.ts";
 
 const answering = (validate: (value: unknown) => unknown) =>
   ({ "~standard": { version: 1, vendor: "test", validate } }) as never;
@@ -87,4 +87,13 @@ test("what the same schemas accept arrives", () => {
   const node = new TestWorld().node("shop", appOf({ shop: Shop }));
   assert.deepEqual(node.call("shop.order", ["[1]"]), { ok: true, value: 1 });
   assert.deepEqual(node.call("shop.visit", ["https://localhost"]), { ok: true, value: 2 });
+});
+
+test("the message of a peer passes the same schemas", () => {
+  const world = new TestWorld();
+  const peer = world.node("peer", appOf({ relay: Relay }), ["shop"]);
+  world.node("shop", appOf({ shop: Shop }));
+  for (const url of ["http://localhost", "https://localhost"]) peer.call("relay.ask", ["shop/shop.visit", url]);
+  world.pass(1_000);
+  assert.deepEqual(peer.value("relay.answers"), ["MK_ARGUMENTS_INVALID", 1]);
 });

@@ -22,8 +22,8 @@ const v1 = `
     onAnswer(outcome) { this.answers.push(outcome.value); }
     onTimer() { this.fired = (this.fired ?? 0) + 1; }
   }
-  class Gone { items = []; }
-  exports.default = app({ version: 1 }).service("source", () => new Source()).service("gone", () => new Scripted(new Gone()));`;
+  class Gone extends Service { items = []; }
+  exports.default = app({ version: 1 }).service("source", () => new Source()).service("gone", () => new Gone());`;
 
 const v2 = `
   class Item { double = this.n * 2; constructor(n) { this.n = n; } }

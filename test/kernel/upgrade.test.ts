@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { forgetPackage } from "#maceken/heap/classes/class-registry.js";
 import { isMarked } from "../lib/marks.ts";
+import { script } from "../lib/services.ts";
 import { TestWorld, codeOf, type TestNode } from "../lib/test-world.ts";
 import { programVersion, type Modules } from "../lib/program-version.ts";
 
@@ -329,8 +330,8 @@ describe("classes that are gone", () => {
 
   it("do not matter when only a removed service holds them", () => {
     const { a } = node(
-      `class Old { #p = 1; }
-       exports.default = app({ version: 1 }).service("gone", () => new Scripted(new Old())).service("bank", () => new Counter());`,
+      `class Gone extends Service { old = new (class Old { #p = 1; })(); }
+       exports.default = app({ version: 1 }).service("gone", () => new Gone()).service("bank", () => new Counter());`,
       `exports.default = app({ version: 2, removed: ["gone"] }).service("bank", () => new Counter());`,
     );
     assert.equal(a.value("bank.add"), 1);
@@ -343,16 +344,17 @@ describe("classes that are gone", () => {
 });
 
 describe("services that come and go", () => {
-  const classOne = (log: string, more = ""): string => `class One extends Service { log = ${log}; ${more} }`;
-  const first = classOne(`["one"]`);
-  const two = `${first}
-    exports.default = app({ version: 1 }).service("one", () => new One()).service("two", () => new Idle());`;
+  const first = `class One extends Service { log = ["one"]; }`;
+  // Not `Idle`: a version that removes the service lacks its class too.
+  const second = "class Two extends Service {}";
+  const two = `${first} ${second}
+    exports.default = app({ version: 1 }).service("one", () => new One()).service("two", () => new Two());`;
 
   it("what is there is upgraded before what is new is made, and all of it is one turn", () => {
     const { a } = node(
       two,
       `
-      ${classOne("[]", `upgraded(from) { this.log.push("upgraded " + from); } restarted() { this.log.push("restarted"); }`)}
+      class One extends Service { log = []; upgraded(from) { this.log.push("upgraded " + from); } restarted() { this.log.push("restarted"); } }
       class Three extends Service { constructor(one) { super(); one.log.push("three made"); } born() { this.wasBorn = true; } upgraded() { throw new Error("new"); } restarted() { this.again = true; } }
       exports.default = app({ version: 2, removed: ["two"] }).service("one", () => new One()).service("three", ({ one }) => new Three(one));`,
     );
@@ -376,6 +378,9 @@ describe("services that come and go", () => {
     refused(a, one("{ version: 2 }"), two, "MK_SERVICE_REMOVED", /two/);
   });
 
+  const throwNever = script(() => {
+    throw new Error("never");
+  });
   for (const [what, body, message] of [
     [
       "upgraded",
@@ -388,8 +393,8 @@ describe("services that come and go", () => {
       const { a } = node(two);
       refused(
         a,
-        `${classOne("[]", `extra = 1; ${body}`)} class Late extends Service { constructor() { super(); throw new Error("never"); } }
-        exports.default = app({ version: 2 }).service("one", () => new One()).service("two", () => new Idle()).service("late", () => new Late());`,
+        `class One extends Service { log = []; extra = 1; ${body} } ${second}
+        exports.default = app({ version: 2 }).service("one", () => new One()).service("two", () => new Two()).service("late", () => new Scripted(null, ${throwNever}));`,
         two,
         "MK_UPGRADE_FAILED",
         message,

@@ -16,7 +16,7 @@ import {
 } from "maceken/services";
 import { call, world, type AnyProperty, type WorldDefinition } from "maceken/sim";
 import { Pool } from "pg";
-import { Scripted, Store } from "./services.ts";
+import { Store } from "./services.ts";
 
 export const pool: Pool = new Pool();
 
@@ -60,9 +60,13 @@ export class Money {
   }
 }
 
-/** Examples only make one for each customer. */
-export const Cart = Scripted<string>;
-export type Cart = Scripted<string>;
+export class Cart extends Service {
+  readonly customer: string;
+  constructor(customer: string) {
+    super();
+    this.customer = customer;
+  }
+}
 
 export class Orders extends Service {
   static readonly messages: Messages<Orders> = { place: true };

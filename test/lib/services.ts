@@ -337,6 +337,9 @@ export function script(body: (typeof scripts)[number]): number {
   return scripts.push(body) - 1;
 }
 
+/** The number of a program's first script, for a test that calls it from another process. */
+export const firstScript = 0;
+
 function valueOrCode(outcome: Outcome<unknown>): unknown {
   if (outcome.ok) return outcome.value;
   return outcome.error.name === "Rejection" ? "rejection" : outcome.error.code;

@@ -42,7 +42,7 @@ before(() => {
   writeFiles(project, {
     "src/counter.ts": `import { app, Service, type Messages } from "maceken";
       import old from "./old.cjs";
-      ${counterText("old.note(this.seen, by)")}
+      ${counterText({ note: "old.note(this.seen, by)", isExported: true })}
       export default counter;`,
     "src/old.cjs": "exports.note = function (list, value) { list[list.length] = value; };",
     "src/main.ts": `import { startNode } from "maceken";

@@ -47,7 +47,7 @@ before(() => {
     "node_modules/note/index.cjs": "exports.note = function (list, value) { list[list.length] = value; };",
     "src/counter.ts": `import { app, Service, type Messages } from "maceken";
       import { note } from "note";
-      ${counterText("note(this.seen, by)")}
+      ${counterText({ note: "note(this.seen, by)", isExported: true })}
       export default counter;`,
     "src/main.ts": `import { startNode } from "maceken";
       import demo from "./counter.js";
