@@ -9,7 +9,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { ofTheDay } from "../lib/of-the-day.ts";
-import { call, Folder, type Started } from "./harness.ts";
+import { firstScript } from "../lib/services.ts";
+import { call, Folder, type Started, servicesModule } from "./harness.ts";
 
 const v1 = `import { app, Service, type Messages } from "maceken";
 class Account { balance = 0; #moves = 0; constructor(balance: number) { this.balance = balance; } move(by: number) { this.balance += by; return ++this.#moves; } }
@@ -29,6 +30,7 @@ export default app({ version: 1 }).service("bank", () => new Bank()).service("ol
 
 const v2 = `import { app, Service, type Messages } from "maceken";
 import { Account } from "./accounts.ts";
+import { script, Scripted } from "./services.ts";
 export class Bank extends Service {
   static readonly messages: Messages<Bank> = { open: true, move: true, state: true };
   accounts = new Map<string, Account>();
@@ -46,13 +48,8 @@ export class Bank extends Service {
   state() { return { total: this.total, keys: Object.keys(this), history: [...this.history], limits: [...this.accounts.values()].map(({ limit }) => limit) }; }
   private onRing() { this.rung++; }
 }
-export class Audit extends Service {
-  static readonly messages: Messages<Audit> = { seen: true };
-  #first: number;
-  constructor(bank: Bank) { super(); this.#first = bank.total; }
-  seen() { return this.#first; }
-}
-export default app({ version: 2, removed: ["old"] }).service("bank", () => new Bank()).service("audit", ({ bank }) => new Audit(bank));
+script(({ kept }) => kept);
+export default app({ version: 2, removed: ["old"] }).service("bank", () => new Bank()).service("audit", ({ bank }) => new Scripted(bank.total));
 `;
 const accounts2 = `export class Account {
   balance = 0; #moves = 0; limit = this.balance * 10;
@@ -79,6 +76,7 @@ function hashes(folder: Folder): Record<string, string> {
 
 async function firstVersion(): Promise<{ folder: Folder; node: Started }> {
   const folder = new Folder();
+  folder.write("services.ts", servicesModule);
   folder.write("bank.ts", v1);
   const node = folder.start(run);
   const url = await node.url();
@@ -133,7 +131,7 @@ test("version 1 runs and is killed; version 2 is tried, starts, is killed, start
     limits: [990, 500],
   };
   assert.deepEqual((await call(url, "/bank/state")).body, state);
-  assert.equal((await call(url, "/audit/seen")).body, 149);
+  assert.equal((await call(url, "/audit/run", firstScript)).body, 149);
   assert.equal((await call(url, "/bank/move", "a", -1)).body, 2, "#moves was kept");
   await second.until(/upgraded from version 1 to 2/, "stderr");
   await second.kill("SIGKILL");
