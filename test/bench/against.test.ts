@@ -26,14 +26,14 @@ const rounds = (...factors: number[]): Round[] =>
     new: [{ turns: 1000, ms: 10, cpuMs: 8 * factor }],
   }));
 
-const verdictOf = (...factors: number[]): string | undefined =>
-  judge("a", rounds(...factors)).find(({ name }) => name === "a.cpu")!.verdict;
-
 test("slower is what is 5 % worse in the middle and worse in nearly every round", () => {
-  assert.equal(verdictOf(1.1, 1.08, 1.2, 1.09, 1.11), "slower");
-  assert.equal(verdictOf(1.04, 1.03, 1.04, 1.02, 1.04), "no slower");
-  assert.equal(verdictOf(0.5, 0.6, 0.5, 0.5, 0.7), "no slower");
-  assert.equal(verdictOf(1.5, 0.7, 1.6, 0.8, 1.4), "unclear");
+  for (const [what, factors, expected] of [
+    ["a tenth worse in every round", [1.1, 1.08, 1.2, 1.09, 1.11], "slower"],
+    ["worse in every round, but by less than 5 %", [1.04, 1.03, 1.04, 1.02, 1.04], "no slower"],
+    ["better in every round", [0.5, 0.6, 0.5, 0.5, 0.7], "no slower"],
+    ["worse in the middle, but better in two rounds", [1.5, 0.7, 1.6, 0.8, 1.4], "unclear"],
+  ] as const)
+    assert.equal(judge("a", rounds(...factors)).find(({ name }) => name === "a.cpu")!.verdict, expected, what);
   const [turns] = judge("a", [{ old: [{ turns: 900, ms: 10, cpuMs: 1 }], new: [{ turns: 600, ms: 10, cpuMs: 1 }] }]);
   assert.equal(turns!.ratio, 1.5, "fewer turns a second are worse");
 });

@@ -126,22 +126,15 @@ for (const [name, make] of Object.entries(subjects)) {
       assert.deepEqual(disk.list(`${root}/x`), ["y z"]);
       disk.close(disk.create(`${root}/x/f`));
       assert.equal(disk.kind(`${root}/x/f`), "file");
-      assert.equal(
-        failure(() => disk.makeDirectory(`${root}/x/f`)),
-        "make-directory EEXIST",
-      );
-      assert.equal(
-        failure(() => disk.makeDirectory(`${root}/x/f/g`)),
-        "make-directory ENOTDIR",
-      );
-      assert.equal(
-        failure(() => disk.list(`${root}/x/f`)),
-        "list ENOTDIR",
-      );
-      assert.equal(
-        failure(() => disk.list(`${root}/none`)),
-        "list ENOENT",
-      );
+      for (const [operation, path, expected] of [
+        ["makeDirectory", "x/f", "make-directory EEXIST"],
+        ["makeDirectory", "x/f/g", "make-directory ENOTDIR"],
+        ["list", "x/f", "list ENOTDIR"],
+        ["list", "none", "list ENOENT"],
+      ] as const) {
+        const found = failure(() => disk[operation](`${root}/${path}`));
+        assert.equal(found, expected, `${operation} ${path}`);
+      }
     });
 
     test("syncs files and directories, now and later", async () => {

@@ -163,14 +163,17 @@ const get = (node: MaceNode<any>, path: string, headers = {}): Promise<Response>
 test("the document is served only if the app says so, and then to its users unless it is public", async (t) => {
   const authenticate: HttpOptions<unknown>["authenticate"] = ({ headers }, { message }) =>
     message === "openapi.json" ? (headers.get("x-user") ?? undefined) : undefined;
-  const statuses = async (options: HttpOptions<unknown>): Promise<number[]> => {
+  const cases: [options: HttpOptions<unknown>, toAnybody: number, toUser: number][] = [
+    [{}, 404, 404],
+    [{ openapi: true }, 200, 200],
+    [{ openapi: true, authenticate }, 401, 200],
+    [{ openapi: { public: true }, authenticate }, 200, 200],
+  ];
+  for (const [options, ...expected] of cases) {
     const node = await started(t, shop.http(options));
-    return [(await get(node, "/openapi.json")).status, (await get(node, "/openapi.json", { "x-user": "ann" })).status];
-  };
-  assert.deepEqual(await statuses({}), [404, 404]);
-  assert.deepEqual(await statuses({ openapi: true }), [200, 200]);
-  assert.deepEqual(await statuses({ openapi: true, authenticate }), [401, 200]);
-  assert.deepEqual(await statuses({ openapi: { public: true }, authenticate }), [200, 200]);
+    const status = async (headers = {}): Promise<number> => (await get(node, "/openapi.json", headers)).status;
+    assert.deepEqual([await status(), await status({ "x-user": "ann" })], expected);
+  }
   for (const openapi of ["yes", null, { publik: true }, { public: "no" }])
     assert.throws(() => shop.http({ openapi: openapi as never }), { code: "MK_APP_INVALID" });
 });

@@ -129,10 +129,13 @@ describe("a hostile peer", () => {
   it("F31: is nobody without the key of who it says it is", () => {
     const { node, connect, connectAs } = listening();
     const executed = node.kernel.executed;
-    assert.ok(closed(connectAs("another key", hello())), "the peer's name with another key");
-    assert.ok(closed(connectAs("another key", hello({ node: "stranger" }))), "a name that is not listed");
-    assert.ok(closed(connectAs("another key", hello({ node: "a", incarnation: "other" }))), "this node's own name");
-    assert.ok(closed(connectAs("key of a", hello())), "this node's own key");
+    for (const [what, key, greeting] of [
+      ["the peer's name with another key", "another key", hello()],
+      ["a name that is not listed", "another key", hello({ node: "stranger" })],
+      ["this node's own name", "another key", hello({ node: "a", incarnation: "other" })],
+      ["this node's own key", "key of a", hello()],
+    ] as const)
+      assert.ok(closed(connectAs(key, greeting)), what);
     assert.equal(node.kernel.executed, executed);
     assert.equal(node.kernel.channels.get("peer")!.key, "key of peer");
     // Names are each side's own: what the key is pinned for counts.

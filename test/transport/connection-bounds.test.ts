@@ -5,11 +5,16 @@ import { test } from "node:test";
 import { boundsFor, connectionBounds } from "#maceken/transport/connection-bounds.js";
 
 test("connections leave a node its own file descriptors, whatever the limit", () => {
-  assert.deepEqual(boundsFor(Infinity), { http: 10_000, peers: 10_000 });
-  assert.deepEqual(boundsFor(1_048_576), { http: 10_000, peers: 10_000 });
-  assert.deepEqual(boundsFor(4096), { http: 3024, peers: 1008 });
-  assert.deepEqual(boundsFor(1024), { http: 720, peers: 240 });
-  for (const tiny of [0, 20, 64]) assert.deepEqual(boundsFor(tiny), { http: 8, peers: 8 });
+  for (const [openFiles, http, peers] of [
+    [Infinity, 10_000, 10_000],
+    [1_048_576, 10_000, 10_000],
+    [4096, 3024, 1008],
+    [1024, 720, 240],
+    [64, 8, 8],
+    [20, 8, 8],
+    [0, 8, 8],
+  ] as const)
+    assert.deepEqual(boundsFor(openFiles), { http, peers }, `a limit of ${openFiles}`);
   assert.equal(connectionBounds(), connectionBounds());
 });
 
