@@ -63,3 +63,12 @@ test("turns that take less time than a sync stay in one group, or come together 
     assert.ok(share > 0.95 * together, `${first} turns first: busy for ${share} of ${together}`);
   }
 });
+
+test("turns that all come at once begin no group before the end of the round, where its sync may block", () => {
+  const begins = (pending: number): boolean => {
+    const timing = new GroupTiming();
+    timing.observe(100, 0, 0.5, undefined, 0);
+    return timing.shouldBegin(pending, { nowMs: () => 1 });
+  };
+  assert.deepEqual([49, 50, 99, 100, 101].map(begins), [false, true, true, false, false]);
+});

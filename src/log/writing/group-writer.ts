@@ -69,7 +69,6 @@ export interface Flight {
   readonly group: number;
   readonly lastTurn: number;
   readonly startedMs: number;
-  readonly startedIdleMs: number;
   /** The file to sync. */
   readonly file: DiskFile;
 }
@@ -112,7 +111,6 @@ export class GroupWriter {
   writeGroup(pending: GroupBuffer, durableGroup: number): Flight {
     assert(durableGroup === this.lastGroup, "one group at a time");
     const startedMs = this.#disk.nowMs();
-    const startedIdleMs = this.#disk.idleMs();
     const length = pending.frameBytes;
     const segment = this.#isBegun ? this.#segments.current : this.#segments.roomFor(length);
     const group = this.lastGroup + 1;
@@ -132,7 +130,7 @@ export class GroupWriter {
     segment.lastGroup = group;
     this.lastGroup = group;
     this.#counters.groups++;
-    return { group, lastTurn: pending.lastTurn, startedMs, startedIdleMs, file: segment.file };
+    return { group, lastTurn: pending.lastTurn, startedMs, file: segment.file };
   }
 
   /** Writes a mark: a frame without entries that says up to which group the log is durable. */

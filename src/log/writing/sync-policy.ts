@@ -94,6 +94,8 @@ const leastSyncMs = 0.3;
 export class GroupTiming {
   /** How long a sync takes when the thread does not keep it waiting. */
   #syncMs = Infinity;
+  /** How many turns were under way when the last group became durable, and half of that. */
+  #all = Infinity;
   #half = Infinity;
   #durableMs = 0;
   #sinceChoice = 0;
@@ -104,7 +106,8 @@ export class GroupTiming {
    */
   observe(turns: number, pending: number, tookMs: number, idleMs: number | undefined, nowMs: number): boolean {
     this.#syncMs = tookMs < this.#syncMs ? tookMs : this.#syncMs + (tookMs - this.#syncMs) / 16;
-    this.#half = Math.ceil((turns + pending) / 2);
+    this.#all = turns + pending;
+    this.#half = Math.ceil(this.#all / 2);
     this.#durableMs = nowMs;
     const isUneven = pending > 0 && pending * unevenShare < turns;
     if (++this.#sinceChoice < groupsBetweenChoices && !isUneven) return true;
@@ -115,7 +118,8 @@ export class GroupTiming {
 
   /** Whether a group should begin, although more turns follow in this round of the event loop. Nothing is being synced. */
   shouldBegin(pending: number, clock: Pick<Disk, "nowMs">): boolean {
-    if (pending < this.#half) return false;
+    // With all turns in it, no others would run beside the sync, and at the end of the round it may block.
+    if (pending < this.#half || pending >= this.#all) return false;
     // Only once for each group.
     this.#half = Infinity;
     return this.#syncMs > leastSyncMs && clock.nowMs() - this.#durableMs > this.#syncMs / 2;

@@ -416,10 +416,11 @@ export class TurnLog {
   }
 
   #syncInBackground(flight: Flight): void {
+    const startedIdleMs = this.#disk.idleMs();
     this.#work.sync(flight.file, (error) => {
       if (error !== null) this.#fail(error);
       else if (this.#failure === null) {
-        this.#synced(flight, this.#disk.idleMs() - flight.startedIdleMs);
+        this.#synced(flight, this.#disk.idleMs() - startedIdleMs);
         if (this.#wanted !== null) this.#startGroups(this.#takeWanted());
       }
     });
