@@ -7,30 +7,16 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
+import { startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
-import { appOf, Talker } from "../lib/services.ts";
+import { appOf, Talker, upTo } from "../lib/services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-away-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-/** Hears what a talker hears, but keeps no list: each of 30,000 turns would write it to the log. */
-class Listener extends Service {
-  static readonly messages: Messages<Listener> = { hear: true, heardCount: true };
-  last = 0;
-  inOrder = true;
-  hear(number: number, _text: string) {
-    this.inOrder &&= number === this.last + 1;
-    this.last = number;
-  }
-  heardCount() {
-    return { last: this.last, inOrder: this.inOrder };
-  }
-}
-
 const talkerApp = appOf({ talker: Talker });
-const listenerApp = appOf({ talker: Listener });
+const heardBy = async (node: MaceNode<{ talker: Talker }>) => (await node.client("talker").look()).heard;
 const quotaBytes = 4 * 1024 * 1024;
 
 test("F28: requests that send to a peer that is away get 503, no others do, and they are taken when it has caught up", async () => {
@@ -81,16 +67,16 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
   near = await start();
   assert.equal((await tell(near)).status, 503, "a restart lets nothing more in");
   const far = await startNode({
-    app: listenerApp,
+    app: talkerApp,
     name: "far",
     data: join(root, "far"),
     listen: `127.0.0.1:${port}`,
     accept: "any",
   });
   const until = Date.now() + 20_000;
-  while (Date.now() < until && (await far.client("talker").heardCount()).last < taken)
+  while (Date.now() < until && (await heardBy(far)).length < taken)
     await new Promise((resolve) => setTimeout(resolve, 20));
-  assert.deepEqual(await far.client("talker").heardCount(), { last: taken, inOrder: true });
+  assert.deepEqual(await heardBy(far), upTo(taken));
   let again = await tell(near);
   for (; again.status === 503 && Date.now() < until; again = await tell(near))
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -121,19 +107,17 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
   assert.equal(outboxOf(near).length, count + 10);
   assert.ok(outboxOf(near).memoryBytes < boundBytes, "a start reads what is on disk only when it is to be sent");
   const far = await startNode({
-    app: listenerApp,
+    app: talkerApp,
     name: "far",
     data: join(root, "far with much"),
+    // The full audit of tests would read the whole list after each of 30,000 turns.
+    audit: "rolling",
     listen: `127.0.0.1:${port}`,
     accept: "any",
   });
   const until = Date.now() + 60_000;
-  while (
-    Date.now() < until &&
-    ((await far.client("talker").heardCount()).last < count + 10 || outboxOf(near).length > 0)
-  )
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  assert.deepEqual(await far.client("talker").heardCount(), { last: count + 10, inOrder: true });
+  while (Date.now() < until && outboxOf(near).length > 0) await new Promise((resolve) => setTimeout(resolve, 20));
+  assert.deepEqual(await heardBy(far), upTo(count + 10));
   assert.equal(outboxOf(near).length, 0);
   // Files are removed in the background.
   for (; Date.now() < until && blocks() > 0; await new Promise((resolve) => setTimeout(resolve, 20)))
