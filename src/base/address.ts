@@ -39,6 +39,8 @@ export class MethodAddress {
   /** For people: `shop/bank.transfer`, and what errors call its arguments. */
   readonly what: string;
   readonly argumentsName: string;
+  /** Service and method as a request has them, once one was sent to another node. */
+  encoded: Uint8Array | undefined;
 
   constructor(address: Address, method: string) {
     this.address = address;

@@ -13,7 +13,8 @@ const firstPieceBytes = 1024;
 const pieceBytes = 32 * 1024;
 
 export class KeptBytes {
-  #piece: Uint8Array | undefined;
+  #piece: ArrayBuffer | undefined;
+  #size = 0;
   #used = 0;
 
   /** A copy of the bytes from `start` to `end`. */
@@ -21,10 +22,10 @@ export class KeptBytes {
     const length = end - start;
     if (length <= inObjectBytes || length > cutUpToBytes) return bytes.slice(start, end);
     let piece = this.#piece;
-    if (piece === undefined || this.#used + length > piece.length) piece = this.#begin(length);
+    if (piece === undefined || this.#used + length > this.#size) piece = this.#begin(length);
     const at = this.#used;
     this.#used = at + length;
-    const copy = new Uint8Array(piece.buffer, at, length);
+    const copy = new Uint8Array(piece, at, length);
     copy.set(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
     return copy;
   }
@@ -36,7 +37,7 @@ export class KeptBytes {
 
   /** All copies have been released. A long piece is not kept, because there may be no more bytes to come. */
   allReleased(): void {
-    if (this.#piece !== undefined && this.#piece.length > firstPieceBytes) this.#piece = undefined;
+    if (this.#size > firstPieceBytes) this.#piece = undefined;
   }
 
   /** No bytes will come for a long time. Existing copies stay valid. */
@@ -44,10 +45,11 @@ export class KeptBytes {
     this.#piece = undefined;
   }
 
-  #begin(length: number): Uint8Array {
-    let size = this.#piece === undefined ? firstPieceBytes : Math.min(pieceBytes, this.#piece.length * 4);
+  #begin(length: number): ArrayBuffer {
+    let size = this.#piece === undefined ? firstPieceBytes : Math.min(pieceBytes, this.#size * 4);
     while (size < length) size *= 2;
     this.#used = 0;
-    return (this.#piece = new Uint8Array(size));
+    this.#size = size;
+    return (this.#piece = new ArrayBuffer(size));
   }
 }

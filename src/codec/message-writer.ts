@@ -102,7 +102,8 @@ export function writeArguments(writer: Writer, args: readonly unknown[], name: s
   for (let i = 0; i < args.length; i++) writePrimitive(writer, args[i]);
 }
 
-function refuseWhileWriting(): void {
+/** Call it before writing anything of a message: the writer may be in the middle of another one. */
+export function refuseWhileWriting(): void {
   if (writing)
     throw new MaceKenError("MK_VALUE_NOT_SENDABLE", "a getter sent a message while its object was being encoded");
 }

@@ -144,7 +144,15 @@ export class Reader {
     if (!wide && units < shortUnits) {
       const { bytes, at } = this;
       const codes = codeLists[units]!;
-      for (let i = 0; i < units; i++) codes[i] = bytes[at + i]!;
+      let i = 0;
+      // Four in a round, for the reason given in writer.ts.
+      for (; i + 4 <= units; i += 4) {
+        codes[i] = bytes[at + i]!;
+        codes[i + 1] = bytes[at + i + 1]!;
+        codes[i + 2] = bytes[at + i + 2]!;
+        codes[i + 3] = bytes[at + i + 3]!;
+      }
+      for (; i < units; i++) codes[i] = bytes[at + i]!;
       this.at = at + units;
       return String.fromCharCode.apply(null, codes);
     }

@@ -8,15 +8,19 @@ import { writeAscii } from "./ascii.ts";
 
 /** From this length on, calling the engine's encoder is faster. */
 const longUnits = 64;
+export const longestUintBytes = 8;
 const scratch = new DataView(new ArrayBuffer(8));
 const scratchBytes = new Uint8Array(scratch.buffer);
 
 export class Writer {
   bytes: Uint8Array;
   length = 0;
+  /** The length of `bytes`, which takes longer to look up there. */
+  #capacity: number;
 
   constructor(capacityBytes = 1024) {
     this.bytes = new Uint8Array(capacityBytes);
+    this.#capacity = capacityBytes;
   }
 
   /** Forgets the content, keeps the buffer. */
@@ -40,29 +44,37 @@ export class Writer {
   }
 
   reserve(count: number): void {
-    const needed = this.length + count;
-    if (needed <= this.bytes.length) return;
-    let capacity = this.bytes.length * 2;
+    if (this.length + count > this.#capacity) this.#grow(this.length + count);
+  }
+
+  /** Rare cases have methods of their own here, so that the engine compiles the usual ones into their callers. */
+  #grow(needed: number): void {
+    let capacity = this.#capacity * 2;
     while (capacity < needed) capacity *= 2;
     const grown = new Uint8Array(capacity);
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
+    this.#capacity = capacity;
   }
 
   u8(value: number): void {
-    if (this.length === this.bytes.length) this.reserve(1);
-    this.bytes[this.length++] = value;
+    const { length } = this;
+    if (length === this.#capacity) this.#grow(length + 1);
+    this.bytes[length] = value;
+    this.length = length + 1;
+  }
+
+  /** Leaves room for bytes that are only known later, and returns where it begins. */
+  leaveRoom(count: number): number {
+    const { length } = this;
+    if (length + count > this.#capacity) this.#grow(length + count);
+    this.length = length + count;
+    return length;
   }
 
   /** Fixed four bytes, little endian. */
   u32(value: number): void {
-    this.reserve(4);
-    const { bytes, length } = this;
-    bytes[length] = value;
-    bytes[length + 1] = value >>> 8;
-    bytes[length + 2] = value >>> 16;
-    bytes[length + 3] = value >>> 24;
-    this.length = length + 4;
+    this.patchU32(this.leaveRoom(4), value);
   }
 
   /** Overwrites four bytes that were written before, for lengths that are only known afterwards. */
@@ -76,23 +88,20 @@ export class Writer {
 
   /** A non-negative safe integer, 7 bits a byte, least significant first. */
   uint(value: number): void {
+    const { length } = this;
+    if (length + longestUintBytes > this.#capacity) this.#grow(length + longestUintBytes);
     if (value < 0x80) {
-      this.u8(value);
-      return;
-    }
-    this.reserve(8);
-    const { bytes } = this;
-    let at = this.length;
-    while (value >= 0x80000000) {
-      bytes[at++] = (value % 0x80) | 0x80;
-      value = Math.floor(value / 0x80);
-    }
-    while (value >= 0x80) {
-      bytes[at++] = (value & 0x7f) | 0x80;
-      value >>>= 7;
-    }
-    bytes[at++] = value;
-    this.length = at;
+      this.bytes[length] = value;
+      this.length = length + 1;
+    } else this.length = putUint(this.bytes, length, value);
+  }
+
+  /** Overwrites the bytes before `end` with such an integer, and returns where it begins. */
+  patchUintBefore(end: number, value: number): number {
+    let at = end - 1;
+    for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) at--;
+    putUint(this.bytes, at, value);
+    return at;
   }
 
   f64(value: number): void {
@@ -104,21 +113,8 @@ export class Writer {
 
   /** Writes bytes without their length. */
   raw(bytes: Uint8Array): void {
-    if (bytes.length < 12) return this.part(bytes, 0, bytes.length);
-    this.reserve(bytes.length);
-    this.bytes.set(bytes, this.length);
-    this.length += bytes.length;
-  }
-
-  /** Writes the bytes from `start` to `end`, without their length. */
-  part(bytes: Uint8Array, start: number, end: number): void {
-    const count = end - start;
-    this.reserve(count);
-    if (count < 48) {
-      const { bytes: to, length } = this;
-      for (let i = 0; i < count; i++) to[length + i] = bytes[start + i]!;
-    } else this.bytes.set(bytes.subarray(start, end), this.length);
-    this.length += count;
+    const at = this.leaveRoom(bytes.length);
+    this.bytes.set(bytes, at);
   }
 
   /** Writes the length of the bytes, then the bytes. */
@@ -132,23 +128,12 @@ export class Writer {
     const units = text.length;
     const start = this.length;
     this.uint(units * 2);
-    this.reserve(units * 2 + 8);
+    const at = this.leaveRoom(units);
     const { bytes } = this;
-    let at = this.length;
-    if (units >= longUnits && writeAscii(text, bytes.subarray(at, at + units))) {
-      this.length = at + units;
-      return;
-    }
-    for (let i = 0; i < units; i++) {
-      const unit = text.charCodeAt(i);
-      if (unit > 0xff) {
-        this.length = start;
-        this.#wideString(text);
-        return;
-      }
-      bytes[at++] = unit;
-    }
-    this.length = at;
+    if (units >= longUnits && writeAscii(text, bytes.subarray(at, at + units))) return;
+    if (putNarrow(bytes, at, text)) return;
+    this.length = start;
+    this.#wideString(text);
   }
 
   #wideString(text: string): void {
@@ -164,4 +149,56 @@ export class Writer {
     }
     this.length = at;
   }
+}
+
+/*
+ * The engine looks up the length and the memory of an array again in each round of a loop, which costs several times as
+ * much as storing a byte. So these functions store up to four bytes in a round.
+ */
+
+/** Returns where the integer ends. */
+function putUint(bytes: Uint8Array, from: number, whole: number): number {
+  let at = from;
+  let value = whole;
+  for (; value >= 0x10000000; value = Math.floor(value / 0x80)) bytes[at++] = (value % 0x80) | 0x80;
+  if (value >= 0x200000) {
+    bytes[at++] = value | 0x80;
+    value >>>= 7;
+  }
+  if (value >= 0x4000) {
+    bytes[at] = value | 0x80;
+    bytes[at + 1] = (value >>> 7) | 0x80;
+    bytes[at + 2] = value >>> 14;
+    return at + 3;
+  }
+  if (value >= 0x80) {
+    bytes[at] = value | 0x80;
+    bytes[at + 1] = value >>> 7;
+    return at + 2;
+  }
+  bytes[at] = value;
+  return at + 1;
+}
+
+/** Stores a byte for each unit. Returns false if one of them needs two. */
+function putNarrow(bytes: Uint8Array, at: number, text: string): boolean {
+  const units = text.length;
+  let i = 0;
+  for (; i + 4 <= units; i += 4) {
+    const a = text.charCodeAt(i);
+    const b = text.charCodeAt(i + 1);
+    const c = text.charCodeAt(i + 2);
+    const d = text.charCodeAt(i + 3);
+    if ((a | b | c | d) > 0xff) return false;
+    bytes[at + i] = a;
+    bytes[at + i + 1] = b;
+    bytes[at + i + 2] = c;
+    bytes[at + i + 3] = d;
+  }
+  for (; i < units; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit > 0xff) return false;
+    bytes[at + i] = unit;
+  }
+  return true;
 }

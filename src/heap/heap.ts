@@ -129,7 +129,7 @@ export class Heap implements RunningHeap, SnapshottedHeap {
     this.isStarting = isStart;
     this.#notesAtBegin = noteCount();
     openTurn(this);
-    for (const object of this.logged.stale) touch(object);
+    if (this.logged.stale.size > 0) for (const object of this.logged.stale) touch(object);
   }
 
   /** The heap's audit, made at the first call. `remembersFields` is for tests. */

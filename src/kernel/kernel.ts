@@ -532,12 +532,16 @@ export class Kernel {
       this.#finishRecord(result.lastId, outputs.messages, consumed, event);
       this.counters.records++;
       this.counters.sent += outputs.messages.length;
-      for (const { node } of outputs.messages) this.peers.warnUnknown(node);
-      this.queue.addOutputs(outputs);
+      for (let i = 0; i < outputs.messages.length; i++) this.peers.warnUnknown(outputs.messages[i]!.node);
+      if (outputs.hasOthers) this.queue.addOutputs(outputs);
     } else {
       this.recorder.abandon();
       this.executed--;
     }
+    if (outputs.answers.length > 0 || outputs.hasOthers) this.#giveOut(outputs);
+  }
+
+  #giveOut(outputs: TurnOutputs): void {
     for (const answer of outputs.answers) {
       if (answer.isLong) this.#answers.kept(answer.key!);
       for (const request of this.#requests.recipients(answer))

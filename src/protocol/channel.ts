@@ -27,6 +27,12 @@ export interface InboxShare {
 /** What a message takes in memory beside its payload. */
 const inboxOverheadBytes = 128;
 
+/** A message in an inbox. Its payload is `bytes` from `start` on. */
+interface Received {
+  bytes: Uint8Array;
+  start: number;
+}
+
 export type Receipt = "accepted" | "duplicate" | "gap";
 
 /** How far a channel had come after a turn that may not be durable yet. */
@@ -62,7 +68,9 @@ export class Channel {
   executed = 0;
   /** The highest number consumed by a durable turn: what may be acknowledged. */
   consumed = 0;
-  readonly inbox = new Queue<Uint8Array>();
+  readonly inbox = new Queue<Received>();
+  /** The highest number whose bytes have been copied, unless it was consumed before. */
+  #copied = 0;
   readonly #kept = new KeptBytes();
   inboxWeightBytes = 0;
 
@@ -98,15 +106,27 @@ export class Channel {
 
   // ---- incoming
 
-  /** The payload is `bytes` from `start` on. It is copied, because its buffer may be used again. */
-  receive(number: number, bytes: Uint8Array, start = 0): Receipt {
+  /** The payload is `bytes` from `start` on. They must stay as they are until `copyInbox`. */
+  receive(number: number, bytes: Uint8Array, start: number): Receipt {
     if (number <= this.received) return "duplicate";
     if (number !== this.received + 1) return "gap";
     this.received = number;
-    const payload = this.#kept.copy(bytes, start);
-    this.inbox.push(payload);
-    this.#count(payload.length + inboxOverheadBytes);
+    this.inbox.push({ bytes, start });
+    this.#count(bytes.length - start + inboxOverheadBytes);
     return "accepted";
+  }
+
+  /**
+   * Copies the messages that still wait out of the buffers in which they came, which may be large or used again. Most
+   * messages are consumed before, and are never copied.
+   */
+  copyInbox(): void {
+    for (let at = Math.max(0, this.#copied - this.executed); at < this.inbox.length; at++) {
+      const message = this.inbox.at(at)!;
+      message.bytes = this.#kept.copy(message.bytes, message.start);
+      message.start = 0;
+    }
+    this.#copied = this.received;
   }
 
   #count(bytes: number): void {
@@ -116,9 +136,9 @@ export class Channel {
 
   /** The oldest message of the inbox was consumed. */
   consume(): void {
-    const payload = this.inbox.shift();
-    assert(payload !== undefined, "only a received message is consumed (K3)");
-    this.#count(-payload.length - inboxOverheadBytes);
+    const message = this.inbox.shift();
+    assert(message !== undefined, "only a received message is consumed (K3)");
+    this.#count(message.start - message.bytes.length - inboxOverheadBytes);
     if (this.inbox.length === 0) this.#kept.allReleased();
     this.traces.received.forget(++this.executed);
     assert(this.executed <= this.received, "a channel is consumed in sequence (K4)");
@@ -175,7 +195,7 @@ export class Channel {
     this.traces.received.clear();
     this.#beginnings++;
     this.#count(-this.inboxWeightBytes);
-    this.received = this.executed = this.consumed = this.transmitted = 0;
+    this.received = this.executed = this.consumed = this.transmitted = this.#copied = 0;
     this.incarnation = incarnation;
   }
 }

@@ -129,8 +129,7 @@ export class Session {
       if (trace !== undefined && !this.#optional(traceFrame, () => output.string(trace))) return false;
       const fateAt = this.#fateAt(payload);
       if (fateAt > 0 && !this.#optional(fateFrame, () => output.u8(payload[fateAt]!))) return false;
-      const at = output.length;
-      output.u32(0);
+      const at = output.leaveRoom(4);
       output.u8(frameType.message);
       output.uint(this.#cursor++);
       output.raw(payload);
@@ -228,8 +227,7 @@ export class Session {
   }
 
   #frame(write: () => void): void {
-    const at = this.output.length;
-    this.output.u32(0);
+    const at = this.output.leaveRoom(4);
     write();
     this.output.patchU32(at, this.output.length - at - 4);
   }

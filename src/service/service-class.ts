@@ -5,7 +5,9 @@
 import type { ServiceClass } from "./messages.ts";
 
 export function classOfService(service: object): ServiceClass {
-  return (Object.getPrototypeOf(service) as { readonly constructor: unknown }).constructor as ServiceClass;
+  // Data are never functions.
+  const { constructor: found } = service as { readonly constructor: unknown };
+  return (typeof found === "function" ? found : Object.getPrototypeOf(service).constructor) as ServiceClass;
 }
 
 export type Handler = (...args: unknown[]) => unknown;

@@ -437,8 +437,6 @@ export class TurnExecutor {
     this.#heap.commit(writer);
     this.#noteEnd();
     this.replies.settled(settledCall);
-    for (const { reply } of turn.effects) this.replies.sent(reply);
-    for (const { node, reply } of turn.sends) if (node === this.#ports.nodeName) this.replies.sent(reply);
     turn.finishSends(this.replies.sent);
     return { kind: "committed", outputs: turn.outputs, lastId: turn.lastId };
   }

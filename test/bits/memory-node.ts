@@ -14,10 +14,10 @@ import { examineTurnLog } from "#maceken/log/reading/recover.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
-import { encodeArguments, requestPayload } from "#maceken/turn/state/payload.js";
+import { encodeArguments } from "#maceken/turn/state/payload.js";
 import { everything } from "../fixtures/everything-app.ts";
 import { exactText } from "../lib/exact.ts";
-import { written } from "../lib/written.ts";
+import { requestPayload, written } from "../lib/written.ts";
 import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 export const directory = "/node";

@@ -64,3 +64,16 @@ test("a name is the same as text, the first time and whenever it comes again", (
   // The length says more than there is.
   for (const bytes of [[], [6, 97, 97], [7, 97], [255]]) assert.throws(() => new Reader(Uint8Array.from(bytes)).name());
 });
+
+test("an integer of any length takes its shortest form, also when it is written before a place", () => {
+  const edges = Array.from({ length: 53 }, (_, bits) => [2 ** bits - 1, 2 ** bits, 2 ** bits + 1]).flat();
+  for (const value of [...edges, Number.MAX_SAFE_INTEGER, ...fc.sample(fc.maxSafeNat(), 500)]) {
+    const writer = new Writer(1);
+    writer.uint(value);
+    const bytes = writer.copy();
+    assert.equal(bytes.length, Math.ceil(value.toString(2).length / 7));
+    assert.equal(new Reader(bytes).uint(), value);
+    const end = writer.leaveRoom(8) + 8;
+    assert.deepEqual(writer.bytes.slice(writer.patchUintBefore(end, value), end), bytes);
+  }
+});

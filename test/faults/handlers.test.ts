@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { app, MaceKenError, ref, Rejection, Service, watch, type Messages, type Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { frameType } from "#maceken/protocol/frame.js";
-import { encodeArguments, outcomePayload, requestPayload } from "#maceken/turn/state/payload.js";
+import { encodeArguments, outcomePayload } from "#maceken/turn/state/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { helloFrame, written } from "../lib/written.ts";
+import { helloFrame, requestPayload, written } from "../lib/written.ts";
 import { appOf, Clock, Counter, Recorder, Relay, script, Scripted } from "../lib/services.ts";
 
 const labels = { label: ([item]: [item: string]) => item };

@@ -5,9 +5,9 @@
 import { incarnationTowards } from "#maceken/kernel/peers/channel-restarts.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { frameType } from "#maceken/protocol/frame.js";
-import { encodeArguments, outcomePayload, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
+import { encodeArguments, outcomePayload, readPayload } from "#maceken/turn/state/payload.js";
 import type { Draw } from "../lib/random.ts";
-import { helloFrame, written } from "../lib/written.ts";
+import { helloFrame, requestPayload, written } from "../lib/written.ts";
 import { corpusArguments, corpusOutcomes, corpusValues } from "./corpus.ts";
 import { mutated } from "./mutations.ts";
 

@@ -6,12 +6,13 @@ import assert from "node:assert/strict";
 import { writeArguments } from "#maceken/codec/message-writer.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { decodeArgumentValues, decodeOutcome } from "#maceken/node/http/http-protocol.js";
-import { readPayload, requestPayload, type Payload } from "#maceken/turn/state/payload.js";
+import { readPayload, type Payload } from "#maceken/turn/state/payload.js";
 import { exactText } from "../lib/exact.ts";
 import type { Draw } from "../lib/random.ts";
 import { corpusArguments, corpusOutcomes } from "./corpus.ts";
 import { mutated, randomBytes } from "./mutations.ts";
 import { takes, type FuzzTarget, type Tally } from "./target.ts";
+import { requestPayload } from "../lib/written.ts";
 
 const requests = corpusArguments.map((args, i) => requestPayload("keeper", "keep", args, i));
 const payloads = [...requests, ...corpusOutcomes];

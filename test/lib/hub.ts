@@ -6,8 +6,8 @@ import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { encodeArguments, requestPayload } from "#maceken/turn/state/payload.js";
-import { helloFrame, written } from "./written.ts";
+import { encodeArguments } from "#maceken/turn/state/payload.js";
+import { helloFrame, requestPayload, written } from "./written.ts";
 import { appOf, Counter, Relay } from "./services.ts";
 
 setFlagsFromString("--expose-gc");

@@ -17,3 +17,14 @@ export function helloFrame(
     writeHello(writer, { version: protocolVersion, ...marks, maxMessageBytes: 1 << 24, ...hello }),
   );
 }
+
+/** The payload of a request, with arguments that are encoded already. `call` is 0 if nobody waits for the answer. */
+export function requestPayload(service: string, method: string, args: Uint8Array, call: number): Uint8Array {
+  return written((writer) => {
+    writer.u8(1);
+    writer.uint(call);
+    writer.string(service);
+    writer.string(method);
+    writer.raw(args);
+  });
+}

@@ -7,11 +7,11 @@ import { describe, it } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { writeArguments, writeMessageValue } from "#maceken/codec/message-writer.js";
 import { firstOptionalFrame, frameType, protocolVersion, type Hello } from "#maceken/protocol/frame.js";
-import { encodeArguments, readPayload, requestPayload } from "#maceken/turn/state/payload.js";
+import { encodeArguments, readPayload } from "#maceken/turn/state/payload.js";
 import { decodeArgumentValues } from "#maceken/node/http/http-protocol.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
-import { helloFrame, written } from "../lib/written.ts";
+import { helloFrame, requestPayload, written } from "../lib/written.ts";
 import { appOf, Counter } from "../lib/services.ts";
 
 const hello = (over: Partial<Hello> = {}): Uint8Array =>

@@ -51,7 +51,8 @@ export interface ImagedHeap {
 
 /** The ref that was written last. It takes the engine long to find out that a proxy has no ID. */
 let lastRef: object | undefined;
-let lastAddress = "";
+/** Its bytes, once it has been written twice in a row. */
+let lastSlot: Uint8Array | undefined;
 
 export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writer: Writer;
@@ -76,7 +77,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writeSlot(value: unknown): void {
     if (writePrimitive(this.writer, value)) return;
     if (typeof value !== "object") throw new Refused(value);
-    if (value === lastRef) return this.#writeRef(lastAddress);
+    if (value === lastRef) return this.#writeLastRef();
     const id = idOf(value as object);
     if (id !== 0) this.writeReference(value as object, id);
     else this.writeNew(value as object);
@@ -97,8 +98,16 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
       return this.writeReference(content, idOf(content));
     }
     lastRef = object;
-    lastAddress = address;
+    lastSlot = undefined;
     this.#writeRef(address);
+  }
+
+  #writeLastRef(): void {
+    const { writer } = this;
+    if (lastSlot !== undefined) return writer.raw(lastSlot);
+    const start = writer.length;
+    this.#writeRef(refAddress(lastRef!)!);
+    lastSlot = writer.bytes.slice(start, writer.length);
   }
 
   #writeRef(address: string): void {

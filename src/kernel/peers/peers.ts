@@ -82,6 +82,8 @@ export class Peers {
   readonly #mayRest = new Set<Session>();
   #restCheckAt = 0;
   readonly #pressure: InboxPressure;
+  /** The channel that has got messages in this step. All frames of a step are from one connection. */
+  #receiving: Channel | undefined;
 
   constructor(kernel: PeerPorts, emit: (effect: KernelEffect) => void) {
     this.#kernel = kernel;
@@ -325,7 +327,8 @@ export class Peers {
         this.#kernel.counters.received++;
         session.received(bytes.length - start);
         this.#pressure.received(session, this.#now());
-        this.#kernel.queue.wakeChannel(channel);
+        if (this.#receiving === undefined) this.#kernel.queue.wakeChannel(channel);
+        this.#receiving = channel;
         return;
       case "duplicate":
         this.#kernel.counters.duplicates++;
@@ -466,6 +469,8 @@ export class Peers {
    * needed.
    */
   flush(): number {
+    this.#receiving?.copyInbox();
+    this.#receiving = undefined;
     // Clearing an empty set is not free, and most steps have nothing to send.
     if (this.#touched.size > 0) this.#flushTouched();
     if (this.#pressure.size > 0) this.#pressure.flush(this.#now());

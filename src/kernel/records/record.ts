@@ -93,10 +93,7 @@ const prefixBytes = 8;
  * are only known at its end.
  */
 export function beginRecord(writer: Writer): number {
-  const start = writer.length;
-  writer.u32(0);
-  writer.u32(0);
-  return start;
+  return writer.leaveRoom(prefixBytes);
 }
 
 export function endRecord(writer: Writer, start: number, head: RecordHead, names: RecordNames): void {
@@ -118,33 +115,37 @@ export function endRecord(writer: Writer, start: number, head: RecordHead, names
   writer.uint(head.elapsedMs);
   if (lastId !== undefined) writer.uint(lastId);
   if (skew !== undefined) writer.f64(skew);
-  if (peers.length > 0) {
-    writer.uint(peers.length);
-    for (const { index, peer, incarnation, key, reset } of peers) {
-      writer.uint(index * 2 + (reset ? 1 : 0));
-      writer.string(peer);
-      writer.string(incarnation);
-      writer.string(key);
-    }
-  }
+  if (peers.length > 0) writePeers(writer, peers);
   if (consumed !== undefined) writer.uint(consumed);
   if (sent.length > 0) {
     writer.uint(sent.length);
-    for (const { index, payload } of sent) {
-      writer.uint(index);
-      writer.blob(payload);
+    for (let i = 0; i < sent.length; i++) {
+      writer.uint(sent[i]!.index);
+      writer.blob(sent[i]!.payload);
     }
   }
-  if (acknowledged.length > 0) {
-    writer.uint(acknowledged.length);
-    for (const { index, upTo } of acknowledged) {
-      writer.uint(index);
-      writer.uint(upTo);
-    }
-  }
+  if (acknowledged.length > 0) writeAcknowledged(writer, acknowledged);
   if (run !== undefined) writeRunEvent(writer, run);
   if (label !== undefined) names.write(writer, label);
   writer.patchU32(start, writer.length - start - 4);
+}
+
+function writePeers(writer: Writer, peers: RecordHead["peers"]): void {
+  writer.uint(peers.length);
+  for (const { index, peer, incarnation, key, reset } of peers) {
+    writer.uint(index * 2 + (reset ? 1 : 0));
+    writer.string(peer);
+    writer.string(incarnation);
+    writer.string(key);
+  }
+}
+
+function writeAcknowledged(writer: Writer, acknowledged: RecordHead["acknowledged"]): void {
+  writer.uint(acknowledged.length);
+  for (const { index, upTo } of acknowledged) {
+    writer.uint(index);
+    writer.uint(upTo);
+  }
 }
 
 /** Reads the next of several records. Returns its head and a reader for its patch. Errors: MK_DIRECTORY_FORMAT. */

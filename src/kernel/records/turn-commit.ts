@@ -81,7 +81,8 @@ export class TurnCommit {
   ): void {
     const channels = this.#channels;
     let sent: RecordHead["sent"] = none;
-    for (const { node, payload, trace } of messages) {
+    for (let i = 0; i < messages.length; i++) {
+      const { node, payload, trace } = messages[i]!;
       const channel = channels.getOrCreate(node);
       sent = appended(sent, { index: channels.indexOf(channel), payload });
       const number = channel.outbox.push(payload);

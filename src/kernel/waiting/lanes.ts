@@ -65,21 +65,12 @@ export class Lanes {
     else this.#ready.push(lane);
   }
 
-  /** Takes the next lane that has an input out of the ready queue. `TurnQueue.done` puts it back, at the end. */
-  next(): { readonly lane: Lane; readonly input: TurnInput } | undefined {
-    for (let lane = this.#nextLane(); lane !== undefined; lane = this.#nextLane()) {
-      lane.queued = false;
-      const input = lane.peek();
-      if (input !== undefined) return { lane, input };
-    }
-    return undefined;
-  }
-
-  #nextLane(): Lane | undefined {
-    const first = this.#first;
-    if (first === undefined) return this.#ready.shift();
+  /** Takes the next lane out of the ready queue. `TurnQueue.done` puts it back, at the end. */
+  next(): Lane | undefined {
+    const lane = this.#first ?? this.#ready.shift();
     this.#first = undefined;
-    return first;
+    if (lane !== undefined) lane.queued = false;
+    return lane;
   }
 
   /** Called when the input at the head has failed again. `counts`: this was one of its tries. */

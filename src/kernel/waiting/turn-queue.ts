@@ -208,13 +208,13 @@ export class TurnQueue {
   // ---- what goes out
 
   next(): NextTurn | undefined {
-    const next = this.#lanes.next();
-    if (next === undefined) return undefined;
-    const { lane, input } = next;
-    const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
-    // The properties are listed one by one, because on Node 20 a spread that adds properties costs 2 us, a tenth of a
-    // turn.
-    return { lane, input, channel: lane.channel, operation };
+    for (let lane = this.#lanes.next(); lane !== undefined; lane = this.#lanes.next()) {
+      const input = lane.peek();
+      if (input === undefined) continue;
+      const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
+      return { lane, input, channel: lane.channel, operation };
+    }
+    return undefined;
   }
 
   /** Called when the turn has consumed its input. `wrote`: the turn changed state, so guards may hold now. */
@@ -276,10 +276,10 @@ export class TurnQueue {
   // ---- the lanes' heads
 
   #readInbox(channel: Channel): TurnInput | undefined {
-    const bytes = channel.inbox.peek();
-    if (bytes === undefined || this.#isInherited(this.#localIds.peek())) return undefined;
+    const message = channel.inbox.peek();
+    if (message === undefined || this.#isInherited(this.#localIds.peek())) return undefined;
     try {
-      const payload = readPayload(bytes);
+      const payload = readPayload(message.bytes, message.start);
       if (payload.kind === "request" && !this.#ports.takesRequests()) return undefined;
       if (payload.kind === "failure")
         this.#ports.note({

@@ -241,7 +241,10 @@ export class KernelTap {
 
   #consumed(input: TurnInput): Consumed {
     const { channel } = this.#next?.input === input ? this.#next : {};
-    if (channel !== undefined) return { kind: "message", from: channel.peer, payload: channel.inbox.peek()! };
+    if (channel !== undefined) {
+      const { bytes, start } = channel.inbox.peek()!;
+      return { kind: "message", from: channel.peer, payload: bytes.slice(start) };
+    }
     switch (input.kind) {
       case "request": {
         const { origin } = input.request;

@@ -39,14 +39,15 @@ import {
 } from "../state/node-state.ts";
 import type { AcceptsAnswer, MustRead } from "./turn-input.ts";
 import {
+  beginRequest,
   copiedBytes,
   copiedLength,
   copyArguments,
   copyValue,
   failurePayload,
+  finishRequest,
   nameOfOutcome,
   outcomePayload,
-  requestPayload,
   shortError,
 } from "../state/payload.ts";
 import { mayHaveRun } from "../state/outcome-bytes.ts";
@@ -57,11 +58,14 @@ import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
 import type { TurnClock, TurnPorts } from "./turn-ports.ts";
 
 /** A message sent in this turn. Complete, except that it is not yet known whether somebody waits for its outcome. */
-interface PendingSend {
-  readonly node: string;
+interface PendingSend extends OutgoingMessage {
+  /** Made at the end of the turn, for another node. */
+  payload: Uint8Array;
   readonly service: string;
   readonly method: string;
-  /** Where its arguments are in `sentArguments`. */
+  readonly isLocal: boolean;
+  /** Where its arguments are in `sentBytes`, and for another node, where the call's number ends. */
+  readonly callEnd: number;
   readonly start: number;
   readonly end: number;
   readonly reply: ReplyState;
@@ -73,10 +77,11 @@ interface PendingSend {
 }
 
 /**
- * The arguments of all messages that the running turn sends. They are encoded at the moment of the send, so what the
- * handler does to them afterwards does not matter.
+ * All requests that the running turn sends; of those to the node itself, only the arguments. They are encoded at the
+ * moment of the send, so what the handler does to them afterwards does not matter.
  */
-const sentArguments = new Writer(4096);
+const sentBytes = new Writer(4096);
+const unfinished = new Uint8Array(0);
 /** A timer that is due later than any Date can say is due at the last one, in 275,760. */
 const latestDate = 8.64e15;
 
@@ -121,7 +126,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** The last number given to a call, timer, message to itself or dead letter. */
   lastId: number;
   /** Requests and answers in the order in which the handler sent them: a channel is first in, first out. */
-  #outgoing: readonly (PendingSend | OutgoingMessage)[] = none;
+  #outgoing: readonly OutgoingMessage[] = none;
   sends: readonly PendingSend[] = none;
   /** Bytes that this turn sends to each node. Counted only once an outbox may become too full. */
   #sending: Map<string, number> | undefined;
@@ -166,7 +171,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     this.turnNumber = turnNumber;
     this.lastId = lastId;
     this.#lost = lost;
-    sentArguments.reset();
+    sentBytes.reset();
   }
 
   get hasWork(): boolean {
@@ -222,22 +227,28 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   send(to: MethodAddress, args: readonly unknown[], sender?: Sender): Reply<unknown> {
     const { method, what } = to;
     const { node, service } = this.#host.routes?.hopTo(to) ?? to;
-    const reply = this.#traced(new ReplyState(this.#nextCall(node), node === this.ports.nodeName ? "" : node, what));
-    const start = sentArguments.length;
-    writeArguments(sentArguments, args, to.argumentsName);
-    const end = sentArguments.length;
+    const isLocal = node === this.ports.nodeName;
+    const reply = this.#traced(new ReplyState(this.#nextCall(node), isLocal ? "" : node, what));
+    const callEnd = isLocal ? 0 : beginRequest(sentBytes, to, service, sender);
+    const start = sentBytes.length;
+    writeArguments(sentBytes, args, to.argumentsName);
+    const end = sentBytes.length;
     this.#demandSize(node, end - start, what);
-    if (node !== this.ports.nodeName) this.#demandRoom(node, end - start, what);
+    if (!isLocal) this.#demandRoom(node, end - start, what);
     this.#collect({
       node,
+      payload: unfinished,
+      trace: reply.trace,
       service,
       method,
+      isLocal,
+      callEnd,
       start,
       end,
       reply,
       own: false,
       sender,
-      context: node === this.ports.nodeName ? contextToKeep() : undefined,
+      context: isLocal ? contextToKeep() : undefined,
     });
     return reply as unknown as Reply<unknown>;
   }
@@ -246,14 +257,18 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     const name = this.serviceName(service);
     const what = `${name}.${method}`;
     const reply = this.#traced(new ReplyState(this.#nextCall(this.ports.nodeName), "", what));
-    const start = sentArguments.length;
-    writeArguments(sentArguments, args, `${what}: arguments`);
+    const start = sentBytes.length;
+    writeArguments(sentBytes, args, `${what}: arguments`);
     this.#collect({
       node: this.ports.nodeName,
+      payload: unfinished,
+      trace: reply.trace,
       service: name,
       method,
+      isLocal: true,
+      callEnd: 0,
       start,
-      end: sentArguments.length,
+      end: sentBytes.length,
       reply,
       own: true,
       sender: undefined,
@@ -286,7 +301,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   #demandRoom(node: string, bytes: number, what: string): void {
     const room = this.ports.outboxRoomBytes(node, this.origin?.kind === "external");
     // There is room even if everything that the turn sends goes to this node.
-    if (this.#sending === undefined && sentArguments.length <= room) return;
+    if (this.#sending === undefined && sentBytes.length <= room) return;
     this.#sending ??= bytesByNode(this.sends);
     const sending = (this.#sending.get(node) ?? 0) + bytes;
     if (sending > room)
@@ -301,7 +316,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   #collect(send: PendingSend): void {
     demandWriting("sent a message");
     this.sends = appended(this.sends, send);
-    if (send.node !== this.ports.nodeName) this.#outgoing = appended(this.#outgoing, send);
+    if (!send.isLocal) this.#outgoing = appended(this.#outgoing, send);
   }
 
   // ---- this.turn
@@ -519,50 +534,50 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   /** Before the patch is written: puts into the heap what the messages and effects of this turn need there. */
   settleSends(): void {
-    for (const { reply } of this.sends) if (reply.claimed) this.state.calls.set(reply.call, reply);
+    const { sends } = this;
+    for (let i = 0; i < sends.length; i++) this.#keepIfClaimed(sends[i]!.reply);
+    if (this.effects.length > 0) this.#keepEffects();
+    for (let i = 0; i < sends.length; i++) if (sends[i]!.isLocal) this.#keepLocal(sends[i]!);
+  }
+
+  #keepIfClaimed(reply: ReplyState): void {
+    if (reply.claimed) this.state.calls.set(reply.call, reply);
+  }
+
+  #keepEffects(): void {
     for (const { state, reply } of this.effects) {
-      if (reply.claimed) this.state.calls.set(reply.call, reply);
+      this.#keepIfClaimed(reply);
       this.state.effects.set(state.key, state);
       this.outputs.effectKeys = appended(this.outputs.effectKeys, state.key);
     }
-    for (const send of this.sends) {
-      if (send.node !== this.ports.nodeName) continue;
-      const args = readArguments(new Reader(sentArguments.bytes, send.start, send.end));
-      // Whether a stored reply waits is known only after the patch. It is looked up when the call is answered.
-      const request: RequestMessage = {
-        service: send.service,
-        method: send.method,
-        args,
-        origin: { kind: "local", call: send.reply.call },
-        sender: send.own ? { kind: "self", name: send.service } : { kind: "self" },
-      };
-      const message = withTrace(request, this.ports.tracer?.current);
-      keepContext(message, send.context);
-      this.addLocal({ request: message });
-    }
   }
 
-  /** After the patch is written: `waits` returns whether a reply has been claimed or stored. */
+  #keepLocal(send: PendingSend): void {
+    const args = readArguments(new Reader(sentBytes.bytes, send.start, send.end));
+    // Whether a stored reply waits is known only after the patch. It is looked up when the call is answered.
+    const request: RequestMessage = {
+      service: send.service,
+      method: send.method,
+      args,
+      origin: { kind: "local", call: send.reply.call },
+      sender: send.own ? { kind: "self", name: send.service } : { kind: "self" },
+    };
+    const message = withTrace(request, this.ports.tracer?.current);
+    keepContext(message, send.context);
+    this.addLocal({ request: message });
+  }
+
+  /** After the patch is written. `waits` is called for each reply, and returns whether it has been claimed or stored. */
   finishSends(waits: (reply: ReplyState) => boolean): void {
-    for (const each of this.#outgoing) {
-      const message =
-        "payload" in each
-          ? each
-          : {
-              node: each.node,
-              payload: requestPayload(
-                each.service,
-                each.method,
-                sentArguments.bytes,
-                waits(each.reply) ? each.reply.call : 0,
-                each.start,
-                each.end,
-                each.sender,
-              ),
-              trace: each.reply.trace,
-            };
-      this.outputs.messages = appended(this.outputs.messages, message);
+    const { effects, sends } = this;
+    for (let i = 0; i < effects.length; i++) waits(effects[i]!.reply);
+    for (let i = 0; i < sends.length; i++) {
+      const send = sends[i]!;
+      const call = waits(send.reply) ? send.reply.call : 0;
+      if (!send.isLocal)
+        send.payload = finishRequest(sentBytes, send.callEnd, send.end, call, send.sender !== undefined);
     }
+    this.outputs.messages = this.#outgoing;
   }
 }
 

@@ -45,6 +45,14 @@ export class TurnOutputs {
     this.notes = appended(this.notes, note);
   }
 
+  /** Most turns have only messages and answers. */
+  get hasOthers(): boolean {
+    const { timers, localIds, deferredIds, effectKeys, abandonedKeys, notes } = this;
+    return (
+      timers.length + localIds.length + deferredIds.length + effectKeys.length + abandonedKeys.length + notes.length > 0
+    );
+  }
+
   get isEmpty(): boolean {
     return (
       this.messages.length +

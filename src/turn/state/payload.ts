@@ -2,14 +2,15 @@
  * The payload of a message between nodes: a request, the outcome of one, or the note that a one-way message failed.
  * To the protocol it is opaque bytes.
  */
+import type { MethodAddress } from "../../base/address.ts";
 import { errorCodes, type ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { bareRejection, Rejection, type Outcome } from "../../base/rejection.ts";
 import { KeptBytes } from "../../codec/kept-bytes.ts";
 import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
-import { writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
+import { refuseWhileWriting, writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
+import { longestUintBytes, Writer } from "../../codec/writer.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { byteOf, outcomeByte, outcomeFrom } from "./outcome-bytes.ts";
 
@@ -50,26 +51,37 @@ export function lengthOfArguments(args: readonly unknown[]): number {
 }
 
 /**
- * `args`: the result of encodeArguments, from `start` to `end`. The call number is added last: only at the end of the
- * turn is it known whether something waits for the answer.
+ * Writes the part of a request that comes before its arguments, and returns where `finishRequest` is to put the call's
+ * number: only at the end of the turn is it known whether something waits for the answer. `service`: as the next
+ * node knows it.
  */
-export function requestPayload(
-  service: string,
-  method: string,
-  args: Uint8Array,
+export function beginRequest(writer: Writer, to: MethodAddress, service: string, sender: Sender | undefined): number {
+  refuseWhileWriting();
+  writer.leaveRoom(1 + longestUintBytes);
+  const callEnd = writer.length;
+  if (sender !== undefined) writeMessageValue(writer, sender, "the sender");
+  const start = writer.length;
+  // Copying the names takes a fraction of the time of encoding them.
+  if (to.encoded !== undefined && service === to.service) writer.raw(to.encoded);
+  else {
+    writer.string(service);
+    writer.string(to.method);
+    if (service === to.service) to.encoded = writer.bytes.slice(start, writer.length);
+  }
+  return callEnd;
+}
+
+/** Returns the payload of a request whose arguments end at `end`. `isPassedOn`: it was begun with a sender. */
+export function finishRequest(
+  writer: Writer,
+  callEnd: number,
+  end: number,
   call: number,
-  start = 0,
-  end = args.length,
-  sender?: Sender,
+  isPassedOn: boolean,
 ): Uint8Array {
-  scratch.reset();
-  scratch.u8(sender === undefined ? kinds.request : kinds.passedOn);
-  scratch.uint(call);
-  if (sender !== undefined) writeMessageValue(scratch, sender, "the sender");
-  scratch.string(service);
-  scratch.string(method);
-  scratch.part(args, start, end);
-  return payloadOf(scratch);
+  const start = writer.patchUintBefore(callEnd, call) - 1;
+  writer.bytes[start] = isPassedOn ? kinds.passedOn : kinds.request;
+  return made.copy(writer.bytes, start, end);
 }
 
 /** A copy through the message codec: it shares nothing with the original. Errors: MK_VALUE_NOT_SENDABLE. */
@@ -147,8 +159,8 @@ export function callOf(bytes: Uint8Array): number {
  * Throws DecodeError on anything else. Where only the values cannot be read, a caller waits, who must learn it: then the
  * payload says so.
  */
-export function readPayload(bytes: Uint8Array): Payload {
-  const reader = new Reader(bytes);
+export function readPayload(bytes: Uint8Array, start = 0): Payload {
+  const reader = new Reader(bytes, start);
   const kind = reader.u8();
   switch (kind) {
     case kinds.request:
