@@ -3,8 +3,8 @@
  * floor is the same number of messages to the same peer while it is there.
  */
 import { mkdtempSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
+import { freePort } from "../../test/lib/free-ports.ts";
 import type { Case } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure } from "../lib/figure.ts";
@@ -18,14 +18,6 @@ const mustDrainRatio = 1.5;
 const sync = "fdatasync a group";
 const module = new URL("../nodes/backlog.ts", import.meta.url);
 
-async function freePort(): Promise<string> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => server.close(resolve));
-  return String(port);
-}
-
 export const backlogCase: Case = {
   name: "backlog",
   title: "a peer away while messages of 200 bytes are addressed to it: memory, and how fast they drain",
@@ -35,7 +27,7 @@ export const backlogCase: Case = {
     for (let run = 0; run < context.runs; run++) {
       context.progress(`run ${run + 1} of ${context.runs}: ${count} messages`);
       const directory = mkdtempSync(join(context.directory, "backlog-"));
-      const port = await freePort();
+      const port = String(await freePort());
       const { nodeArgs } = context;
       const startFar = (): Promise<Child> =>
         Child.start({ module, args: ["far", join(directory, "far"), "near", port, "-"], nodeArgs });

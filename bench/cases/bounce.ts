@@ -11,7 +11,7 @@ import { summarise } from "../lib/statistics.ts";
 
 const payloadBytes = 16;
 const sync = "fdatasync a group";
-const mustHopRatio = 1.6;
+const mustHopRatio = 1.35;
 
 /** Bounds by messages in flight, where there are some. */
 interface Musts {

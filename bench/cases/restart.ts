@@ -8,12 +8,13 @@ import { cpSync, mkdirSync, mkdtempSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { freePort } from "../../test/lib/free-ports.ts";
 import { releases } from "../../test/fixtures/releases.ts";
 import { installedProject, packInto } from "../../test/lib/consumer-project.ts";
 import { pause, type Case, type CaseContext } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure } from "../lib/figure.ts";
-import { firstAnswer, freePort } from "../lib/first-answer.ts";
+import { firstAnswer } from "../lib/first-answer.ts";
 import { summarise } from "../lib/statistics.ts";
 
 const shelf = new URL("../nodes/shelf.ts", import.meta.url);

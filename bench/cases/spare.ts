@@ -6,13 +6,14 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync, symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { freePort } from "../../test/lib/free-ports.ts";
 import { repository, writeFiles } from "../../test/lib/consumer-project.ts";
 import { asFirstProcess, descendantsOf, noProcessSpaces } from "../../test/lib/process-space.ts";
 import { noSystemd, SystemdMachine } from "../../test/lib/systemd-machine.ts";
 import { until } from "../../test/lib/until.ts";
 import { type Case, type CaseContext, pause } from "../lib/case.ts";
 import { type Figure, figure } from "../lib/figure.ts";
-import { firstAnswer, freePort } from "../lib/first-answer.ts";
+import { firstAnswer } from "../lib/first-answer.ts";
 
 const notes = join(repository, "bench/nodes/note-app.ts");
 const items = 100;

@@ -1,5 +1,5 @@
 /** A client that waits for a server which is starting. */
-import { connect, createServer, type AddressInfo } from "node:net";
+import { connect } from "node:net";
 import { pause } from "./case.ts";
 
 const answerWithinMs = 30_000;
@@ -35,19 +35,4 @@ function ask(port: number, path: string, body: string): Promise<string | undefin
     socket.on("error", () => {});
     socket.once("close", () => resolve(undefined));
   });
-}
-
-/** Below the range that outgoing connections are given, so that it is free again after each kill. */
-export async function freePort(): Promise<number> {
-  for (let port = 18_000 + (process.pid % 5000); ; port++) {
-    const server = createServer();
-    const free = await new Promise<boolean>((resolve) => {
-      server.once("error", () => resolve(false));
-      server.listen(port, "127.0.0.1", () => resolve(true));
-    });
-    if (!free) continue;
-    const { port: bound } = server.address() as AddressInfo;
-    await new Promise((closed) => server.close(closed));
-    return bound;
-  }
 }

@@ -4,10 +4,11 @@
  */
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { chownSync, mkdirSync, statSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { freePort } from "../../test/lib/free-ports.ts";
 import { findPostgres, serverUser } from "../../test/lib/postgres.ts";
 
 export interface Server {
@@ -89,14 +90,6 @@ function answers(port: number): Promise<boolean> {
       resolve(true);
     });
   });
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.once("listening", resolve));
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 /** Every commit is flushed to the disk: `fsync` and `synchronous_commit` are on by default, and named here so that nobody has to believe it. */

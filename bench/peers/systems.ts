@@ -3,8 +3,9 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { freePort } from "../../test/lib/free-ports.ts";
 import { Child } from "../lib/child.ts";
-import { freePort, startPostgres, startRedis, startServer, type Server } from "./servers.ts";
+import { startPostgres, startRedis, startServer, type Server } from "./servers.ts";
 
 export interface Running {
   readonly port: number;

@@ -4,10 +4,10 @@
  */
 import { cpSync } from "node:fs";
 import { join } from "node:path";
+import { freePort } from "../../test/lib/free-ports.ts";
 import { NextProject } from "../../test/builds/next-project.ts";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
 import { removeDirectory, repository, writeFiles } from "../../test/lib/consumer-project.ts";
-import { freePort } from "../lib/first-answer.ts";
 import { summarise } from "../lib/statistics.ts";
 
 const options = campaignOptions({

@@ -15,6 +15,10 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
+export async function freePort(): Promise<number> {
+  return (await freePorts(1))[0]!;
+}
+
 function canListen(port: number, then: "keep" | "close"): Promise<boolean> {
   const server = createServer().unref();
   return new Promise((resolve) => {

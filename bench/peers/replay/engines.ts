@@ -2,8 +2,9 @@
 import { join } from "node:path";
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePort } from "../../../test/lib/free-ports.ts";
 import { Child } from "../../lib/child.ts";
-import { freePort, startServer } from "../servers.ts";
+import { startServer } from "../servers.ts";
 
 export interface Running {
   /** Starts the process that runs the workflow, with the text that is in the file now. */
