@@ -1,7 +1,7 @@
 /**
  * Operations of a simulated disk that are not durable yet: writes, truncations and changes of directories that no sync
  * has covered, and what a power loss may leave of each. This file has the data and applies the operations;
- * memory-disk.ts keeps them and decides when they are covered.
+ * memory-disk.ts keeps them and decides when they are covered, and disk-faults.ts chooses what is lost.
  */
 import { FileImage } from "./file-image.ts";
 
