@@ -43,11 +43,7 @@ export class Writer {
     this.length = length;
   }
 
-  reserve(count: number): void {
-    if (this.length + count > this.#capacity) this.#grow(this.length + count);
-  }
-
-  /** Rare cases have methods of their own here, so that the engine compiles the usual ones into their callers. */
+  /** A method of its own, so that the engine compiles those that call it into their callers. */
   #grow(needed: number): void {
     let capacity = this.#capacity * 2;
     while (capacity < needed) capacity *= 2;
@@ -105,10 +101,8 @@ export class Writer {
   }
 
   f64(value: number): void {
-    this.reserve(8);
     scratch.setFloat64(0, value, true);
-    this.bytes.set(scratchBytes, this.length);
-    this.length += 8;
+    this.raw(scratchBytes);
   }
 
   /** Writes bytes without their length. */
@@ -139,15 +133,13 @@ export class Writer {
   #wideString(text: string): void {
     const units = text.length;
     this.uint(units * 2 + 1);
-    this.reserve(units * 2);
+    let at = this.leaveRoom(units * 2);
     const { bytes } = this;
-    let at = this.length;
     for (let i = 0; i < units; i++) {
       const unit = text.charCodeAt(i);
       bytes[at++] = unit;
       bytes[at++] = unit >>> 8;
     }
-    this.length = at;
   }
 }
 

@@ -45,8 +45,7 @@ const flag = {
 
 /** Returns where the frame begins, for `endFrame`. */
 export function beginFrame(writer: Writer, kind: number, number: number): number {
-  const at = writer.length;
-  writer.u32(0);
+  const at = writer.leaveRoom(4);
   writer.u8(passedFrame);
   writer.u8(kind);
   writer.uint(number);

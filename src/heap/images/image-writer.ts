@@ -255,9 +255,8 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
 
   #writeCollection(collection: Collection): void {
     const { writer } = this;
-    const countAt = writer.length;
+    const countAt = writer.leaveRoom(4);
     let count = 0;
-    writer.u32(0);
     if (this.replaces) {
       count++;
       writer.u8(operation.clear);

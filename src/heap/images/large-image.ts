@@ -137,9 +137,8 @@ export class LargeImage {
   #writeEntries(images: ImageWriter, entries: Iterator<unknown>, maxBytes: number): boolean {
     this.#takeChanges();
     const { writer } = images;
-    const countAt = writer.length;
+    const countAt = writer.leaveRoom(4);
     const isMap = this.shape.kind === "map";
-    writer.u32(0);
     let count = 0;
     let isLast = false;
     let last: unknown;
@@ -161,9 +160,8 @@ export class LargeImage {
 
   #writeElements(images: ImageWriter, elements: readonly unknown[], maxBytes: number): boolean {
     const { writer } = images;
-    const countAt = writer.length;
+    const countAt = writer.leaveRoom(4);
     const from = this.#at;
-    writer.u32(0);
     while (this.#at < elements.length && (this.#at === from || writer.length < maxBytes))
       this.#slot(images, elements[this.#at++]);
     writer.patchU32(countAt, this.#at - from);

@@ -18,9 +18,8 @@ export interface ChangeWriter {
 
 export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): void {
   const { writer } = patch;
-  const countAt = writer.length;
+  const countAt = writer.leaveRoom(4);
   let count = 0;
-  writer.u32(0);
   const { operations, keys } = changes;
   for (let i = 0; i < operations.length; i++) {
     const kind = operations[i]!;
