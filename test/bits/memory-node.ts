@@ -12,12 +12,12 @@ import type { Disk } from "#maceken/log/disk/disk.js";
 import { readBlock } from "#maceken/log/writing/outbox-blocks.js";
 import { examineTurnLog } from "#maceken/log/reading/recover.js";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
-import { frameType, protocolVersion, writeHello } from "#maceken/protocol/frame.js";
+import { protocolVersion, writeHello } from "#maceken/protocol/frame.js";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import { everything } from "../fixtures/everything-app.ts";
 import { exactText } from "../lib/exact.ts";
-import { requestPayload, written } from "../lib/written.ts";
+import { messageFrame, requestPayload, written } from "../lib/written.ts";
 import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 export const directory = "/node";
@@ -237,13 +237,7 @@ export class MemoryNode {
       };
       const frames = [
         written((writer) => writeHello(writer, hello)),
-        ...payloads.map((payload, i) =>
-          written((writer) => {
-            writer.u8(frameType.message);
-            writer.uint(received + 1 + i);
-            writer.raw(payload);
-          }),
-        ),
+        ...payloads.map((payload, i) => messageFrame(received + 1 + i, payload)),
       ];
       this.#step({ kind: "opened", connection: ++this.#connection, key: "key of peer" });
       this.#step({ kind: "frames", connection: this.#connection, frames });

@@ -6,10 +6,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, MaceKenError, ref, Rejection, Service, watch, type Messages, type Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
-import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload } from "#maceken/turn/state/payload.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { helloFrame, requestPayload, written } from "../lib/written.ts";
+import { helloFrame, messageFrame, requestPayload } from "../lib/written.ts";
 import { appOf, Clock, Counter, Recorder, Relay, script, Scripted } from "../lib/services.ts";
 
 const labels = { label: ([item]: [item: string]) => item };
@@ -202,11 +201,7 @@ test("F29: a flood of one peer lets the others' messages come round, turn by tur
   };
   const send = (peer: string, connection: number, count: number): void => {
     const frames = Array.from({ length: count }, (_, i) =>
-      written((writer) => {
-        writer.u8(frameType.message);
-        writer.uint(i + 1);
-        writer.raw(requestPayload("desk", "put", encodeArguments([peer], "x"), i + 1));
-      }),
+      messageFrame(i + 1, requestPayload("desk", "put", encodeArguments([peer], "x"), i + 1)),
     );
     step({ kind: "frames", connection, frames });
   };

@@ -7,7 +7,7 @@ import type { Kernel } from "#maceken/kernel/kernel.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, readPayload } from "#maceken/turn/state/payload.js";
 import type { Draw } from "../lib/random.ts";
-import { helloFrame, requestPayload, written } from "../lib/written.ts";
+import { helloFrame, messageFrame, requestPayload, written } from "../lib/written.ts";
 import { corpusArguments, corpusOutcomes, corpusValues } from "./corpus.ts";
 import { mutated } from "./mutations.ts";
 
@@ -82,14 +82,6 @@ export class Conversation {
     return low + this.#random(high - low + 1);
   }
 
-  #message(number: number, payload: Uint8Array): Uint8Array {
-    return written((writer) => {
-      writer.u8(frameType.message);
-      writer.uint(number);
-      writer.raw(payload);
-    });
-  }
-
   #acknowledgement(number: number): Uint8Array {
     return written((writer) => {
       writer.u8(frameType.acknowledgement);
@@ -105,7 +97,7 @@ export class Conversation {
     const channel = this.#channel;
     const frames = [isNewIncarnation ? this.#hello(count, 0, `p-${++this.#incarnations}`) : this.#hello(count)];
     let number = channel?.received ?? 0;
-    for (let i = 0; i < count; i++) frames.push(this.#message(++number, this.#payload()));
+    for (let i = 0; i < count; i++) frames.push(messageFrame(++number, this.#payload()));
     for (let i = random(3); i > 0; i--) frames.splice(1 + random(frames.length), 0, this.#small());
     return frames;
   }
@@ -156,7 +148,7 @@ export class Conversation {
     const released = this.#channel?.released ?? 0;
     return [
       this.#hello(answers.length + 1, released),
-      ...[...answers, opened].map((payload, i) => this.#message(first + i, payload)),
+      ...[...answers, opened].map((payload, i) => messageFrame(first + i, payload)),
       this.#acknowledgement(released),
     ];
   }

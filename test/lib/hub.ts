@@ -7,7 +7,7 @@ import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
-import { helloFrame, requestPayload, written } from "./written.ts";
+import { helloFrame, messageFrame, requestPayload, written } from "./written.ts";
 import { appOf, Counter, Relay } from "./services.ts";
 
 setFlagsFromString("--expose-gc");
@@ -90,13 +90,7 @@ export class HubNode {
     this.step({
       kind: "frames",
       connection,
-      frames: [
-        written((writer) => {
-          writer.u8(frameType.message);
-          writer.uint(number);
-          writer.raw(payload);
-        }),
-      ],
+      frames: [messageFrame(number, payload)],
     });
     this.step({
       kind: "frames",

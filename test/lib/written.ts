@@ -1,6 +1,6 @@
 /** The bytes that a function writes: frames and payloads made by hand. */
 import { Writer } from "#maceken/codec/writer.js";
-import { protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
+import { frameType, protocolVersion, writeHello, type Hello } from "#maceken/protocol/frame.js";
 
 export function written(fill: (writer: Writer) => void): Uint8Array {
   const writer = new Writer();
@@ -16,6 +16,14 @@ export function helloFrame(
   return written((writer) =>
     writeHello(writer, { version: protocolVersion, ...marks, maxMessageBytes: 1 << 24, ...hello }),
   );
+}
+
+export function messageFrame(number: number, payload: Uint8Array): Uint8Array {
+  return written((writer) => {
+    writer.u8(frameType.message);
+    writer.uint(number);
+    writer.raw(payload);
+  });
 }
 
 /** The payload of a request, with arguments that are encoded already. `call` is 0 if nobody waits for the answer. */

@@ -11,7 +11,7 @@ import { encodeArguments, readPayload } from "#maceken/turn/state/payload.js";
 import { decodeArgumentValues } from "#maceken/node/http/http-protocol.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
-import { helloFrame, requestPayload, written } from "../lib/written.ts";
+import { helloFrame, messageFrame, requestPayload, written } from "../lib/written.ts";
 import { appOf, Counter } from "../lib/services.ts";
 
 const hello = (over: Partial<Hello> = {}): Uint8Array =>
@@ -19,12 +19,7 @@ const hello = (over: Partial<Hello> = {}): Uint8Array =>
 const message = (
   number: number,
   payload = requestPayload("counter", "add", encodeArguments([1], "x"), 5),
-): Uint8Array =>
-  written((writer) => {
-    writer.u8(frameType.message);
-    writer.uint(number);
-    writer.raw(payload);
-  });
+): Uint8Array => messageFrame(number, payload);
 const acknowledge = (number: number): Uint8Array =>
   written((writer) => {
     writer.u8(frameType.acknowledgement);

@@ -4,12 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ref } from "#maceken/index.js";
-import { frameType } from "#maceken/protocol/frame.js";
+import { app, ref } from "#maceken/index.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import { appOf, Recorder, script, Scripted, upTo } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
-import { helloFrame, requestPayload, written } from "../lib/written.ts";
+import { helloFrame, messageFrame, requestPayload } from "../lib/written.ts";
 
 test("messages that a step has no time for are copied, so that their buffers are free afterwards", () => {
   const world = new TestWorld();
@@ -28,13 +27,11 @@ test("messages that a step has no time for are copied, so that their buffers are
   const perRead = kernel.limits.turnsPerStep + 50;
   const items = upTo(3 * perRead).map((number) => `${number} ${"x".repeat(number % 100)}`);
   for (let first = 0; first < items.length; first += perRead) {
-    const frames = items.slice(first, first + perRead).map((item, at) =>
-      written((writer) => {
-        writer.u8(frameType.message);
-        writer.uint(first + at + 1);
-        writer.raw(requestPayload("list", "put", encodeArguments([item], "put"), 0));
-      }),
-    );
+    const frames = items
+      .slice(first, first + perRead)
+      .map((item, at) =>
+        messageFrame(first + at + 1, requestPayload("list", "put", encodeArguments([item], "put"), 0)),
+      );
     kernel.step({ kind: "frames", connection: 1003, frames }, time);
     for (const frame of frames) frame.fill(0);
   }
@@ -49,10 +46,13 @@ const list = ref<Recorder>("b/list");
 /** Runs the script at one node. Returns what the other one got, and what the script kept. */
 function sentBy(body: Parameters<typeof script>[0]): [got: unknown[], kept: unknown[]] {
   const world = new TestWorld();
-  const a = world.node("a", appOf({ it: Scripted }), ["b"]);
+  const a = world.node(
+    "a",
+    app({ version: 1 }).service("it", () => new Scripted([])),
+    ["b"],
+  );
   const b = world.node("b", appOf({ list: Recorder }));
-  const empty = script((self) => void (self.kept = []));
-  for (const each of [empty, script(body)]) assert.ok(a.call("it.run", [each]).ok);
+  assert.ok(a.call("it.run", [script(body)]).ok);
   world.pass(1_000);
   return [b.service<Recorder>("list").got, a.service<Scripted<unknown[]>>("it").kept];
 }
