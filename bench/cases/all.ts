@@ -12,6 +12,7 @@ import { effectsCase } from "./effects.ts";
 import { floorCase } from "./floor.ts";
 import { gossipCase } from "./gossip.ts";
 import { heapCase } from "./heap.ts";
+import { hopCase } from "./hop.ts";
 import { knownPeersCase } from "./known-peers.ts";
 import { largeCase } from "./large.ts";
 import { liveCase } from "./live.ts";
@@ -26,6 +27,7 @@ import { tracedCase } from "./traced.ts";
 export const allCases: readonly Case[] = [
   floorCase,
   bounceCase(1),
+  hopCase,
   bounceCase(100),
   bounceCase(1000),
   halfLoadCase,

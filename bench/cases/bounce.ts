@@ -1,17 +1,15 @@
 /**
  * Two processes, messages of 16 bytes bouncing between them, each handled in a durable turn that counts and sends one back. One
- * in flight shows latency against its floor, a hundred and a thousand show throughput and what a turn costs.
+ * in flight shows latency (hop.ts compares it with its floor), a hundred and a thousand show throughput and what a turn costs.
  */
-import { measurePairOfSyncs, measureSync } from "../floor/disk-floor.ts";
-import { EchoProcess, measureBareHop } from "../floor/wire-floor.ts";
+import { measurePairOfSyncs } from "../floor/disk-floor.ts";
 import { bounce, bouncing, type BounceRun } from "../lib/bounce.ts";
-import type { Case, CaseContext } from "../lib/case.ts";
+import type { Case } from "../lib/case.ts";
 import { figure, type Figure, type Floor } from "../lib/figure.ts";
 import { summarise } from "../lib/statistics.ts";
 
 const payloadBytes = 16;
 const sync = "fdatasync a group";
-const mustHopRatio = 1.35;
 
 /** Bounds by messages in flight, where there are some. */
 interface Musts {
@@ -145,11 +143,15 @@ export function bounceCase(inFlight: number): Case {
     title: `two processes, ${payloadBytes} bytes, ${inFlight} in flight`,
     workload: bouncing(inFlight, payloadBytes),
     async run(context) {
-      const { runs, floors, bareHops } = await measure(context, inFlight);
+      const runs: BounceRun[] = [];
+      for (let run = 0; run < context.runs; run++) {
+        context.progress(`run ${run + 1} of ${context.runs}`);
+        runs.push(await bounce(context, inFlight, payloadBytes));
+      }
       const perRun = (value: (run: BounceRun) => number): number[] => runs.map(value);
       const mean = (value: (window: BounceRun["windows"][0]) => number): number[] =>
         runs.map(({ windows }) => (value(windows[0]) + value(windows[1])) / 2);
-      const figures: Figure[] = [
+      return [
         figure(
           perRun((run) => run.turnsPerSecond),
           {
@@ -160,38 +162,10 @@ export function bounceCase(inFlight: number): Case {
             ...atMost(must.turnsPerSecond),
           },
         ),
-      ];
-      if (floors.length > 0) {
-        const floor: Floor = { what: "sync + half a round trip", value: summarise(floors).median };
-        figures.push(
-          figure(
-            perRun((run) => run.hops.p50),
-            {
-              name: `${name}.hop-p50`,
-              unit: "us",
-              better: "lower",
-              sync,
-              floor,
-              must: { of: "ratio", bound: mustHopRatio },
-            },
-          ),
-          figure(bareHops, {
-            name: `${name}.hop-bare`,
-            unit: "us",
-            better: "lower",
-            sync: "fdatasync",
-            floor,
-            note: "without MaceKen: TLS, a write and a sync",
-          }),
-        );
-      } else
-        figures.push(
-          figure(
-            perRun((run) => run.hops.p50),
-            { name: `${name}.hop-p50`, unit: "us", better: "lower", sync },
-          ),
-        );
-      figures.push(
+        figure(
+          perRun((run) => run.hops.p50),
+          { name: `${name}.hop-p50`, unit: "us", better: "lower", sync },
+        ),
         figure(
           perRun((run) => run.hops.p99),
           { name: `${name}.hop-p99`, unit: "us", better: "lower", sync },
@@ -222,33 +196,7 @@ export function bounceCase(inFlight: number): Case {
           mean((window) => window.logBytesPerTurn),
           { name: `${name}.log`, unit: "bytes/turn", better: "lower", sync, ...atMost(must.logBytes) },
         ),
-      );
-      return figures;
+      ];
     },
   };
-}
-
-async function measure(
-  context: CaseContext,
-  inFlight: number,
-): Promise<{ runs: BounceRun[]; floors: number[]; bareHops: number[] }> {
-  const runs: BounceRun[] = [];
-  const floors: number[] = [];
-  const bareHops: number[] = [];
-  const echo = inFlight === 1 ? await EchoProcess.start() : undefined;
-  try {
-    for (let run = 0; run < context.runs; run++) {
-      context.progress(`run ${run + 1} of ${context.runs}`);
-      // Just before each run, so that floor and figure see the same machine.
-      if (echo !== undefined)
-        floors.push(
-          (await measureSync(context.directory, 150)).blockingUs + (await echo.measure(1500)).roundTripUs / 2,
-        );
-      runs.push(await bounce(context, inFlight, payloadBytes));
-      if (echo !== undefined) bareHops.push(await measureBareHop(context));
-    }
-  } finally {
-    await echo?.stop();
-  }
-  return { runs, floors, bareHops };
 }

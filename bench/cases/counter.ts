@@ -26,6 +26,7 @@ async function measure(
 ): Promise<CounterRun> {
   const node = await Child.start({
     module: counter,
+    published: true,
     args: [mkdtempSync(join(context.directory, "counter-"))],
     nodeArgs: context.nodeArgs,
   });
@@ -49,7 +50,7 @@ async function counting(
   drive: (node: Child, extent: Extent, inFlight: number) => Promise<unknown>,
   stop?: () => Promise<void>,
 ): Promise<Workload> {
-  const node = await Child.start({ module: counter, args: [join(directory, "counter")], tree });
+  const node = await Child.start({ module: counter, published: true, args: [join(directory, "counter")], tree });
   return {
     run: (requests) => sliceOf([node], () => drive(node, { requests }, comparedConcurrency)),
     stop: async () => void (await Promise.all([node.stop(), stop?.()])),

@@ -17,7 +17,7 @@ export const effectsCase: Case = {
   name: "effects",
   title: `calls that wait for an effect, ${concurrency} in flight`,
   async workload(directory, tree) {
-    const node = await Child.start({ module, args: [join(directory, "shop")], tree });
+    const node = await Child.start({ module, published: true, args: [join(directory, "shop")], tree });
     return {
       // A call has two turns: one asks for the effect, and one gets its outcome.
       run: (turns) =>
@@ -30,7 +30,7 @@ export const effectsCase: Case = {
     const cpu: number[] = [];
     for (let run = 0; run < runs; run++) {
       progress(`run ${run + 1} of ${runs}`);
-      const node = await Child.start({ module, args: [join(directory, `shop-${run}`)], nodeArgs });
+      const node = await Child.start({ module, published: true, args: [join(directory, `shop-${run}`)], nodeArgs });
       try {
         await node.call("drive", { inFlight: concurrency, ms: warmUpMs });
         const before = await node.call<NodeSample>("sample");

@@ -18,11 +18,13 @@ export const pairsCase: Case = {
       const data = mkdtempSync(join(directory, "pairs-"));
       const left = await Child.start({
         module: peer,
+        published: true,
         args: ["left", join(data, "left"), "right", "-", String(pairs)],
         nodeArgs,
       });
       const right = await Child.start({
         module: peer,
+        published: true,
         args: ["right", join(data, "right"), "left", String(await left.call("listening")), String(pairs)],
         nodeArgs,
       });

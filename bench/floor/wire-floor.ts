@@ -1,9 +1,6 @@
-/** What the wire alone gives: the round trip of 64 bytes over loopback TCP between two processes, one at a time. Also with TLS and syncs. */
+/** What the wire alone gives: the round trip of 64 bytes over loopback TCP between two processes, one at a time. */
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
 import { connect } from "node:net";
-import { join } from "node:path";
-import type { CaseContext } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { quantile } from "../lib/statistics.ts";
 
@@ -56,18 +53,5 @@ export class EchoProcess {
 
   stop(): Promise<void> {
     return this.#child.stop();
-  }
-}
-
-/** Microseconds for a hop between two processes that only decrypt, write, sync and encrypt. */
-export async function measureBareHop({ directory, warmUpMs, measureMs }: CaseContext): Promise<number> {
-  const module = new URL("../nodes/bare-hop.ts", import.meta.url);
-  const both = await Promise.all(
-    [0, 1].map(() => Child.start({ module, args: [mkdtempSync(join(directory, "hop-"))] })),
-  );
-  try {
-    return await both[0]!.call<number>("measure", { port: await both[1]!.call("port"), warmUpMs, ms: measureMs });
-  } finally {
-    await Promise.all(both.map((child) => child.stop()));
   }
 }

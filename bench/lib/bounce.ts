@@ -28,9 +28,19 @@ interface Players {
   readonly tree?: URL;
 }
 
-async function startBoth({ directory, wire = "tls", objects = 0, ...options }: Players): Promise<[Child, Child]> {
+export async function startBoth({
+  directory,
+  wire = "tls",
+  objects = 0,
+  ...options
+}: Players): Promise<[Child, Child]> {
   const start = (name: string, other: string, port: string): Promise<Child> =>
-    Child.start({ ...options, module: pong, args: [name, join(directory, name), other, port, wire, String(objects)] });
+    Child.start({
+      ...options,
+      module: pong,
+      published: true,
+      args: [name, join(directory, name), other, port, wire, String(objects)],
+    });
   const left = await start("left", "right", "-");
   try {
     return [left, await start("right", "left", String(await left.call<number>("port")))];

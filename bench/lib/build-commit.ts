@@ -13,6 +13,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -48,7 +49,14 @@ export async function buildCommit(
     rmSync(join(tree, each), { recursive: true, force: true });
     cpSync(join(root, each), join(tree, each), { recursive: true });
   }
+  // These programs find the product by this tree's names.
+  const manifest = { ...manifestOf(tree), imports: manifestOf(root)["imports"] };
+  writeFileSync(join(tree, "package.json"), JSON.stringify(manifest));
   return { hash, tree: pathToFileURL(`${tree}/`) };
+}
+
+function manifestOf(tree: string): Record<string, unknown> {
+  return JSON.parse(readFileSync(join(tree, "package.json"), "utf8")) as Record<string, unknown>;
 }
 
 /** One that shares this tree's packages is of no use after these have changed. */

@@ -16,6 +16,8 @@ export interface ChildOptions {
   readonly tree?: URL | undefined;
   /** The module is an ordinary one that needs no compiler: it starts sooner. */
   readonly plain?: boolean;
+  /** `#maceken/index.js` is the bundle that users install. The module must import no other file of the product. */
+  readonly published?: boolean;
 }
 
 interface Waiting {
@@ -29,6 +31,10 @@ const living = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const child of living) child.kill("SIGKILL");
 });
+
+const buildByFiles = ["--import", "#maceken/node/register.js"];
+/** package.json has the condition. */
+const publishedBuild = ["--conditions=maceken-bundle", "--import", "maceken/register"];
 
 const startMs = 30_000;
 const callMs = 120_000;
@@ -45,7 +51,7 @@ export class Child {
   #stopped = false;
 
   private constructor(options: ChildOptions) {
-    const compile = options.plain === true ? [] : ["--import", "#maceken/node/register.js"];
+    const compile = options.plain === true ? [] : options.published === true ? publishedBuild : buildByFiles;
     const { tree } = options;
     const module = tree === undefined ? options.module : new URL(options.module.href.slice(root.href.length), tree);
     this.#process = fork(fileURLToPath(module), options.args ?? [], {

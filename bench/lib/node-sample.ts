@@ -2,12 +2,24 @@
  * What a node says of itself at an instant, and the difference of two such samples: turns, processor time, syncs and bytes of
  * the log. A difference without real syncs is an error: nobody shall publish figures of a node that did not sync.
  */
+import { readdirSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import type { MaceNode } from "#maceken/index.js";
 import { syncs } from "./count-syncs.ts";
 
+type Internals = typeof import("#maceken/node/node.js").nodeInternals;
+
 /** The log's own counters are no public interface: another version of the product may not have them here, and then they are 0. */
-const internals = await import("#maceken/node/node.js").catch(() => undefined);
+const nodeInternals =
+  (await import("#maceken/node/node.js").catch(() => undefined))?.nodeInternals ?? (await inBundle());
+
+/** The bundle exports it under a name that changes, from a file whose name changes. */
+async function inBundle(): Promise<Internals | undefined> {
+  const folder = new URL(".", import.meta.resolve("#maceken/index.js"));
+  const file = readdirSync(folder).find((name) => /^start-.*\.js$/.test(name));
+  const exported: unknown[] = file === undefined ? [] : Object.values(await import(new URL(file, folder).href));
+  return exported.find((each): each is Internals => typeof each === "function" && each.name === "nodeInternals");
+}
 
 export interface NodeSample {
   readonly atMs: number;
@@ -23,7 +35,7 @@ export interface NodeSample {
 /** Runs in the node's process. */
 export function sampleNode(node: MaceNode<unknown>): NodeSample {
   const { user, system } = process.cpuUsage();
-  const { groups = 0, blockingSyncs = 0, bytesWritten = 0 } = internals?.nodeInternals?.(node)?.log?.counters ?? {};
+  const { groups = 0, blockingSyncs = 0, bytesWritten = 0 } = nodeInternals?.(node)?.log?.counters ?? {};
   return {
     atMs: performance.now(),
     turns: node.turn,

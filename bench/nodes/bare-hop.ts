@@ -15,7 +15,9 @@ const directory = process.argv[2]!;
 const record = Buffer.alloc(128, 3);
 const fileBytes = 8 * 1024 * 1024;
 const file = openSync(join(directory, "log"), "w");
-writeSync(file, Buffer.alloc(fileBytes, 1));
+// In slices, as a log fills its segments: after one long write, Linux has larger pages, which take longer to sync.
+const slice = Buffer.alloc(128 * 1024);
+for (let at = 0; at < fileBytes; at += slice.length) writeSync(file, slice);
 fdatasyncSync(file);
 let written = 0;
 
@@ -32,23 +34,28 @@ const server = createServer({ key: keyPem, cert: certificatePem, noDelay: true }
 });
 await once(server.listen(0, "127.0.0.1"), "listening");
 
-/** The median of half a round trip in microseconds, after the warm-up. */
-async function measure({ port, warmUpMs, ms }: { port: number; warmUpMs: number; ms: number }): Promise<number> {
-  const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false });
+let socket: TLSSocket;
+
+async function connectTo(port: number): Promise<void> {
+  socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false });
   await once(socket, "secureConnect");
-  const hopsUs: number[] = [];
-  let lastAt = performance.now();
-  const warmAt = lastAt + warmUpMs;
-  socket.setNoDelay(true).on("data", (message: Buffer) => {
-    const at = performance.now();
-    if (at >= warmAt) hopsUs.push((at - lastAt) * 500);
-    lastAt = at;
-    if (at < warmAt + ms) sendBack(socket, message);
-    else socket.destroy();
-  });
-  socket.write(Buffer.alloc(48, 5));
-  await once(socket, "close");
-  return quantile(hopsUs, 0.5);
+  socket.setNoDelay(true).on("error", () => {});
 }
 
-obey({ port: () => (server.address() as AddressInfo).port, measure });
+/** The median of half a round trip in microseconds. */
+function measure(roundTrips: number): Promise<number> {
+  const hopsUs: number[] = [];
+  let lastAt = performance.now();
+  return new Promise((resolve) => {
+    socket.removeAllListeners("data").on("data", (message: Buffer) => {
+      const at = performance.now();
+      hopsUs.push((at - lastAt) * 500);
+      lastAt = at;
+      if (hopsUs.length < roundTrips) sendBack(socket, message);
+      else resolve(quantile(hopsUs, 0.5));
+    });
+    sendBack(socket, Buffer.alloc(48, 5));
+  });
+}
+
+obey({ port: () => (server.address() as AddressInfo).port, connect: connectTo, measure });

@@ -77,6 +77,7 @@ const maceken: System = {
     const start = (side: string, other: string, port: string | number): Promise<Child> =>
       Child.start({
         module: new URL("../nodes/peer.ts", import.meta.url),
+        published: true,
         args: [side, join(directory, side), other, String(port), String(pairs)],
       });
     const left = await start("left", "right", "-");

@@ -7,6 +7,7 @@ import { after, test } from "node:test";
 import { bounceCase } from "../../bench/cases/bounce.ts";
 import { heapCase } from "../../bench/cases/heap.ts";
 import { compare } from "../../bench/lib/compare.ts";
+import { hopCase } from "../../bench/cases/hop.ts";
 import { figure, isKept } from "../../bench/lib/figure.ts";
 import { runSuite } from "../../bench/lib/harness.ts";
 import { windowOf, type NodeSample } from "../../bench/lib/node-sample.ts";
@@ -18,7 +19,7 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 let results: Results;
 
 test("a case gives figures with unit, spread, floor and sync policy", async () => {
-  results = await runSuite([bounceCase(1)], {
+  results = await runSuite([bounceCase(1), hopCase], {
     full: false,
     directory,
     lengths: { runs: 1, warmUpMs: 100, measureMs: 700 },
@@ -30,9 +31,10 @@ test("a case gives figures with unit, spread, floor and sync policy", async () =
     assert.ok(Number.isFinite(median) && min <= median && median <= max, `${name} is a number with its spread`);
     assert.ok(unit !== "" && sync !== "", `${name} says its unit and what made it durable`);
   }
-  const hop = figures.find((each) => each.name === "bounce-1.hop-p50")!;
+  const hop = figures.find((each) => each.name === "hop.p50")!;
   assert.ok(hop.floor!.value > 0 && Math.abs(hop.ratio! - hop.median / hop.floor!.value) < 1e-9);
-  assert.ok(figures.find((each) => each.name === "bounce-1.hop-bare")!.median > 0);
+  assert.ok(figures.find((each) => each.name === "hop.bare")!.median > 0);
+  assert.ok(figures.find((each) => each.name === "bounce-1.log")!.median > 50, "the bundle's counters are found");
   assert.equal(
     figures.find((each) => each.name === "bounce-1.syncs")!.median > 0.5,
     true,
