@@ -14,8 +14,8 @@ import {
   type Property,
   type WorldView,
 } from "#maceken/check/check.js";
-import { app, type Messages, ref, Service } from "#maceken/index.js";
-import { script, Scripted } from "../lib/services.ts";
+import { app, type Messages, Service } from "#maceken/index.js";
+import { appOf, Gate, Relay, script, Scripted } from "../lib/services.ts";
 
 /** A world of nodes with one service each, called `it`. */
 function worldOf(
@@ -122,25 +122,18 @@ test("the order of keys is explored where it differs", async () => {
   }
 });
 
-class Half extends Service {
-  static readonly messages: Messages<Half> = {
-    ask: true,
-    ready: { guard: (half) => half.isReady, otherwise: "defer" },
-  };
-  isReady = false;
-  async ask(other: string): Promise<void> {
-    await ref<Half>(`${other}/it`).ready();
-    this.isReady = true;
-  }
-  ready(): void {}
-}
-
 test("a state in which somebody waits and nothing can happen is a violation", async () => {
+  const one = appOf({ relay: Relay, gate: Gate });
+  // Each opens its own gate after it has passed the other's.
+  const client = (own: string, other: string) => [
+    call<Relay>(`${own}/relay`).call(`${other}/gate.left`, own),
+    call<Gate>(`${own}/gate`).open(true, true),
+  ];
   const { violation } = await check(
-    worldOf(() => new Half(), { nodes: ["a", "b"], calls: [call<Half>("a/it").ask("b"), call<Half>("b/it").ask("a")] }),
+    world({ nodes: { a: one, b: one }, clients: { ann: client("a", "b"), ben: client("b", "a") }, properties: [] }),
   );
   assert.equal(violation!.property, "everything pending finishes");
-  assert.match(violation!.what, /client client0 for a\/it\.ask, client client1 for b\/it\.ask/);
+  assert.match(violation!.what, /client ann for a\/relay\.call, client ben for b\/relay\.call/);
 });
 
 /** Counts once a second, until chance ends it. */

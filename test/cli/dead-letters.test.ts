@@ -7,24 +7,18 @@ import { test } from "node:test";
 import { listText } from "#maceken/cli/operate/dead.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import type { DeadLetterReport } from "#maceken/node/operators/dead-letters.js";
-import { call, Folder, type Started } from "./harness.ts";
+import { firstScript } from "../lib/services.ts";
+import { call, Folder, servicesModule, type Started } from "./harness.ts";
 
-const shop = `import { app, ref, Service, type Messages, type Outcome } from "maceken";
-export class Shop extends Service {
-  static readonly messages: Messages<Shop> = { fail: true, failTold: true, tell: true, ask: true, hear: true, value: true };
-  mended = false;
-  done: unknown[] = [];
-  fail(what: string) { this.turn.send(this.swallow, what); }
-  failTold(what: string) { return this.turn.send(this.swallow, what); }
-  tell(node: string, what: string) { ref<Shop>(\`\${node}/shop\`).hear(what, { amount: 3 }); }
-  ask(node: string) { this.turn.when(ref<Shop>(\`\${node}/shop\`).value(), this.onValue, "asked"); }
-  hear(what: string, _more: object) { this.done.push(what); }
-  value() { return this.done; }
-  private swallow(what: string) { if (!process.env["MENDED"]) throw new Error(\`cannot swallow \${what}\`); this.done.push(what); }
-  private onValue(outcome: Outcome<unknown>, word: string) { this.done.push(word, outcome.ok); }
-}
-export default app({ version: 1 }).service("shop", () => new Shop());
+const shop = `import { appOf, Relay, script, Scripted } from "./services.ts";
+script((self, what) => {
+  if (!process.env["MENDED"]) throw new Error(\`cannot swallow \${what}\`);
+  self.kept = [...(self.kept ?? []), what];
+});
+script(({ kept }) => kept);
+export default appOf({ relay: Relay, shop: Scripted });
 `;
+const [swallow, swallowed] = [firstScript, firstScript + 1];
 const run = [
   "run",
   "shop.ts",
@@ -53,6 +47,7 @@ async function shopIn(
   folder: Folder,
   env: Record<string, string> = {},
 ): Promise<{ readonly node: Started; readonly url: string }> {
+  folder.write("services.ts", servicesModule);
   folder.write("shop.ts", shop);
   const node = folder.start(run, env);
   return { node, url: await node.url() };
@@ -67,8 +62,8 @@ const again = "whatever fails again is a new dead letter after a few seconds\n";
 test("what never left for a forgotten peer is told with its target, method and arguments, running or not", async () => {
   const folder = new Folder();
   const { node, url } = await shopIn(folder);
-  await call(url, "/shop/tell", "auction", "hello");
-  await call(url, "/shop/tell", "bank", "money");
+  await call(url, "/relay/tell", "auction/shop.hear", "hello", { amount: 3 });
+  await call(url, "/relay/tell", "bank/shop.hear", "money");
   assert.equal((await folder.run("peers", "forget", "data", "auction")).code, 0);
   const [letter] = await letters(folder);
   assert.deepEqual(
@@ -86,7 +81,7 @@ test("what never left for a forgotten peer is told with its target, method and a
     /what {3}auction\/shop\.hear\n[^]*input {2}\{\n {2}kind: "undelivered",\n {2}node: "auction",\n {2}service: "shop",\n {2}method: "hear",\n {2}args: \[ "hello", \{ amount: 3 \} \]\n\}/,
   );
   assert.doesNotMatch(one, /payload/);
-  assert.equal((await call(url, "/shop/failTold", "it")).body.code, "MK_PARKED");
+  assert.equal((await call(url, "/relay/forward", "shop/shop.run", swallow, "it")).body.code, "MK_PARKED");
   const told = (await letters(folder)).at(-1)!;
   assert.match(
     (await folder.run("dead", "ls", "data", String(told.id))).stdout,
@@ -104,8 +99,8 @@ test("what never left for a forgotten peer is told with its target, method and a
 test("retry and drop take several IDs, all of a peer, or all; what cannot run again stays and is told", async () => {
   const folder = new Folder();
   let { node, url } = await shopIn(folder);
-  for (const what of ["a", "b", "c", "d"]) await call(url, "/shop/fail", what);
-  for (const peer of ["auction", "bank", "auction"]) await call(url, "/shop/tell", peer, "hello");
+  for (const what of ["a", "b", "c", "d"]) await call(url, "/relay/tell", "shop/shop.run", swallow, what);
+  for (const peer of ["auction", "bank", "auction"]) await call(url, "/relay/tell", `${peer}/shop.hear`, "hello");
   for (let i = 0; i < 4; i++) await node.until(new RegExp(`(?:try 4[^]*){${i + 1}}`), "stderr");
   for (const peer of ["auction", "bank"]) assert.equal((await folder.run("peers", "forget", "data", peer)).code, 0);
   await node.kill("SIGTERM");
@@ -114,7 +109,7 @@ test("retry and drop take several IDs, all of a peer, or all; what cannot run ag
   const all = await letters(folder);
   assert.deepEqual(
     all.map(({ what }) => what),
-    [...Array<string>(4).fill("shop.swallow"), "auction/shop.hear", "auction/shop.hear", "bank/shop.hear"],
+    [...Array<string>(4).fill("shop.run"), "auction/shop.hear", "auction/shop.hear", "bank/shop.hear"],
   );
   assert.deepEqual(
     (await letters(folder, "--peer", "auction")).map(({ peer }) => peer),
@@ -152,7 +147,7 @@ test("retry and drop take several IDs, all of a peer, or all; what cannot run ag
     (await folder.run("dead", "retry", "data", "--all")).stdout,
     `2 dead letters run again; 3 dead letters cannot run again and remain: \`dead drop\` deletes them\n${again}`,
   );
-  assert.deepEqual((await call(url, "/shop/value")).body, ["c", "d"]);
+  assert.deepEqual((await call(url, "/shop/run", swallowed)).body, ["c", "d"]);
   assert.deepEqual(JSON.parse((await folder.run("dead", "drop", "data", "--peer", "auction", "--json")).stdout), {
     action: "drop",
     done: 2,
@@ -168,14 +163,17 @@ test("the list shows arguments as far as the terminal is wide, one letter shows 
   const folder = new Folder();
   const { node, url } = await shopIn(folder);
   const note = `${"very ".repeat(300)}long`;
-  await call(url, "/shop/failTold", { order: { id: "order-17", lines: [[{ sku: "a-1", count: 2 }]] }, note });
-  await call(url, "/shop/failTold", "\u001b]0;taken\u0007\u202e\u009b2J\nline 2");
+  await call(url, "/relay/forward", "shop/shop.run", swallow, {
+    order: { id: "order-17", lines: [[{ sku: "a-1", count: 2 }]] },
+    note,
+  });
+  await call(url, "/relay/forward", "shop/shop.run", swallow, "\u001b]0;taken\u0007\u202e\u009b2J\nline 2");
   const list = (await folder.run("dead", "ls", "data")).stdout;
   const json = (await folder.run("dead", "ls", "data", "--json")).stdout;
   const [order, hostile] = JSON.parse(json) as [Letter, Letter];
-  assert.match(list, /shop\.swallow\(\{ order: \{ id: "order-17", .*…\) +\d+ +told +Error: cannot swallow/);
-  assert.match(list, /shop\.swallow\("\\u001b\]0;taken\\u0007\\u202e\\u009b2J\\nline 2"\) /);
-  assert.equal(hostile.args, JSON.stringify("\u001b]0;taken\u0007\u202e\u009b2J\nline 2"));
+  assert.match(list, /shop\.run\(0, \{ order: \{ id: "order-17", .*…\) +\d+ +told +Error: cannot swallow/);
+  assert.match(list, /shop\.run\(0, "\\u001b\]0;taken\\u0007\\u202e\\u009b2J\\nline 2"\) /);
+  assert.equal(hostile.args, `${swallow}, ${JSON.stringify("\u001b]0;taken\u0007\u202e\u009b2J\nline 2")}`);
 
   const one = (await folder.run("dead", "ls", "data", String(order.id))).stdout;
   assert.match(one, /\{ sku: "a-1", count: 2 \}/);

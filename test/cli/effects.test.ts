@@ -9,10 +9,11 @@ import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
 import { until } from "../lib/until.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder, servicesModule } from "./harness.ts";
 
 const shop = `import { appendFileSync, existsSync } from "node:fs";
-import { app, effect, Service, type EffectContext, type Messages } from "maceken";
+import { effect, type EffectContext } from "maceken";
+import { appOf, declaring, EffectUser } from "./services.ts";
 const mail = ({ idempotencyKey }: EffectContext, to: string) => {
   if (!existsSync("up")) throw new Error("no answer", { cause: new Error("mail is down") });
   appendFileSync("mails", \`\${to} \${idempotencyKey}\\n\`);
@@ -23,32 +24,27 @@ const effects = {
   patient: effect(mail, { retryDelayMs: "1 h", maxRetryDelayMs: "1 h" }),
   hang: () => new Promise<void>(() => {}),
 };
-class Shop extends Service<typeof effects> {
-  static readonly messages: Messages<Shop> = { tell: true, order: { failure: "hold" }, remind: true, wait: true };
-  tell(who: string) { this.turn.outside("mail", who); }
-  async order(who: string) { return this.turn.outside({ effect: "mail", idempotencyKey: "order 17" }, who); }
-  remind(who: string) { this.turn.outside("patient", who); }
-  async wait() { await this.turn.outside("hang"); }
-}
-export default app({ version: 1 }).service("shop", () => new Shop()).outside(effects);
+const Shop = declaring(EffectUser, { messages: { ...EffectUser.messages, forward: { failure: "hold" } } });
+export default appOf({ shop: Shop }).outside(effects);
 `;
 
 test("effects that fail", async (t) => {
   const folder = new Folder();
+  folder.write("services.ts", servicesModule);
   folder.write("shop.ts", shop);
   const node = folder.start(["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"]);
   const url = await node.url();
   const effects = async (...args: string[]): Promise<string> => (await folder.run("effects", ...args)).stdout;
   const list = async (): Promise<EffectReport[]> => JSON.parse(await effects("ls", "data", "--json")) as EffectReport[];
 
-  for (const path of ["/shop/tell", "/shop/remind"]) await call(url, path, "ann");
-  const waiting = call(url, "/shop/wait");
+  for (const effect of ["mail", "patient"]) await call(url, "/shop/tell", effect, "ann");
+  const waiting = call(url, "/shop/call", "hang");
   const states = async (): Promise<string> => (await list()).map(({ state }) => state).join();
   await until("the first effects are as far as they come", async () => (await states()) === "failed,waits,runs");
   const order = (): Promise<Response> =>
-    fetch(`${url}/shop/order`, {
+    fetch(`${url}/shop/forward`, {
       method: "POST",
-      body: '["bob"]',
+      body: JSON.stringify([{ effect: "mail", idempotencyKey: "order 17" }, "bob"]),
       headers: { "idempotency-key": "17", "content-type": "application/json" },
     });
   const held = await order();
@@ -105,7 +101,7 @@ test("effects that fail", async (t) => {
   });
 
   await t.test("are listed when the node is stopped", async () => {
-    void call(url, "/shop/wait").catch(() => {});
+    void call(url, "/shop/call", "hang").catch(() => {});
     await until("the effect is there", async () => (await list()).length === 1);
     await node.kill("SIGKILL");
     const [stopped] = await list();
@@ -115,6 +111,7 @@ test("effects that fail", async (t) => {
 
 test("a paused effect", async (t) => {
   const folder = new Folder();
+  folder.write("services.ts", servicesModule);
   folder.write("shop.ts", shop);
   folder.write("up", "");
   const start = () => folder.start(["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"]);
@@ -136,8 +133,8 @@ test("a paused effect", async (t) => {
   });
 
   await t.test("waits while others go on, and is shown as paused", async () => {
-    await call(url, "/shop/tell", "ann");
-    await call(url, "/shop/remind", "bob");
+    await call(url, "/shop/tell", "mail", "ann");
+    await call(url, "/shop/tell", "patient", "bob");
     await until("the other effect has run", () => existsSync(join(folder.path, "mails")) && mails().length > 0);
     assert.deepEqual(mails(), ["bob"]);
     const listed = (await effects("ls", "data")).stdout;
@@ -152,7 +149,7 @@ test("a paused effect", async (t) => {
     await node.kill("SIGKILL");
     node = start();
     url = await node.url();
-    await call(url, "/shop/remind", "cy");
+    await call(url, "/shop/tell", "patient", "cy");
     await until("the other effect has run again", () => mails().length === 2);
     assert.deepEqual(mails(), ["bob", "cy"]);
     assert.match((await effects("resume", "data", "mail")).stdout, /^mail goes on$/m);

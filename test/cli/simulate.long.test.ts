@@ -51,10 +51,7 @@ test("a world holds; the same seed gives the same run; --verbose shows it", asyn
   assert.equal(again.traceHash, told.traceHash);
   const { stdout, code } = await folder.run("simulate", "world.ts", "--seed", "3", "--verbose", "--faults", "none");
   assert.equal(code, 0);
-  assert.match(
-    stdout,
-    /^ +\d+\.\d{3} {2}bank {2}turn \d+ {2}bank\.transfer\("ann", "bob", 30\), call 2 of c1 -> answers 70$/m,
-  );
+  assert.match(stdout, /^ +\d+\.\d{3} {2}bank {2}turn \d+ {2}bank\.take\("ann", 30\), call 2 of c1 -> answers 70$/m);
   assert.match(stdout, /^nothing was violated$/m);
 });
 

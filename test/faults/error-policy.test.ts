@@ -20,6 +20,7 @@ import type { DeadLetter } from "#maceken/turn/state/node-state.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
+import { Counter, declaring } from "../lib/services.ts";
 import { codeOf, TestNode, TestWorld } from "../lib/test-world.ts";
 
 /** Tries of the bad input, in virtual time: seen from outside of the heap, since a try that fails leaves nothing in it. */
@@ -607,23 +608,15 @@ const postApp = (names: readonly string[]): AppDefinition => {
 };
 
 it("a call that may wait for an operator needs a bound if it keeps others waiting", () => {
-  class Till extends Service {
-    static readonly messages: Messages<Till> = { pay: true };
-    static readonly exclusive: Exclusive<Till> = true;
-    async pay(): Promise<void> {
-      await this.turn.sleep(1);
-    }
-  }
-  class BoundedTill extends Till {
-    static override readonly exclusive: Exclusive<Till> = { messages: true, maxMs: "1 s" };
-  }
-  const start = (make: () => Till): unknown =>
-    new TestWorld().node("a", app({ version: 1, failure: "hold" }).service("till", make));
-  assert.throws(() => start(() => new Till()), {
-    code: "MK_SERVICE_INVALID",
-    message: /Till.pay would keep the other/,
-  });
-  start(() => new BoundedTill());
+  const start = (exclusive: Exclusive<Counter>): unknown => {
+    const Till = declaring(Counter, { messages: { addLater: true }, exclusive });
+    return new TestWorld().node(
+      "a",
+      app({ version: 1, failure: "hold" }).service("till", () => new Till()),
+    );
+  };
+  assert.throws(() => start(true), { code: "MK_SERVICE_INVALID", message: /\.addLater would keep the other/ });
+  start({ messages: true, maxMs: "1 s" });
 });
 
 describe("a failure of which nobody else learns", () => {

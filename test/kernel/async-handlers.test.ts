@@ -21,7 +21,7 @@ import type { Outcome } from "#maceken/base/rejection.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
-import { appOf, Idle, script, Scripted } from "../lib/services.ts";
+import { appOf, Counter, declaring, Idle, script, Scripted } from "../lib/services.ts";
 
 // What the bank does. It keeps a log.
 const hold = script(({ kept }, who, amount) => {
@@ -472,14 +472,10 @@ describe("exclusive", () => {
   });
 
   it("must name messages", () => {
-    class Typo extends Service {
-      static readonly messages: Messages<Typo> = { take: true };
-      static readonly exclusive = ["tke"];
-      take(): void {}
-    }
+    const Typo = declaring(Counter, { exclusive: ["ad" as "add"] });
     assert.throws(() => new TestWorld().node("a", appOf({ typo: Typo })), {
       code: "MK_SERVICE_INVALID",
-      message: /tke/,
+      message: /\bad\b/,
     });
   });
 });

@@ -4,34 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { app, Service, type Messages } from "#maceken/index.js";
+import { app } from "#maceken/index.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
-import { appOf, Relay } from "../lib/services.ts";
-
-class Gate extends Service {
-  static readonly messages: Messages<Gate> = {
-    left: { guard: (gate) => gate.isLeftOpen, otherwise: "defer" },
-    right: { guard: (gate) => gate.isRightOpen, otherwise: "defer" },
-    open: true,
-    passed: true,
-  };
-  isLeftOpen = false;
-  isRightOpen = false;
-  readonly went: string[] = [];
-
-  left(who: string): number {
-    return this.went.push(`left ${who}`);
-  }
-  right(who: string): number {
-    return this.went.push(`right ${who}`);
-  }
-  open(left: boolean, right: boolean): void {
-    [this.isLeftOpen, this.isRightOpen] = [left, right];
-  }
-  passed(): readonly string[] {
-    return this.went;
-  }
-}
+import { appOf, Gate, Relay } from "../lib/services.ts";
 
 // Names of services may hold dots.
 const service = "gate.of.the.garden";

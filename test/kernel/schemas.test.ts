@@ -7,9 +7,8 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runInNewContext } from "node:vm";
 import { z } from "zod";
-import { Service, type Messages } from "#maceken/index.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
-import { appOf, Relay } from "../lib/services.ts";
+import { appOf, declaring, Recorder, Relay } from "../lib/services.ts";
 
 const answering = (validate: (value: unknown) => unknown) =>
   ({ "~standard": { version: 1, vendor: "test", validate } }) as never;
@@ -20,80 +19,52 @@ const thenable = Object.defineProperty({}, "then", {
   value: (_: unknown, reject: (error: Error) => void) => reject(new Error("late")),
 });
 
-class Shop extends Service {
-  static readonly messages: Messages<Shop> = {
-    order: { args: [z.string().transform((text) => JSON.parse(text) as unknown)] },
-    visit: { args: [z.string().refine((text) => new URL(text).protocol === "https:")] },
-    later: { args: [z.string().refine(async () => true)] },
-    foreign: { args: [answering(() => runInNewContext("Promise.reject(new Error('elsewhere'))"))] },
-    thenable: { args: [answering(() => thenable)] },
-    throws: {
-      args: [
-        answering(() => {
-          throw new Error("at once");
-        }),
-      ],
-    },
-    asyncGuard: { guard: (async () => Promise.reject(new Error("no"))) as never },
-    count: true,
-  };
-  ran = 0;
-  order(_: unknown) {
-    return ++this.ran;
-  }
-  visit(_: unknown) {
-    return ++this.ran;
-  }
-  later(_: unknown) {
-    return ++this.ran;
-  }
-  foreign(_: unknown) {
-    return ++this.ran;
-  }
-  thenable(_: unknown) {
-    return ++this.ran;
-  }
-  throws(_: unknown) {
-    return ++this.ran;
-  }
-  asyncGuard() {
-    return ++this.ran;
-  }
-  count() {
-    return this.ran;
-  }
-}
+const json = { args: [z.string().transform((text) => JSON.parse(text) as unknown)] };
+const secureUrl = { args: [z.string().refine((text) => new URL(text).protocol === "https:")] };
+const throwAtOnce = (): never => {
+  throw new Error("at once");
+};
 
-const refused: readonly [method: string, argument: unknown, code: string][] = [
-  ["order", "{", "MK_SCHEMA_ASYNC"],
-  ["visit", "no url", "MK_SCHEMA_ASYNC"],
-  ["later", "x", "MK_SCHEMA_ASYNC"],
-  ["foreign", "x", "MK_SCHEMA_ASYNC"],
-  ["thenable", "x", "MK_SCHEMA_ASYNC"],
-  ["throws", "x", "MK_HANDLER_FAILED"],
-  ["asyncGuard", "x", "MK_TURN_ASYNC"],
+/** An app whose message `put` is declared so. */
+const shop = (put: object) => appOf({ shop: declaring(Recorder, { messages: { put, count: true } }) });
+
+const refused: readonly [what: string, declared: object, argument: unknown, code: string][] = [
+  ["a transform that throws", json, "{", "MK_SCHEMA_ASYNC"],
+  ["a refinement that throws", secureUrl, "no url", "MK_SCHEMA_ASYNC"],
+  ["an async refinement", { args: [z.string().refine(async () => true)] }, "x", "MK_SCHEMA_ASYNC"],
+  [
+    "a promise of another realm",
+    { args: [answering(() => runInNewContext("Promise.reject(new Error('elsewhere'))"))] },
+    "x",
+    "MK_SCHEMA_ASYNC",
+  ],
+  ["a thenable", { args: [answering(() => thenable)] }, "x", "MK_SCHEMA_ASYNC"],
+  ["a schema that throws", { args: [answering(throwAtOnce)] }, "x", "MK_HANDLER_FAILED"],
+  ["an async guard", { guard: async () => Promise.reject(new Error("no")) }, "x", "MK_TURN_ASYNC"],
 ];
 
-for (const [method, argument, code] of refused) {
-  test(`a caller of ${method} gets ${code}, and the node goes on`, async () => {
-    const node = new TestWorld().node("shop", appOf({ shop: Shop }));
-    assert.equal(codeOf(node.call(`shop.${method}`, [argument])), code);
+for (const [what, declared, argument, code] of refused) {
+  test(`${what} gives its caller ${code}, and the node goes on`, async () => {
+    const node = new TestWorld().node("shop", shop(declared));
+    assert.equal(codeOf(node.call("shop.put", [argument])), code);
     await sleep(1);
     assert.deepEqual(node.call("shop.count"), { ok: true, value: 0 });
   });
 }
 
 test("what the same schemas accept arrives", () => {
-  const node = new TestWorld().node("shop", appOf({ shop: Shop }));
-  assert.deepEqual(node.call("shop.order", ["[1]"]), { ok: true, value: 1 });
-  assert.deepEqual(node.call("shop.visit", ["https://localhost"]), { ok: true, value: 2 });
+  for (const [declared, argument] of [
+    [json, "[1]"],
+    [secureUrl, "https://localhost"],
+  ] as const)
+    assert.deepEqual(new TestWorld().node("shop", shop(declared)).call("shop.put", [argument]), { ok: true, value: 1 });
 });
 
 test("the message of a peer passes the same schemas", () => {
   const world = new TestWorld();
   const peer = world.node("peer", appOf({ relay: Relay }), ["shop"]);
-  world.node("shop", appOf({ shop: Shop }));
-  for (const url of ["http://localhost", "https://localhost"]) peer.call("relay.ask", ["shop/shop.visit", url]);
+  world.node("shop", shop(secureUrl));
+  for (const url of ["http://localhost", "https://localhost"]) peer.call("relay.ask", ["shop/shop.put", url]);
   world.pass(1_000);
   assert.deepEqual(peer.value("relay.answers"), ["MK_ARGUMENTS_INVALID", 1]);
 });

@@ -12,6 +12,7 @@ import {
   type App,
   type Deferred,
   type Duration,
+  type Exclusive,
   type Messages,
   type Outcome,
   type Reply,
@@ -27,6 +28,15 @@ export function appOf<S extends Record<string, Service<any, any>>>(
   let made: App<any> = app({ version });
   for (const [name, Class] of Object.entries(classes)) made = made.service(name as never, () => new Class());
   return made;
+}
+
+/** One of these services with other declarations, for a test of these: `declaring(Counter, { exclusive: ["add"] })`. */
+export function declaring<S extends Service<any, any>>(
+  Class: new () => S,
+  statics: { readonly messages?: Partial<Messages<S>>; readonly exclusive?: Exclusive<S> },
+): new () => S {
+  class Declared extends (Class as new () => Service) {}
+  return Object.assign(Declared, statics) as never;
 }
 
 /** Has no state and takes no messages. */
@@ -141,6 +151,32 @@ export class Recorder<T = unknown> extends Service {
   }
   count(): number {
     return this.got.length;
+  }
+}
+
+/** Defers the messages for each of its two doors until that is open, and keeps who has passed. */
+export class Gate extends Service {
+  static readonly messages: Messages<Gate> = {
+    left: { guard: (gate) => gate.isLeftOpen, otherwise: "defer" },
+    right: { guard: (gate) => gate.isRightOpen, otherwise: "defer" },
+    open: true,
+    passed: true,
+  };
+  isLeftOpen = false;
+  isRightOpen = false;
+  readonly went: string[] = [];
+
+  left(who: string): number {
+    return this.went.push(`left ${who}`);
+  }
+  right(who: string): number {
+    return this.went.push(`right ${who}`);
+  }
+  open(left: boolean, right: boolean): void {
+    [this.isLeftOpen, this.isRightOpen] = [left, right];
+  }
+  passed(): readonly string[] {
+    return this.went;
   }
 }
 

@@ -12,37 +12,15 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { after, before, test } from "node:test";
-import { app, client, Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
+import { client, startNode, type MaceNode } from "#maceken/index.js";
 import { isInstalled, startNginx, type ReverseProxy } from "../lib/reverse-proxies.ts";
+import { appOf, declaring, Echo, Gate, Recorder } from "../lib/services.ts";
 
-class Payments extends Service {
-  static readonly messages: Messages<Payments> = {
-    created: true,
-    paid: { guard: (payments) => payments.orders > 0, otherwise: "defer" },
-    echo: true,
-    state: { readOnly: true },
-  };
-  orders = 0;
-  cents = 0;
-
-  created() {
-    this.orders++;
-  }
-  paid(cents: number) {
-    this.cents += cents;
-  }
-  echo<T>(value: T): T {
-    return value;
-  }
-  state(): [orders: number, cents: number] {
-    return [this.orders, this.cents];
-  }
-}
-
+const Orders = declaring(Recorder, { messages: { put: true, all: { readOnly: true } } });
 const hasNginx = isInstalled("nginx");
 const folder = mkdtempSync(join(tmpdir(), "maceken-nginx-"));
 const secret = "known to both";
-let node: MaceNode<{ payments: Payments }>;
+let node: MaceNode<{ orders: Recorder; payments: Gate; echo: Echo }>;
 let proxy: ReverseProxy | undefined;
 let url: string;
 
@@ -54,14 +32,17 @@ const program = createServer(async (request, response) => {
   if (given.length !== expected.length || !timingSafeEqual(given, expected)) return response.writeHead(400).end();
   const { id, type, cents } = JSON.parse(body.toString()) as { id: string; type: "created" | "paid"; cents: number };
   const payments = node.client("payments", { idempotencyKey: id });
-  await (type === "created" ? payments.created() : payments.paid(cents));
+  // A payment waits at the gate until its order is there.
+  if (type === "paid") await payments.left(`${cents} cents`);
+  else {
+    await node.client("orders", { idempotencyKey: `order ${id}` }).put(id);
+    await payments.open(true, false);
+  }
   response.end();
 });
 
 before(async () => {
-  const shop = app({ version: 1 })
-    .service("payments", () => new Payments())
-    .http({ basePath: "/api" });
+  const shop = appOf({ orders: Orders, payments: Gate, echo: Echo }).http({ basePath: "/api" });
   node = await startNode({ app: shop, name: "shop", data: join(folder, "data") });
   await new Promise<void>((listening) => void program.listen(0, "127.0.0.1", listening));
   const { port } = program.address() as AddressInfo;
@@ -83,21 +64,24 @@ test("events that are sent twice and out of order count once, and wrong signatur
     const headers = { "x-signature": createHmac("sha256", key).update(body).digest("hex") };
     return (await fetch(`${url}/api/webhook`, { method: "POST", body, headers })).status;
   };
+  const state = async () => [await node.client("orders").all(), (await node.client("payments").passed()).toSorted()];
   assert.equal(await send("evt_1", "created", 0, "guessed"), 400);
   const early = [send("evt_2", "paid", 500), send("evt_3", "paid", 70), send("evt_2", "paid", 500)];
   await delay(20);
-  assert.deepEqual(await node.client("payments").state(), [0, 0]);
+  assert.deepEqual(await state(), [[], []]);
   const late = [send("evt_1", "created"), send("evt_1", "created")];
   assert.deepEqual(await Promise.all([...early, ...late]), [200, 200, 200, 200, 200]);
   assert.equal(await send("evt_3", "paid", 70), 200);
-  assert.deepEqual(await node.client("payments").state(), [1, 570]);
+  assert.deepEqual(await state(), [["evt_1"], ["left 500 cents", "left 70 cents"]]);
 });
 
 test(`calls and long bodies pass ${hasNginx ? "nginx" : "the program"} as they are`, async () => {
-  const payments = client<Payments>(`${url}/api/payments`);
+  const echo = client<Echo>(`${url}/api/echo`);
   const values = [new Map([["a", 1n]]), "x".repeat(200_000), "<b>\r\n\u0000é", [undefined, NaN, new Date(5)]];
-  for (const value of values) assert.deepEqual(await payments.echo(value), value);
-  assert.deepEqual(await Promise.all(Array.from({ length: 50 }, (_, n) => payments.echo(n))), [...Array(50).keys()]);
-  const answer = await fetch(`${url}/api/payments/state`);
-  assert.deepEqual([answer.status, await answer.json()], [200, [1, 570]]);
+  for (const value of values) assert.deepEqual(await echo.echo(value), [value]);
+  assert.deepEqual((await Promise.all(Array.from({ length: 50 }, (_, n) => echo.echo(n)))).flat(), [
+    ...Array(50).keys(),
+  ]);
+  const answer = await fetch(`${url}/api/orders/all`);
+  assert.deepEqual([answer.status, await answer.json()], [200, ["evt_1"]]);
 });

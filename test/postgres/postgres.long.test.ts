@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import pg from "pg";
-import { app, client, Rejection, Service, startNode, type App, type MaceNode, type Messages } from "maceken";
+import { app, client, Rejection, startNode, type App, type MaceNode } from "maceken";
 import { DatabaseMessages, postgresMessages, transaction } from "maceken/postgres";
 import { startSystem } from "maceken/testing";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
@@ -27,7 +27,7 @@ import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { publicEntries } from "../../scripts/reference/public-names.ts";
 import { runExample, surroundingsIn } from "../lib/run-example.ts";
 import { until } from "../lib/until.ts";
-import { appOf, EffectUser } from "../lib/services.ts";
+import { appOf, declaring, EffectUser, Recorder } from "../lib/services.ts";
 
 const isHere = findPostgres() !== undefined || process.env["CI"] !== undefined;
 const folder = mkdtempSync(join(tmpdir(), "postgres-"));
@@ -222,13 +222,7 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
   });
 
   test("rows become messages once and in order, also those of a slow transaction; wrong ones hold up nothing", async () => {
-    class Ledger extends Service {
-      static readonly messages: Messages<Ledger> = { note: { from: "peers" } };
-      readonly noted: unknown[] = [];
-      note(...entry: unknown[]) {
-        this.noted.push(...entry);
-      }
-    }
+    const Ledger = declaring(Recorder, { messages: { put: { from: "peers" } } });
     const start = (name: string) =>
       startNode({
         app: app({ version: 1 })
@@ -240,7 +234,7 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
         onNote: () => {},
       });
     const notedBy = (node: MaceNode<unknown>) =>
-      (nodeInternals(node).kernel.state.services.get("ledger") as Ledger).noted;
+      (nodeInternals(node).kernel.state.services.get("ledger") as Recorder).got;
     const write = (database: pg.ClientBase | pg.Pool, node: string, method: string, args: string) =>
       database.query("INSERT INTO maceken_messages (node, service, method, args) VALUES ($1, 'ledger', $2, $3)", [
         node,
@@ -252,16 +246,16 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
     await using second = await start("second");
     const slow = await pool.connect();
     await slow.query("BEGIN");
-    await write(slow, "first", "note", '["slow"]');
+    await write(slow, "first", "put", '["slow"]');
     await pool.query(
       `INSERT INTO maceken_messages (node, service, method, args)
-        SELECT CASE at % 2 WHEN 0 THEN 'first' ELSE 'second' END, 'ledger', 'note', jsonb_build_array(at) FROM generate_series(1, 500) at`,
+        SELECT CASE at % 2 WHEN 0 THEN 'first' ELSE 'second' END, 'ledger', 'put', jsonb_build_array(at) FROM generate_series(1, 500) at`,
     );
     await write(pool, "first", "then", "[]");
     await write(pool, "first", "missing", "[]");
-    await pool.query("INSERT INTO maceken_messages (node, service, method) VALUES ('first', 'nobody', 'note')");
-    await write(pool, "first", "note", "[12345678901234567890]");
-    await write(pool, "first", "note", '[{"at":"the end"}]');
+    await pool.query("INSERT INTO maceken_messages (node, service, method) VALUES ('first', 'nobody', 'put')");
+    await write(pool, "first", "put", "[12345678901234567890]");
+    await write(pool, "first", "put", '[{"at":"the end"}]');
     await until("all but the slow one", () => notedBy(first).length === 251 && notedBy(second).length === 250);
     await slow.query("COMMIT");
     slow.release();
