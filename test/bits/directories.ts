@@ -1,7 +1,7 @@
 /** Data directories whose bits are flipped: a small one, of which each bit is tried, and a large one. */
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { crc32 } from "node:zlib";
-import { directory, keepPayload, MemoryNode, type LogSizes } from "./memory-node.ts";
+import { directory, keepEverything, keepPayload, MemoryNode, type LogSizes } from "./memory-node.ts";
 
 const noBytes = new Uint8Array(1024 * 1024);
 
@@ -33,19 +33,19 @@ export function smallDirectory(ending: "marked" | "unmarked" | "one less"): Buil
   disk.makeDirectory(directory);
   const sizes: LogSizes = { segmentBytes: 4096, firstSegmentBytes: 2048, sliceBytes: 512 };
   let node = new MemoryNode(disk, sizes);
-  for (let i = 0; i < 6; i++) node.request("keep", `k${i}`, value(i));
-  for (let i = 0; i < 6; i++) node.request("ask", `message ${i} ${"x".repeat(100)}`);
+  for (let i = 0; i < 6; i++) node.request("store.put", `k${i}`, value(i));
   node.peerSays(keepPayload("from peer", value(2)), keepPayload("more", value(3)));
-  node.request("break");
-  node.request("later", 1);
+  for (let i = 0; i < 6; i++) node.ask(`message ${i} ${"x".repeat(100)}`);
+  node.request("relay.tell", "a/counter.fail");
+  node.request("gate.left", "ann");
   node.snapshot();
-  for (let i = 6; i < 10; i++) node.request("keep", `k${i}`, value(i));
+  for (let i = 6; i < 10; i++) node.request("store.put", `k${i}`, value(i));
   node.close();
   node = new MemoryNode(disk, sizes);
   node.peerSays(keepPayload("again", value(1)));
-  node.request("owe");
-  node.request("ask", value(3));
-  if (ending !== "one less") node.request("keep", "last", value(2));
+  node.request("counter.hang");
+  node.ask(value(3));
+  if (ending !== "one less") node.request("store.put", "last", value(2));
   if (ending === "marked") node.markDurable();
   return { disk: disk.crash(() => true) as FastDisk, sizes };
 }
@@ -56,12 +56,12 @@ export function largeDirectory(): Built {
   disk.makeDirectory(directory);
   const sizes: LogSizes = { segmentBytes: 64 * 1024, firstSegmentBytes: 16 * 1024, sliceBytes: 8 * 1024 };
   const node = new MemoryNode(disk, sizes);
-  node.request("fill");
-  for (let i = 0; i < 400; i++) node.request("keep", `k${i}`, value(i));
+  node.request("scripted.run", keepEverything);
+  for (let i = 0; i < 400; i++) node.request("store.put", `k${i}`, value(i));
   node.snapshot();
-  for (let i = 0; i < 600; i++) node.request("keep", `k${i % 500}`, value(i + 1));
+  for (let i = 0; i < 600; i++) node.request("store.put", `k${i % 500}`, value(i + 1));
   node.peerSays(keepPayload("again", value(1)));
-  node.request("ask", value(3));
+  node.ask(value(3));
   node.markDurable();
   return { disk: disk.crash(() => true), sizes };
 }

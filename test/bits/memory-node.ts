@@ -2,7 +2,6 @@
  * A node on a disk in memory with small segments: the same manifest, log, kernel and recovery as a real one, opened in the same order
  * as node.ts does. Talks to a peer that is played here, so that pins, inbox and outbox are in its records too.
  */
-import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
@@ -17,55 +16,22 @@ import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import { everything } from "../fixtures/everything-app.ts";
 import { exactText } from "../lib/exact.ts";
+import { appOf, Clock, FaultyCounter, Gate, Relay, script, Scripted, Store } from "../lib/services.ts";
 import { messageFrame, requestPayload, written } from "../lib/written.ts";
 import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 export const directory = "/node";
 
-export class Archive extends Service {
-  static readonly messages: Messages<Archive> = {
-    keep: true,
-    ask: true,
-    owe: true,
-    break: true,
-    fill: true,
-    later: { guard: () => false, otherwise: "defer" },
-  };
-  readonly peer: Ref<Archive> = ref<Archive>("peer/archive");
-  readonly kept = new Map<string, unknown>();
-  readonly owed: Deferred<number>[] = [];
-  keep(key: string, value: unknown): number {
-    this.kept.set(key, value);
-    return this.kept.size;
-  }
-  ask(value: unknown): void {
-    this.turn.when(this.peer.keep("asked", value), this.onAnswer, value);
-    this.turn.schedule(this.onTimer, 3_600_000, value);
-  }
-  owe(): Deferred<number> {
-    const deferred = this.turn.deferReply<number>();
-    this.owed.push(deferred);
-    return deferred;
-  }
-  /** Every kind of value that persists. */
-  fill(): void {
-    this.kept.set("everything", everything());
-  }
-  /** Ends as a dead letter. */
-  break(): void {
-    this.turn.send(this.broken);
-  }
-  later(): void {}
-  private broken(): void {
-    throw new Error("broken");
-  }
-  private onAnswer(_: Outcome<unknown>, value: unknown): void {
-    this.kept.set("answered", value);
-  }
-  private onTimer(value: unknown): void {
-    this.kept.set("fired", value);
-  }
-}
+/** Keeps every kind of value that persists. */
+export const keepEverything = script((self) => void (self.kept = everything()));
+const services = appOf({
+  store: Store,
+  relay: Relay,
+  clock: Clock,
+  counter: FaultyCounter,
+  gate: Gate,
+  scripted: Scripted,
+});
 
 const time = { monotonicMs: 1_000, wallMs: 1_700_000_000_000 };
 
@@ -98,7 +64,7 @@ export function recoverNode(disk: Disk, sizes: LogSizes, onDurable: (turn: numbe
   let random = 1;
   const kernel = new Kernel({
     name: "a",
-    app: app({ version: 1 }).service("archive", () => new Archive()) as never,
+    app: services as never,
     random: () => (random = (random * 48271) % 2147483647) / 2147483647,
     newIncarnation: () => "a-1",
     durable: true,
@@ -206,11 +172,12 @@ export class MemoryNode {
     }
   }
 
-  request(method: string, ...args: unknown[]): void {
+  request(message: `${string}.${string}`, ...args: unknown[]): void {
+    const [service, method] = message.split(".") as [string, string];
     this.#step({
       kind: "request",
       request: ++this.#request,
-      service: "archive",
+      service,
       method,
       args,
       via: "http",
@@ -219,18 +186,25 @@ export class MemoryNode {
     this.#settle();
   }
 
-  /** The peer greets, sends these, and acknowledges all but the last of what it got. */
+  /** Leaves a call that waits for the peer, and a timer. */
+  ask(value: unknown): void {
+    this.request("relay.ask", "peer/store.put", "asked", value);
+    this.request("clock.schedule", "1 h", value);
+  }
+
+  /** The peer greets, sends these, and acknowledges only the first of what it got: the rest stays in the outbox. */
   peerSays(...payloads: readonly Uint8Array[]): void {
     for (let again = 0; again < 2; again++) {
       const channel = this.kernel.channels.get("peer");
       const received = channel?.received ?? 0;
+      const got = Math.min(2, channel?.released ?? 0);
       const hello = {
         version: protocolVersion,
         node: "peer",
         incarnation: "p-1",
         knownIncarnation: this.kernel.incarnation,
-        received: channel?.released ?? 0,
-        consumed: Math.max(0, (channel?.released ?? 0) - 1),
+        received: got,
+        consumed: Math.max(0, got - 1),
         released: received + payloads.length,
         acknowledged: received,
         maxMessageBytes: 1 << 24,
@@ -246,6 +220,7 @@ export class MemoryNode {
       // The first greeting of its run only pins the key.
       if (this.kernel.channels.get("peer")!.received > received) return;
     }
+    throw new Error("the node has not taken the peer's messages");
   }
 
   snapshot(): void {
@@ -272,4 +247,4 @@ export class MemoryNode {
 }
 
 export const keepPayload = (key: string, value: unknown, call = 5): Uint8Array =>
-  requestPayload("archive", "keep", encodeArguments([key, value], "keep"), call);
+  requestPayload("store", "put", encodeArguments([key, value], "put"), call);

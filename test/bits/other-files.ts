@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MaceKenError } from "#maceken/base/error.js";
-import { app, startNode } from "#maceken/index.js";
+import { startNode } from "#maceken/index.js";
 import { ownerName } from "#maceken/log/disk/data-directory.js";
 import { lockDirectory } from "#maceken/log/disk/directory-lock-node.js";
 import { controlFileName } from "#maceken/node/process/renewable-lock.js";
@@ -16,7 +16,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { identityName, openIdentity } from "#maceken/transport/identity-node.js";
 import { exactText } from "../lib/exact.ts";
 import type { Draw } from "../lib/random.ts";
-import { Archive } from "./memory-node.ts";
+import { appOf, Store } from "../lib/services.ts";
 
 export interface OtherCounts {
   tried: number;
@@ -48,13 +48,13 @@ async function flipIn(
   const violations: string[] = [];
   const start = () =>
     startNode({
-      app: app({ version: 1 }).service("archive", () => new Archive()),
+      app: appOf({ store: Store }),
       name: "a",
       data: directory,
       listen: "127.0.0.1:0",
     });
   const first = await start();
-  await first.client("archive").keep("k", [1, 2, 3]);
+  await first.client("store").put("k", [1, 2, 3]);
   const state = textOf(first);
   const { key } = first;
   // Where the socket's note appears, a moment after the start.

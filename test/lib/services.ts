@@ -18,7 +18,7 @@ import {
   type Reply,
   type Schedule,
   type Turn,
-} from "#maceken/index.js";
+} from "maceken";
 
 /** An app with one service of each class: `appOf({ counter: Counter })`. */
 export function appOf<S extends Record<string, Service<any, any>>>(
@@ -30,12 +30,16 @@ export function appOf<S extends Record<string, Service<any, any>>>(
   return made;
 }
 
+let declared = 0;
+
 /** One of these services with other declarations, for a test of these: `declaring(Counter, { exclusive: ["add"] })`. */
 export function declaring<S extends Service<any, any>>(
   Class: new () => S,
   statics: { readonly messages?: Partial<Messages<S>>; readonly exclusive?: Exclusive<S> },
 ): new () => S {
-  class Declared extends (Class as new () => Service) {}
+  class Declared extends (Class as new () => Service) {
+    static readonly persistentName = `${Class.name}${++declared}`;
+  }
   return Object.assign(Declared, statics) as never;
 }
 
