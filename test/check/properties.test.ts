@@ -17,42 +17,28 @@ import {
   type Property,
   type SequentialModel,
 } from "#maceken/check/check.js";
-import { app, ref, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
-import { appOf, Counter, Recorder, script, Scripted } from "../lib/services.ts";
+import { appOf, Clock, Counter, declaring, Recorder, Relay, script, Scripted } from "../lib/services.ts";
 
-class Shop extends Service {
-  static readonly messages: Messages<Shop> = { order: true, cancel: true };
-  readonly sales: Ref<Counter> = ref<Counter>("office/sales");
-  shipped = 0;
-
-  order(): void {
-    this.turn.when(this.sales.add(), this.counted);
-  }
-  cancel(): void {
-    this.turn.schedule(this.refund, "1 s");
-  }
-  private counted({ ok }: Outcome<number>): void {
-    if (ok) this.shipped++;
-  }
-  private refund(): void {}
-}
-
-const nodes = { shop: appOf({ shop: Shop }), office: appOf({ sales: Counter }) };
-const shop = call<Shop>("shop/shop");
+const Orders = declaring(Relay, { messages: { ask: true } });
+const Refunds = declaring(Clock, { messages: { schedule: true } });
+const nodes = { shop: appOf({ orders: Orders, refunds: Refunds }), office: appOf({ sales: Counter }) };
+const order = call<Relay>("shop/orders").ask("office/sales.add");
+const refund = call<Clock>("shop/refunds").schedule("1 s");
 const sales = call<Counter>("office/sales");
 const shipped = (count: number): Property =>
-  sometimes(`${count} shipped`, (view) => view.service<Shop>("shop/shop")?.shipped === count);
+  sometimes(`${count} shipped`, (view) => view.service<Relay>("shop/orders")?.outcomes.length === count);
 
 const shopWorld = (...properties: AnyProperty[]) =>
   world({
     nodes,
-    clients: { ann: [shop.order()], ben: [shop.order()] },
+    clients: { ann: [order], ben: [order] },
     properties,
   });
 
 test("what must be reachable is reported when nothing leads there, with the handlers that never ran", async () => {
-  const never = ["shop.cancel", "shop.refund", "sales.addLater"];
+  const never = ["refunds.schedule", "refunds.fire", "sales.addLater"];
   const reached = await check(shopWorld(shipped(1), shipped(2)));
   assert.deepEqual([reached.end, reached.unreached, reached.neverRan], ["complete", [], never]);
   const { end, violation, ...missed } = await check(shopWorld(shipped(2), shipped(3)));
@@ -74,13 +60,13 @@ test("a client's calls can depend on the answers that it got", async () => {
         const sold = yield sales.add();
         made.push(String(sold.value));
         if (sold.value === 1) yield sales.add();
-        else yield shop.cancel();
+        else yield refund;
       },
       ben: [sales.add()],
     },
     properties: [sometimes("3 sold", (view) => view.service<Counter>("office/sales")?.count === 3)],
   });
-  const never = ["shop.order", "shop.counted", "sales.addLater"];
+  const never = ["orders.ask", "orders.onOutcome", "sales.addLater"];
   const { end, neverRan, unreached } = await check(shops);
   assert.deepEqual([end, neverRan, unreached], ["complete", never, []]);
   assert.deepEqual(new Set(made), new Set(["1", "2"]));

@@ -8,10 +8,10 @@ import { Reader } from "#maceken/codec/reader.js";
 import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { app, persistent, ref, Service, type Messages, type Ref } from "#maceken/index.js";
+import { persistent } from "#maceken/index.js";
 import { findLoss } from "#maceken/node/http/http-answer.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
-import { appOf, script, Scripted } from "../lib/services.ts";
+import { appOf, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
 
 /** Not compiled, and without anything that the heap could see. */
 const Cents = new Function(`
@@ -38,48 +38,15 @@ const addTip = script((_, amount: Cents, tips: Cents[]) => {
   assert.equal(tips[0], tips[1]);
   return amount.plus(tips[0]!);
 });
-class Till extends Service<typeof effects> {
-  static readonly messages: Messages<Till> = {
-    pay: true,
-    total: true,
-    later: true,
-    rounded: true,
-    forward: true,
-    add: true,
-  };
-  readonly bank: Ref<Scripted> = ref<Scripted>("b/bank");
-  total_ = new Cents(0);
-  async pay(amount: Cents, by: { readonly tip: Cents }): Promise<Cents> {
-    const sum = await this.bank.run(addTip, amount, [by.tip, by.tip]);
-    this.total_ = this.total_.plus(sum);
-    return this.total_;
-  }
-  total(): Cents {
-    return this.total_;
-  }
-  later(amount: Cents): void {
-    this.turn.schedule(this.add, 1_000, amount);
-  }
-  add(amount: Cents): void {
-    this.total_ = this.total_.plus(amount);
-  }
-  rounded(): unknown {
-    return this.turn.outside("round", this.total_);
-  }
-  forward(given: Cents): unknown {
-    return this.bank.run(addTip, given, [given, given]);
-  }
-}
+const add: number = script((self, amount: Cents) => (self.kept = self.kept.plus(amount)));
+const addLater = script(({ turn, run }, amount: Cents) => void turn.schedule(run, 1_000, add, amount));
+const total = script(({ kept }) => kept);
 
 function world() {
   const test = new TestWorld();
   const b = test.node("b", appOf({ bank: Scripted }));
-  const tills = app({ version: 1 }).outside(effects);
-  const a = test.node(
-    "a",
-    tills.service("till", () => new Till()),
-    ["b"],
-  );
+  const tills = appOf({ relay: Relay, effects: EffectUser }).service("till", () => new Scripted(new Cents(0)));
+  const a = test.node("a", tills.outside(effects), ["b"]);
   test.pass(100);
   return { test, a, b };
 }
@@ -87,20 +54,22 @@ function world() {
 test("they are stored, sent, answered, kept by timers and given to effects, over crashes", () => {
   const { test, a, b } = world();
   const count = (value: unknown): number => (value as Cents).count;
-  assert.equal(count(a.value("till.pay", new Cents(10), { tip: new Cents(2) })), 12);
-  a.value("till.later", new Cents(100));
+  const tip = new Cents(2);
+  const sum = a.value("relay.call", "b/bank.run", addTip, new Cents(10), [tip, tip]);
+  assert.equal(count(a.value("till.run", add, sum)), 12);
+  a.value("till.run", addLater, new Cents(100));
   a.restart();
   b.restart();
-  assert.equal(count(a.value("till.total")), 12);
+  assert.equal(count(a.value("till.run", total)), 12);
   test.pass(2_000);
-  assert.equal(count(a.value("till.total")), 112);
-  a.value("till.rounded");
+  assert.equal(count(a.value("till.run", total)), 112);
+  a.value("effects.call", "round", new Cents(112));
   assert.equal(count(a.node.outside[0]!.args[0]), 112);
-  const keyed = a.call("till.total", [], { key: "k" });
+  const keyed = a.call("till.run", [total], { key: "k" });
   test.world.takeSnapshot(a.node);
   a.restart();
   assert.ok(keyed.ok);
-  const again = a.call("till.total", [], { key: "k" });
+  const again = a.call("till.run", [total], { key: "k" });
   assert.equal(again.ok && count(again.value), 112);
 });
 
@@ -130,11 +99,12 @@ test("a value that the receiver does not know, or cannot decode, is refused by i
     [contentOf("persistent(Cents)", "5"), /`decode` of persistent\(Cents, …\) threw Error: no number/],
   ] as const) {
     assert.throws(() => readMessageValue(new Reader(bytesOf({ given }))), message);
-    const outcome = a.call("till.forward", [given]);
+    const outcome = a.call("relay.forward", ["b/bank.run", addTip, given, [given, given]]);
     assert.equal(codeOf(outcome), "MK_ARGUMENTS_INVALID");
     assert.match(outcome.ok ? "" : outcome.error.message, message);
   }
-  assert.equal((a.value("till.forward", new Cents(7)) as Cents).count, 14);
+  const seven = new Cents(7);
+  assert.equal((a.value("relay.forward", "b/bank.run", addTip, seven, [seven, seven]) as Cents).count, 14);
 });
 
 test("in JSON they are what their `toJSON` returns, and cannot be there without one", () => {

@@ -11,6 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "../lib/free-ports.ts";
+import { firstScript } from "../lib/services.ts";
 
 const heapMegabytes = 128;
 /** A busy node may take too long to read a request. Its client asks again. */
@@ -20,7 +21,8 @@ const repository = fileURLToPath(new URL("../..", import.meta.url));
 
 export interface Growth {
   readonly name: string;
-  readonly method: string;
+  /** A service of hoard.ts and its method. */
+  readonly message: `${string}/${string}`;
   args(i: number): readonly unknown[];
   key?(i: number): Readonly<Record<string, string>>;
   /** Requests until it is enough, if nobody says no before. */
@@ -36,20 +38,21 @@ export interface Growth {
 }
 
 const text = (bytes: number, i: number): string => `${i} ${"x".repeat(bytes)}`;
+const [make, measure, send] = [firstScript, firstScript + 1, firstScript + 2];
 const full = ["MK_HELD_BACK"];
 
 export const growths: readonly Growth[] = [
   {
     name: "answers of a megabyte that are kept for keys",
-    method: "make",
-    args: () => [1_000_000],
+    message: "scripted/run",
+    args: () => [make, 1_000_000],
     key: (i) => ({ "idempotency-key": `${i}` }),
     most: 250,
     codes: ["MK_KEYS_FULL"],
   },
   {
     name: "short answers that are kept for keys",
-    method: "count",
+    message: "counter/add",
     args: () => [],
     key: (i) => ({ "idempotency-key": `${i} ${"k".repeat(30)}` }),
     most: 100_000,
@@ -57,43 +60,76 @@ export const growths: readonly Growth[] = [
   },
   {
     name: "sessions of clients that ask once",
-    method: "count",
+    message: "counter/add",
     args: () => [],
     key: (i) => ({ "maceken-session": `session${i} 1 0` }),
     most: 100_000,
     codes: ["MK_KEYS_FULL"],
   },
-  { name: "the state", method: "keep", args: (i) => [text(100_000, i)], most: 3_000, codes: full },
+  { name: "the state", message: "recorder/put", args: (i) => [text(100_000, i)], most: 3_000, codes: full },
   {
     name: "the state, in small objects",
-    method: "keep",
+    message: "recorder/put",
     args: (i) => [Array.from({ length: 2_000 }, (_, at) => ({ id: i, at, tags: [] }))],
     most: 3_000,
     codes: full,
   },
   {
     name: "what a peer sends",
-    method: "askPeer",
-    args: (i) => [text(50_000, i)],
+    message: "relay/tell",
+    args: (i) => ["hoard/recorder.put", text(50_000, i)],
     most: 6_000,
     codes: ["MK_OUTBOX_FULL"],
     byPeer: true,
   },
-  { name: "calls that wait", method: "wait", args: (i) => [text(20_000, i)], most: 9_000, codes: full, waits: true },
-  { name: "deferred messages", method: "defer", args: (i) => [text(20_000, i)], most: 9_000, codes: full, waits: true },
-  { name: "timers", method: "schedule", args: (i) => [text(20_000, i)], most: 9_000, codes: full },
-  { name: "effects that hang", method: "hang", args: (i) => [text(20_000, i)], most: 9_000, codes: full },
-  { name: "outcomes of effects", method: "fetch", args: () => [500_000], most: 600, codes: full },
-  { name: "messages to itself", method: "send", args: (i) => [text(20_000, i), 50], most: 1_000, codes: full },
-  { name: "long bodies", method: "make", args: () => [1, text(10_000_000, 0)], most: 60, codes: full },
+  {
+    name: "calls that wait",
+    message: "scripted/runAfter",
+    args: (i) => ["1 h", measure, text(20_000, i)],
+    most: 9_000,
+    codes: full,
+    waits: true,
+  },
+  {
+    name: "deferred messages",
+    message: "gate/left",
+    args: (i) => [text(20_000, i)],
+    most: 9_000,
+    codes: full,
+    waits: true,
+  },
+  { name: "timers", message: "clock/schedule", args: (i) => ["1 h", text(20_000, i)], most: 9_000, codes: full },
+  {
+    name: "effects that hang",
+    message: "effects/tell",
+    args: (i) => ["hang", text(20_000, i)],
+    most: 9_000,
+    codes: full,
+  },
+  { name: "outcomes of effects", message: "effects/attempt", args: () => ["fetch", 500_000], most: 600, codes: full },
+  {
+    name: "messages to itself",
+    message: "scripted/run",
+    args: (i) => [send, text(20_000, i), 50],
+    most: 1_000,
+    codes: full,
+  },
+  { name: "long bodies", message: "scripted/run", args: () => [make, 1, text(10_000_000, 0)], most: 60, codes: full },
   {
     name: "bodies of many small objects",
-    method: "make",
-    args: () => [1, Array.from({ length: 2_500_000 }, () => ({}))],
+    message: "scripted/run",
+    args: () => [make, 1, Array.from({ length: 2_500_000 }, () => ({}))],
     most: 5,
     codes: ["413"],
   },
-  { name: "answers that nobody fetches", method: "make", args: () => [10_000_000], most: 150, codes: full, deaf: true },
+  {
+    name: "answers that nobody fetches",
+    message: "scripted/run",
+    args: () => [make, 10_000_000],
+    most: 150,
+    codes: full,
+    deaf: true,
+  },
 ];
 
 class Node {
@@ -128,7 +164,7 @@ class Node {
   }
 
   /** The status and the code of an error; 0 when there is no answer. */
-  ask(method: string, args: readonly unknown[], headers: object = {}): Promise<{ status: number; body: string }> {
+  ask(message: string, args: readonly unknown[], headers: object = {}): Promise<{ status: number; body: string }> {
     const body = JSON.stringify(args);
     return new Promise((resolve) => {
       const lost = (): void => resolve({ status: 0, body: "" });
@@ -137,7 +173,7 @@ class Node {
         port: this.#port,
         agent: this.#agent,
         method: "POST",
-        path: `/hoard/${method}`,
+        path: `/${message}`,
         headers: { "content-type": "application/json", "content-length": Buffer.byteLength(body), ...headers },
       });
       asked.on("error", lost).on("response", (response) => {
@@ -152,12 +188,12 @@ class Node {
     });
   }
 
-  askDeaf(method: string, args: readonly unknown[]): void {
+  askDeaf(message: string, args: readonly unknown[]): void {
     const body = JSON.stringify(args);
     const socket = connect(this.#port, "127.0.0.1");
     socket.on("error", () => {}).pause();
     socket.write(
-      `POST /hoard/${method} HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
+      `POST /${message} HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
     );
     this.#deaf.push(socket);
   }
@@ -176,7 +212,7 @@ const atOnce = 16;
 
 /** Answers what became of the requests. */
 export async function grow(growth: Growth): Promise<string> {
-  const { method, args, key, most, codes = [], waits, deaf, byPeer } = growth;
+  const { message, args, key, most, codes = [], waits, deaf, byPeer } = growth;
   const root = mkdtempSync(join(tmpdir(), "maceken-memory-"));
   const [port, peerPort, listenPort] = (await freePorts(3)) as [number, number, number];
   const seen = new Map<string, number>();
@@ -200,11 +236,11 @@ export async function grow(growth: Growth): Promise<string> {
     const one = async (): Promise<void> => {
       const i = next++;
       if (deaf === true) {
-        node.askDeaf(method, args(i));
+        node.askDeaf(message, args(i));
         await new Promise((resolve) => setTimeout(resolve, 2));
         return;
       }
-      const { status, body } = await (peer ?? node).ask(method, args(i), key?.(i));
+      const { status, body } = await (peer ?? node).ask(message, args(i), key?.(i));
       if (i === 0) first = body;
       const what =
         status === 503 ? (JSON.parse(body) as { code: string }).code : status === 0 ? unanswered : String(status);
@@ -225,13 +261,14 @@ export async function grow(growth: Growth): Promise<string> {
         what === "200" || what === unanswered || what === "408" || codes.includes(what),
         `an answer that was not expected (${told()})`,
       );
-    const { status } = await node.ask("count", []);
+    const { status } = await node.ask("counter/add", []);
     assert.ok(status === 200 || status === 503, `it answers ${status}`);
     await node.kill();
     node = start();
     await node.ready();
-    if (key !== undefined) assert.equal((await node.ask(method, args(0), key(0))).body, first, "the same answer again");
-    const again = await node.ask("count", []);
+    if (key !== undefined)
+      assert.equal((await node.ask(message, args(0), key(0))).body, first, "the same answer again");
+    const again = await node.ask("counter/add", []);
     assert.ok(again.status === 200 || again.status === 503, `after the next start it answers ${again.status}`);
     await new Promise((resolve) => setTimeout(resolve, 500));
     assert.equal(node.ended, "", `it started again, and ended: ${node.errors.slice(0, 3_000)}`);
