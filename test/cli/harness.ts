@@ -33,7 +33,10 @@ const asking = [
 ];
 
 /** test/lib/services.ts as a module of a program, which imports it as "./services.ts". */
-export const servicesModule = readFileSync(new URL("../lib/services.ts", import.meta.url), "utf8");
+export const servicesModule = readFileSync(new URL("../lib/services.ts", import.meta.url), "utf8").replace(
+  "#maceken/index.js",
+  "maceken",
+);
 
 export const bankApp = `import { app, Rejection, Service, type Messages } from "maceken";
 export class Bank extends Service {

@@ -18,7 +18,7 @@ import {
   type Reply,
   type Schedule,
   type Turn,
-} from "maceken";
+} from "#maceken/index.js";
 
 /** An app with one service of each class: `appOf({ counter: Counter })`. */
 export function appOf<S extends Record<string, Service<any, any>>>(

@@ -146,6 +146,8 @@ class Node {
       process.execPath,
       [
         ...(name === "hoard" ? [`--max-old-space-size=${heapMegabytes}`] : []),
+        // The shared services must use the same build as the command.
+        "--conditions=maceken-bundle",
         "dist/bundle/main.js",
         // Under a test runner the audit would remember every field.
         ...["run", program, "--name", name, "--data", data, "--http", `${port}`, "--audit", "rolling", ...more],
