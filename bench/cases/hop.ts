@@ -10,11 +10,13 @@ import { startBoth } from "../lib/bounce.ts";
 import type { Case, CaseContext } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure } from "../lib/figure.ts";
+import { windowOf, type NodeSample } from "../lib/node-sample.ts";
 import type { Hops } from "../lib/pong.ts";
 import { quantile } from "../lib/statistics.ts";
 
 const mustRatio = 1.35;
 const sliceRoundTrips = 100;
+const earlySlices = 10;
 /** With one turn for each sync, the engine needs some seconds to compile what a turn runs. */
 const settlingWarmUps = 8;
 
@@ -53,7 +55,7 @@ export const hopCase: Case = {
         name: "hop.p50",
         floor: floor("settled"),
         must: { of: "ratio", bound: mustRatio },
-        note: "after eight seconds of this load",
+        note: `after ${(settlingWarmUps * context.warmUpMs) / 1000} seconds of this load`,
       }),
       figure(of("early", "nodes"), {
         ...common,
@@ -93,24 +95,26 @@ async function measure(context: CaseContext, started: Started): Promise<Record<"
   const bareUs = (): Promise<number> => bare.call("measure", sliceRoundTrips);
   const floorUs = async (): Promise<number> =>
     (await measureSync(context.directory, 40)).blockingUs + (await echo.measure(200)).roundTripUs / 2;
-  const inTurns = async (): Promise<Times> => {
-    const slices = await repeat(2 * context.measureMs, async () => ({
-      floor: await floorUs(),
-      nodes: await nodesUs(),
-      bare: await bareUs(),
-    }));
-    const median = (what: keyof Times): number =>
-      quantile(
-        slices.map((slice) => slice[what]),
-        0.5,
-      );
-    return { floor: median("floor"), nodes: median("nodes"), bare: median("bare") };
-  };
+  const slice = async (): Promise<Times> => ({ floor: await floorUs(), nodes: await nodesUs(), bare: await bareUs() });
 
-  const early = await inTurns();
+  const early: Times[] = [];
+  while (early.length < earlySlices) early.push(await slice());
   await repeat(2 * context.warmUpMs, bareUs);
   await repeat(settlingWarmUps * context.warmUpMs, nodesUs);
-  return { early, settled: await inTurns() };
+  const before = await left.call<NodeSample>("sample");
+  const settled = await repeat(2 * context.measureMs, slice);
+  // Throws if the node has not synced.
+  windowOf(before, await left.call<NodeSample>("sample"));
+  return { early: medians(early), settled: medians(settled) };
+}
+
+function medians(slices: readonly Times[]): Times {
+  const median = (what: keyof Times): number =>
+    quantile(
+      slices.map((slice) => slice[what]),
+      0.5,
+    );
+  return { floor: median("floor"), nodes: median("nodes"), bare: median("bare") };
 }
 
 /** At least once, and until the time is over. */

@@ -16,8 +16,9 @@ const nodeInternals =
 /** The bundle exports it under a name that changes, from a file whose name changes. */
 async function inBundle(): Promise<Internals | undefined> {
   const folder = new URL(".", import.meta.resolve("#maceken/index.js"));
-  const file = readdirSync(folder).find((name) => /^start-.*\.js$/.test(name));
-  const exported: unknown[] = file === undefined ? [] : Object.values(await import(new URL(file, folder).href));
+  const exported: unknown[] = [];
+  for (const file of readdirSync(folder).filter((name) => /^start-.*\.js$/.test(name)))
+    exported.push(...Object.values(await import(new URL(file, folder).href)));
   return exported.find((each): each is Internals => typeof each === "function" && each.name === "nodeInternals");
 }
 

@@ -28,7 +28,10 @@ const order = call<Relay>("shop/orders").ask("office/sales.add");
 const refund = call<Clock>("shop/refunds").schedule("1 s");
 const sales = call<Counter>("office/sales");
 const shipped = (count: number): Property =>
-  sometimes(`${count} shipped`, (view) => view.service<Relay>("shop/orders")?.outcomes.length === count);
+  sometimes(
+    `${count} shipped`,
+    (view) => view.service<Relay>("shop/orders")?.outcomes.filter(({ ok }) => ok).length === count,
+  );
 
 const shopWorld = (...properties: AnyProperty[]) =>
   world({

@@ -615,7 +615,7 @@ it("a call that may wait for an operator needs a bound if it keeps others waitin
       app({ version: 1, failure: "hold" }).service("till", () => new Till()),
     );
   };
-  assert.throws(() => start(true), { code: "MK_SERVICE_INVALID", message: /\.addLater would keep the other/ });
+  assert.throws(() => start(true), { code: "MK_SERVICE_INVALID", message: /Declared\.addLater would keep the other/ });
   start({ messages: true, maxMs: "1 s" });
 });
 

@@ -11,7 +11,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import { persistent } from "#maceken/index.js";
 import { findLoss } from "#maceken/node/http/http-answer.js";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
-import { appOf, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
+import { appOf, Relay, script, Scripted } from "../lib/services.ts";
 
 /** Not compiled, and without anything that the heap could see. */
 const Cents = new Function(`
@@ -40,12 +40,13 @@ const addTip = script((_, amount: Cents, tips: Cents[]) => {
 });
 const add: number = script((self, amount: Cents) => (self.kept = self.kept.plus(amount)));
 const addLater = script(({ turn, run }, amount: Cents) => void turn.schedule(run, 1_000, add, amount));
+const round = script(({ turn, kept }) => turn.outside("round", kept));
 const total = script(({ kept }) => kept);
 
 function world() {
   const test = new TestWorld();
   const b = test.node("b", appOf({ bank: Scripted }));
-  const tills = appOf({ relay: Relay, effects: EffectUser }).service("till", () => new Scripted(new Cents(0)));
+  const tills = appOf({ relay: Relay }).service("till", () => new Scripted(new Cents(0)));
   const a = test.node("a", tills.outside(effects), ["b"]);
   test.pass(100);
   return { test, a, b };
@@ -63,7 +64,7 @@ test("they are stored, sent, answered, kept by timers and given to effects, over
   assert.equal(count(a.value("till.run", total)), 12);
   test.pass(2_000);
   assert.equal(count(a.value("till.run", total)), 112);
-  a.value("effects.call", "round", new Cents(112));
+  a.value("till.run", round);
   assert.equal(count(a.node.outside[0]!.args[0]), 112);
   const keyed = a.call("till.run", [total], { key: "k" });
   test.world.takeSnapshot(a.node);

@@ -263,6 +263,8 @@ export async function grow(growth: Growth): Promise<string> {
         what === "200" || what === unanswered || what === "408" || codes.includes(what),
         `an answer that was not expected (${told()})`,
       );
+    // The handler catches errors of its effect, so that only a refusal shows that something has grown.
+    if (message === "effects/attempt") assert.ok(seen.has("MK_HELD_BACK"), told());
     const { status } = await node.ask("counter/add", []);
     assert.ok(status === 200 || status === 503, `it answers ${status}`);
     await node.kill();

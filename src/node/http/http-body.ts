@@ -1,6 +1,6 @@
 /**
  * Reads a request's body, with a limit for each body and one for all bodies together. A longer body is not kept: the
- * bytes after the limit are dropped as they arrive.
+ * bytes after the limit are dropped as they arrive. The limit for its parsed values is checked in http-edge.ts.
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";

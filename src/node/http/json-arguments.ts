@@ -1,6 +1,7 @@
 /**
- * Reads arguments from JSON, in which `__proto__` is a key like any other. Refuses what is nested too deep, would take
- * too much memory, or has a number that would arrive as a different one. Answers are in http-answer.ts.
+ * Reads arguments from JSON, in which `__proto__` is a key like any other. Refuses what is nested too deep, or has a
+ * number that would arrive as a different one. Estimates the memory that a body's values would take, for which
+ * http-edge.ts refuses it. Answers are in http-answer.ts.
  */
 import { isUtf8 } from "node:buffer";
 import { MaceKenError } from "../../base/error.ts";
