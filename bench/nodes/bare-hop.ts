@@ -7,6 +7,7 @@ import { fdatasyncSync, openSync, writeSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { connect, createServer, type TLSSocket } from "node:tls";
+import { defaultSliceBytes } from "#maceken/log/writing/turn-log-options.js";
 import { openIdentity } from "#maceken/transport/identity-node.js";
 import { obey } from "../lib/obey.ts";
 import { quantile } from "../lib/statistics.ts";
@@ -16,7 +17,7 @@ const record = Buffer.alloc(128, 3);
 const fileBytes = 8 * 1024 * 1024;
 const file = openSync(join(directory, "log"), "w");
 // In slices, as a log fills its segments: after one long write, Linux has larger pages, which take longer to sync.
-const slice = Buffer.alloc(128 * 1024);
+const slice = Buffer.alloc(defaultSliceBytes);
 for (let at = 0; at < fileBytes; at += slice.length) writeSync(file, slice);
 fdatasyncSync(file);
 let written = 0;

@@ -29,6 +29,8 @@ export interface Growth {
   readonly most: number;
   /** What may say no. */
   readonly codes?: readonly string[];
+  /** A code that has to come: where the handler catches errors, only a refusal shows that something has grown. */
+  readonly mustSee?: string;
   /** Its answer comes late or never. */
   readonly waits?: true;
   /** The client never reads its answers. */
@@ -106,7 +108,14 @@ export const growths: readonly Growth[] = [
     most: 9_000,
     codes: full,
   },
-  { name: "outcomes of effects", message: "effects/attempt", args: () => ["fetch", 500_000], most: 600, codes: full },
+  {
+    name: "outcomes of effects",
+    message: "effects/attempt",
+    args: () => ["fetch", 500_000],
+    most: 600,
+    codes: full,
+    mustSee: "MK_HELD_BACK",
+  },
   {
     name: "messages to itself",
     message: "scripted/run",
@@ -214,7 +223,7 @@ const atOnce = 16;
 
 /** Answers what became of the requests. */
 export async function grow(growth: Growth): Promise<string> {
-  const { message, args, key, most, codes = [], waits, deaf, byPeer } = growth;
+  const { message, args, key, most, codes = [], mustSee, waits, deaf, byPeer } = growth;
   const root = mkdtempSync(join(tmpdir(), "maceken-memory-"));
   const [port, peerPort, listenPort] = (await freePorts(3)) as [number, number, number];
   const seen = new Map<string, number>();
@@ -263,8 +272,7 @@ export async function grow(growth: Growth): Promise<string> {
         what === "200" || what === unanswered || what === "408" || codes.includes(what),
         `an answer that was not expected (${told()})`,
       );
-    // The handler catches errors of its effect, so that only a refusal shows that something has grown.
-    if (message === "effects/attempt") assert.ok(seen.has("MK_HELD_BACK"), told());
+    if (mustSee !== undefined) assert.ok(seen.has(mustSee), told());
     const { status } = await node.ask("counter/add", []);
     assert.ok(status === 200 || status === 503, `it answers ${status}`);
     await node.kill();

@@ -79,9 +79,11 @@ test(`calls and long bodies pass ${hasNginx ? "nginx" : "the program"} as they a
   const echo = client<Echo>(`${url}/api/echo`);
   const values = [new Map([["a", 1n]]), "x".repeat(200_000), "<b>\r\n\u0000é", [undefined, NaN, new Date(5)]];
   for (const value of values) assert.deepEqual(await echo.echo(value), [value]);
-  assert.deepEqual((await Promise.all(Array.from({ length: 50 }, (_, n) => echo.echo(n)))).flat(), [
-    ...Array(50).keys(),
-  ]);
+  const numbers = [...Array(50).keys()];
+  assert.deepEqual(
+    await Promise.all(numbers.map((n) => echo.echo(n))),
+    numbers.map((n) => [n]),
+  );
   const answer = await fetch(`${url}/api/orders/all`);
   assert.deepEqual([answer.status, await answer.json()], [200, ["evt_1"]]);
 });
