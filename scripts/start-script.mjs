@@ -8,12 +8,13 @@ import { parseSync, Visitor } from "oxc-parser";
 
 export function describeStartScript(folder, file) {
   // In ASCII, a text needs no decoding and half the memory, and positions in it are those in the file.
-  const text = readFileSync(join(folder, file), "utf8").replace(
+  let text = readFileSync(join(folder, file), "utf8").replace(
     /[\u0080-\uffff]/g,
     (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-  writeFileSync(join(folder, file), text);
   const { program } = parseSync(file, text);
+  text = withVar(text, program);
+  writeFileSync(join(folder, file), text);
   const imports = program.body.filter(({ type }) => type === "ImportDeclaration");
   const exports = program.body.at(-1);
   const given = imports.flatMap(({ specifiers }) => specifiers.map(({ local }) => local.name));
@@ -47,6 +48,17 @@ export function describeStartScript(folder, file) {
     text.slice(exports.start),
   ].join("\n");
   writeFileSync(join(folder, "start-script.json"), JSON.stringify({ file, sum: crc32(text), edits, standIn }));
+}
+
+/**
+ * Declares the module's variables with `var`, in the same columns. At each use of a `const` or `let` in a function, the engine checks that it
+ * has its value, and counts that against the length up to which it inlines. The build by files, which tests use, keeps the checks.
+ */
+function withVar(text, program) {
+  const bytes = Buffer.from(text, "latin1");
+  for (const { type, kind, start } of program.body)
+    if (type === "VariableDeclaration") bytes.write("var".padEnd(kind.length), start);
+  return bytes.toString("latin1");
 }
 
 /** An import of one of Node's modules reads all its exports, and some of those load further modules. */
