@@ -1,4 +1,5 @@
 /** A service that sends every message back, each in a durable turn that counts; and how long the marked one takes, there and back being two hops. */
+import { performance } from "node:perf_hooks";
 import { Service, type Messages, type Ref } from "#maceken/index.js";
 import { quantile } from "./statistics.ts";
 
@@ -6,6 +7,8 @@ const hopsKept = 200_000;
 const hopsUs = new Float64Array(hopsKept);
 let hops = 0;
 let lastAt = 0;
+/** Only in the process that is asked for the times. */
+let isTiming = false;
 /** Messages that are still sent back, and what is done when all that were in flight after that are here. */
 let returns = Infinity;
 let lastHeld = -Infinity;
@@ -24,7 +27,7 @@ export class Pong extends Service {
   hit(payload: string): void {
     this.hits++;
     if (--returns < 0) return hold();
-    if (payload.charCodeAt(0) === 0x4d) noteMarked();
+    if (isTiming && payload.charCodeAt(0) === 0x4d) noteMarked();
     this.other.hit(payload);
   }
 
@@ -59,6 +62,7 @@ export interface Hops {
 
 export function resetHops(): void {
   hops = 0;
+  isTiming = true;
 }
 
 export function hopsSinceReset(): Hops {
