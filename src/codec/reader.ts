@@ -77,19 +77,21 @@ export class Reader {
 
   uint(): number {
     const first = this.u8();
-    if (first < 0x80) return first;
+    return first < 0x80 ? first : this.#longUint(first);
+  }
+
+  #longUint(first: number): number {
     let value = first & 0x7f;
-    let scale = 0x80;
-    for (let i = 1; i < 8; i++) {
-      const byte = this.u8();
-      value += (byte & 0x7f) * scale;
-      if (byte < 0x80) {
-        if (byte === 0 || !Number.isSafeInteger(value)) this.fail("integer is not in its shortest form, or too large");
-        return value;
-      }
+    let scale = 1;
+    let byte: number;
+    do {
+      if (scale === 2 ** 49) this.fail("integer is too long");
+      byte = this.u8();
       scale *= 0x80;
-    }
-    return this.fail("integer is too long");
+      value += (byte & 0x7f) * scale;
+    } while (byte >= 0x80);
+    if (byte === 0 || !Number.isSafeInteger(value)) this.fail("integer is not in its shortest form, or too large");
+    return value;
   }
 
   /**

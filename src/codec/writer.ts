@@ -145,7 +145,7 @@ export class Writer {
 
 /*
  * The engine looks up the length and the memory of an array again in each round of a loop, which costs several times as
- * much as storing a byte. So these functions store up to four bytes in a round.
+ * much as storing a byte. So `putNarrow` stores four bytes in a round.
  */
 
 /** Returns where the integer ends. */
@@ -153,21 +153,7 @@ function putUint(bytes: Uint8Array, from: number, whole: number): number {
   let at = from;
   let value = whole;
   for (; value >= 0x10000000; value = Math.floor(value / 0x80)) bytes[at++] = (value % 0x80) | 0x80;
-  if (value >= 0x200000) {
-    bytes[at++] = value | 0x80;
-    value >>>= 7;
-  }
-  if (value >= 0x4000) {
-    bytes[at] = value | 0x80;
-    bytes[at + 1] = (value >>> 7) | 0x80;
-    bytes[at + 2] = value >>> 14;
-    return at + 3;
-  }
-  if (value >= 0x80) {
-    bytes[at] = value | 0x80;
-    bytes[at + 1] = value >>> 7;
-    return at + 2;
-  }
+  for (; value >= 0x80; value >>>= 7) bytes[at++] = value | 0x80;
   bytes[at] = value;
   return at + 1;
 }

@@ -5,7 +5,7 @@
  * because log, transport and effects report to it, and it keeps their inputs until the node begins. Pure: in production
  * its ports are those of Node, in a simulation those of the simulated world. node/node.ts opens and closes a node.
  */
-import { leaveUnknownContext, runIn } from "../base/async-context.ts";
+import { enterAtOnce, enterEmptyContext, leaveUnknownContext, runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
@@ -98,7 +98,7 @@ export class Driver {
     this.#onBegun = begun;
     this.#orFail(() => this.#perform(effects));
     this.#drain();
-    this.#orFail(() => this.#flush(true));
+    this.#flush(true);
     if (kernel.options.audit === "rolling")
       this.#audit = new RollingAudit(
         kernel,
@@ -220,16 +220,19 @@ export class Driver {
     if (this.#stepping || !this.#begun || this.#isSuspended) return;
     this.#drain();
     if (more) this.#queueFlush();
-    else this.#orFail(() => this.#flush(true));
+    else this.#flush(true);
   }
+
+  /** Made once, like the two ways to flush: every message comes through here twice. */
+  readonly #runInputs = (): void => {
+    if (this.#gathered.length > 0) this.#takeGathered();
+    for (let i = 0; i < this.#inputs.length; i++) this.#perform(this.#kernelStep(this.#inputs[i]!));
+  };
 
   #drain(): void {
     if (this.#stepping) return;
     this.#stepping = true;
-    this.#orFail(() => {
-      this.#takeGathered();
-      for (let i = 0; i < this.#inputs.length; i++) this.#perform(this.#kernelStep(this.#inputs[i]!));
-    });
+    this.#orFail(this.#runInputs);
     // Usually there is one input, and setting the length costs as much as removing ten.
     if (this.#inputs.length === 1) this.#inputs.pop();
     else this.#inputs.length = 0;
@@ -238,8 +241,7 @@ export class Driver {
   }
 
   #takeGathered(): void {
-    const last = this.#gathered.pop();
-    if (last === undefined) return;
+    const last = this.#gathered.pop()!;
     for (const request of this.#gathered) this.#node.kernel.addRequest(request);
     this.#gathered = [];
     this.#perform(this.#kernelStep(last));
@@ -280,91 +282,95 @@ export class Driver {
 
   /** What begins here may last longer than the caller for whom the kernel has just run. */
   #perform(effects: readonly KernelEffect[]): void {
-    if (effects.length > 0) runIn(undefined, () => this.#performAll(effects));
+    if (effects.length === 0) return;
+    if (enterAtOnce(undefined)) this.#performAll(effects);
+    else enterEmptyContext(() => this.#performAll(effects));
   }
 
   #performAll(effects: readonly KernelEffect[]): void {
     const { log, transport } = this.#node;
-    for (const effect of effects) {
-      switch (effect.kind) {
-        case "append":
-          log!.append(effect.bytes, effect.turn);
-          break;
-        case "transmit":
-          if (!transport.write(effect.connection, effect.bytes))
-            this.#inputs.push({ kind: "congested", connection: effect.connection });
-          else if (effect.more) this.#inputs.push({ kind: "drained", connection: effect.connection });
-          break;
-        case "admit":
-          transport.admit(effect.connection, effect.maxFrameBytes);
-          if (effect.part !== undefined) this.passed!.opened(effect.connection, effect.part);
-          break;
-        case "passed":
-          this.passed!.hear(effect.connection, effect.frame);
-          break;
-        case "writeBlock":
-          this.#inputs.push({
-            kind: "blockWritten",
-            block: effect.block,
-            isKept: log!.blocks.write(effect.block, effect.bytes),
-          });
-          break;
-        case "readBlock":
-          this.#readBlock(effect.block);
-          break;
-        case "dropBlock":
-          log!.blocks.drop(effect.block);
-          this.#considerSnapshot();
-          break;
-        case "writeAnswers": {
-          const { file, bytes } = effect;
-          const told = (isKept: boolean): KernelInput => ({ kind: "answersWritten", file, isKept });
-          if (!log!.answers.write(file, bytes, (isKept) => this.step(told(isKept)))) this.#inputs.push(told(false));
-          break;
-        }
-        case "readAnswers":
-          this.#inputs.push({ kind: "answersRead", file: effect.file, bytes: log!.answers.read(effect.file) });
-          break;
-        case "pause":
-          transport.pause(effect.connection);
-          break;
-        case "resume":
-          transport.resume(effect.connection);
-          break;
-        case "close":
-          transport.close(effect.connection);
-          this.passed?.closed(effect.connection);
-          break;
-        case "dial":
-          this.#dial(effect.peer, effect.delayMs);
-          break;
-        case "answer": {
-          const { ownership } = this.#ports;
-          // To be durable is not enough: what a turn has only read may be outdated.
-          if (ownership === undefined || ownership.isOurs) this.answer(effect.request, effect.outcome);
-          else ownership.whenOurs(() => this.#orFail(() => this.answer(effect.request, effect.outcome)));
-          break;
-        }
-        case "outside":
-          runIn(effect.context, () =>
-            this.#node.effects.run(effect.key, effect.name, effect.args, effect.givenKey, effect.trace),
-          );
-          break;
-        case "abandon":
-          this.#node.effects.abandon?.(effect.key);
-          break;
-        case "alarm":
-          this.#setAlarm(effect.afterMs);
-          break;
-        case "again":
-          this.#queueTick();
-          break;
-        case "note":
-          this.#node.onNote(effect.note);
-          break;
-        default:
-          unreachable(effect, "unknown effect");
+    for (let i = 0; i < effects.length; i++) {
+      const effect = effects[i]!;
+      if (effect.kind === "append") log!.append(effect.bytes, effect.turn);
+      else if (effect.kind !== "transmit") this.#performOther(effect);
+      else if (!transport.write(effect.connection, effect.bytes))
+        this.#inputs.push({ kind: "congested", connection: effect.connection });
+      else if (effect.more) this.#inputs.push({ kind: "drained", connection: effect.connection });
+    }
+  }
+
+  #performOther(effect: Exclude<KernelEffect, { kind: "append" | "transmit" }>): void {
+    const { log, transport } = this.#node;
+    switch (effect.kind) {
+      case "admit":
+        transport.admit(effect.connection, effect.maxFrameBytes);
+        if (effect.part !== undefined) this.passed!.opened(effect.connection, effect.part);
+        break;
+      case "passed":
+        this.passed!.hear(effect.connection, effect.frame);
+        break;
+      case "writeBlock":
+        this.#inputs.push({
+          kind: "blockWritten",
+          block: effect.block,
+          isKept: log!.blocks.write(effect.block, effect.bytes),
+        });
+        break;
+      case "readBlock":
+        this.#readBlock(effect.block);
+        break;
+      case "dropBlock":
+        log!.blocks.drop(effect.block);
+        this.#considerSnapshot();
+        break;
+      case "writeAnswers": {
+        const { file, bytes } = effect;
+        const told = (isKept: boolean): KernelInput => ({ kind: "answersWritten", file, isKept });
+        if (!log!.answers.write(file, bytes, (isKept) => this.step(told(isKept)))) this.#inputs.push(told(false));
+        break;
       }
+      case "readAnswers":
+        this.#inputs.push({ kind: "answersRead", file: effect.file, bytes: log!.answers.read(effect.file) });
+        break;
+      case "pause":
+        transport.pause(effect.connection);
+        break;
+      case "resume":
+        transport.resume(effect.connection);
+        break;
+      case "close":
+        transport.close(effect.connection);
+        this.passed?.closed(effect.connection);
+        break;
+      case "dial":
+        this.#dial(effect.peer, effect.delayMs);
+        break;
+      case "answer": {
+        const { ownership } = this.#ports;
+        // To be durable is not enough: what a turn has only read may be outdated.
+        if (ownership === undefined || ownership.isOurs) this.answer(effect.request, effect.outcome);
+        else ownership.whenOurs(() => this.#orFail(() => this.answer(effect.request, effect.outcome)));
+        break;
+      }
+      case "outside":
+        runIn(effect.context, () =>
+          this.#node.effects.run(effect.key, effect.name, effect.args, effect.givenKey, effect.trace),
+        );
+        break;
+      case "abandon":
+        this.#node.effects.abandon?.(effect.key);
+        break;
+      case "alarm":
+        this.#setAlarm(effect.afterMs);
+        break;
+      case "again":
+        this.#queueTick();
+        break;
+      case "note":
+        this.#node.onNote(effect.note);
+        break;
+      default:
+        unreachable(effect, "unknown effect");
     }
   }
 
@@ -420,7 +426,7 @@ export class Driver {
   #queueFlush(): void {
     const { log } = this.#node;
     if (log === null) return;
-    if (log.shouldBeginGroup()) this.#orFail(() => this.#flush(false));
+    if (log.shouldBeginGroup()) this.#flush(false);
     this.#queueRound();
   }
 
@@ -432,21 +438,28 @@ export class Driver {
       if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
       // Before the log, whose sync may block.
       if (!this.#failed) this.passed?.flush();
-      this.#orFail(() => this.#flush(true));
+      this.#flush(true);
     });
   }
 
   #flush(mayBlock: boolean): void {
     const { log } = this.#node;
     if (log === null || log.pendingBytes === 0) return;
-    log.flush(mayBlock);
+    this.#orFail(mayBlock ? this.#flushBlocking : this.#flushInBackground);
   }
+
+  readonly #flushBlocking = (): void => this.#node.log!.flush(true);
+  readonly #flushInBackground = (): void => this.#node.log!.flush(false);
 
   /** Frames of a peer. After a long read, more frames are probably on their way, and their turns share the group. */
   frames(connection: number, frames: readonly Uint8Array[]): void {
-    const { passed } = this;
-    if (passed !== undefined) this.#orFail(() => runIn(undefined, () => (frames = passed.others(connection, frames))));
+    if (this.passed !== undefined) frames = this.#withoutPassed(connection, frames);
     if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
+  }
+
+  #withoutPassed(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
+    this.#orFail(() => runIn(undefined, () => (frames = this.passed!.others(connection, frames))));
+    return frames;
   }
 
   becameDurable(turn: number): void {
@@ -544,7 +557,7 @@ export class Driver {
     this.leave();
     this.#drain();
     this.#orFail(() => this.#perform(this.#node.kernel.end(this.#ports.clock.now())));
-    this.#orFail(() => this.#flush(false));
+    this.#flush(false);
   }
 
   /** Call it after `end`, when everything is durable: from now on the node does nothing, and its log may be closed. */
@@ -560,7 +573,7 @@ export class Driver {
     this.#orFail(() => this.#perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
     this.passed?.stay();
     this.#drain();
-    this.#orFail(() => this.#flush(true));
+    this.#flush(true);
   }
 
   /** Null if the node keeps none, and before `begin`. */
@@ -604,6 +617,6 @@ function hasStopped(): Outcome<never> {
 function isLongRead(frames: readonly Uint8Array[]): boolean {
   if (frames.length >= shortReadFrames) return true;
   let bytes = 0;
-  for (const frame of frames) bytes += frame.length;
+  for (let i = 0; i < frames.length; i++) bytes += frames[i]!.length;
   return bytes >= shortReadBytes;
 }

@@ -146,7 +146,11 @@ export class Kernel {
       addSystem: (input) => this.queue.addSystem(input),
     });
     this.#requests = new ClientRequests(this.limits, this.#answers, options.app);
-    this.#unsynced = new UnsyncedTurns(this.limits.unsyncedBytes);
+    this.#unsynced = new UnsyncedTurns(
+      this.limits.unsyncedBytes,
+      (channel) => this.peers.touch(channel),
+      (output) => this.#release(output),
+    );
     this.peers = new Peers(this, (effect) => void this.#effects.push(effect));
     this.restarts = new ChannelRestarts(this);
     const format = options.part === undefined ? recordFormat : partRecordFormat;
@@ -286,15 +290,17 @@ export class Kernel {
     assert(this.#running, "a kernel is born or resumed before it steps");
     this.clock.advance(time);
     if (this.clock.isToBeSet) this.#clockKeeper.follow();
+    if (input.kind === "durable") this.#becomeDurable(input.turn);
+    else if (input.kind === "frames") this.peers.frames(input.connection, input.frames);
+    else if (input.kind === "request") this.addRequest(input);
+    else this.#takeOther(input);
+    return this.#endStep();
+  }
+
+  #takeOther(input: Exclude<KernelInput, { kind: "durable" | "frames" | "request" }>): void {
     switch (input.kind) {
-      case "durable":
-        this.#becomeDurable(input.turn);
-        break;
       case "opened":
         this.peers.opened(input.connection, input.peer, input.key);
-        break;
-      case "frames":
-        this.peers.frames(input.connection, input.frames);
         break;
       case "congested":
         this.peers.congested(input.connection);
@@ -330,9 +336,6 @@ export class Kernel {
       case "spillMessages":
         this.hasMessagesToSpill = this.storage.spillMessages(this.channels.outboxes());
         break;
-      case "request":
-        this.addRequest(input);
-        break;
       case "effectDone":
         if (this.state.effects.has(input.key)) this.queue.addEffectOutcome(input.key, input.outcome);
         break;
@@ -346,7 +349,6 @@ export class Kernel {
       default:
         unreachable(input, "unknown input");
     }
-    return this.#endStep();
   }
 
   #haveRead(block: number, bytes: Uint8Array): void {
@@ -390,7 +392,7 @@ export class Kernel {
   }
 
   #endStep(): KernelEffect[] {
-    this.#housekeeping();
+    if (this.clock.now >= this.#nextHousekeeping) this.#housekeeping();
     this.queue.advance();
     this.#runTurns();
     const { writer } = this.recorder;
@@ -440,7 +442,7 @@ export class Kernel {
   }
 
   #runTurn(next: NextTurn): void {
-    const { input, lane, channel } = next;
+    const { input, channel } = next;
     // A record must say that an input was consumed, even if its turn changed nothing. Only a request from outside
     // without a key may leave no trace.
     const mustRecord =
@@ -451,35 +453,38 @@ export class Kernel {
     this.recorder.begin(input);
     this.executed++;
     this.counters.turns++;
-    let result = this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
-    if (result.kind === "failed") {
-      const retry = retryOf(lane, this.limits, this.state, result.error);
-      if (!isFullOutbox(result.error)) {
-        this.counters.failures++;
-        this.note(retry?.note ?? failureNote(next, this.state, result.error));
-      }
-      this.#noteOutputs(result.outputs);
-      if (retry !== undefined) {
-        this.recorder.abandon();
-        this.executed--;
-        this.queue.retry(next, this.clock.now + retry.delayMs, retry.counts);
-        this.#auditWhole();
-        return;
-      }
-      const holds = !isFullOutbox(result.error) && this.executor.holdsFailure(input);
-      const parking = parkingOf(lane, result.error, holds, hasRoomForLetter(this.state, this.limits));
-      const { letter } = parking.options;
-      if (letter !== undefined) {
-        this.counters.parked++;
-        this.note(letterNote(next, this.state, letter.holds === true));
-      }
-      result = this.#park(next, parking);
-    }
+    const tried = this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
+    const result = tried.kind === "failed" ? this.#retryOrPark(next, tried.error, tried.outputs) : tried;
+    if (result === undefined) return this.#auditWhole();
     this.queue.consumed(next, result.kind === "committed");
     this.#record(result, channel, parked);
     this.#auditWhole();
     if (next.operation !== undefined)
       this.#whenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
+  }
+
+  /** The turn has failed. Undefined if its input is tried again later. */
+  #retryOrPark(next: NextTurn, error: unknown, outputs: TurnOutputs): TurnResult | undefined {
+    const retry = retryOf(next.lane, this.limits, this.state, error);
+    if (!isFullOutbox(error)) {
+      this.counters.failures++;
+      this.note(retry?.note ?? failureNote(next, this.state, error));
+    }
+    this.#noteOutputs(outputs);
+    if (retry !== undefined) {
+      this.recorder.abandon();
+      this.executed--;
+      this.queue.retry(next, this.clock.now + retry.delayMs, retry.counts);
+      return undefined;
+    }
+    const holds = !isFullOutbox(error) && this.executor.holdsFailure(next.input);
+    const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(this.state, this.limits));
+    const { letter } = parking.options;
+    if (letter !== undefined) {
+      this.counters.parked++;
+      this.note(letterNote(next, this.state, letter.holds === true));
+    }
+    return this.#park(next, parking);
   }
 
   /** Consumes an input whose tries are used up, so that an input that always fails never blocks a channel. */
@@ -518,7 +523,7 @@ export class Kernel {
     consumed: Channel | undefined,
     event: RunEvent | undefined,
   ): void {
-    const before = this.recorder.recorded.now;
+    const before = event === undefined ? 0 : this.recorder.recorded.now;
     this.recorder.commit(this.executed, lastId, messages, consumed, event);
     if (event !== undefined) this.ledger.note(event, this.clock.now, before);
   }
@@ -595,11 +600,7 @@ export class Kernel {
     // turn is durable (K2).
     if (this.durable === 0) this.peers.dialAll();
     this.durable = turn;
-    this.#unsynced.becameDurable(
-      turn,
-      (channel) => this.peers.touch(channel),
-      (output) => this.#release(output),
-    );
+    this.#unsynced.becameDurable(turn);
     if (this.peers.hasWork) this.peers.becameDurable();
   }
 
@@ -625,14 +626,16 @@ export class Kernel {
 
   /** With the audit "full", such a write ends the node. */
   #auditWhole(): void {
-    if (this.options.audit !== "full") return;
+    if (this.options.audit === "full") this.#demandAllTracked();
+  }
+
+  #demandAllTracked(): void {
     const audit = this.heap.audit!;
     audit.everything();
     for (const write of audit.takeFound()) throw this.heap.untrackedWriteError(write);
   }
 
   #housekeeping(): void {
-    if (this.clock.now < this.#nextHousekeeping) return;
     this.#nextHousekeeping = this.clock.now + housekeepingMs;
     const keepMs = this.limits.idempotencyKeepMs;
     const before = this.clock.certainlyBefore(keepMs);

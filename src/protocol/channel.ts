@@ -81,6 +81,8 @@ export class Channel {
   #beginnings = 0;
   /** A turn of the current step has sent or consumed a message. */
   hasNewMarks = false;
+  /** The next record has to say how many messages are acknowledged. */
+  hasNewAcknowledgement = false;
   readonly #inboxes: InboxShare;
 
   constructor(peer: string, watch: OutboxWatch, inboxes: InboxShare) {

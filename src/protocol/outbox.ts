@@ -160,7 +160,8 @@ export class Outbox {
         if (this.acknowledged === oldest.last) this.#dropOldest(oldest);
       }
     }
-    if (this.weightBytes <= this.#watch.softBytes) this.#watch.crowded.delete(this);
+    const { crowded, softBytes } = this.#watch;
+    if (crowded.size > 0 && this.weightBytes <= softBytes) crowded.delete(this);
     return true;
   }
 

@@ -45,6 +45,9 @@ export class Session {
   answerDueAt = Infinity;
   /** The transport has not yet taken what was written: more would only pile up. */
   congested = false;
+  /** There may be something to write at the end of the current step. */
+  isTouched = false;
+  isClosed = false;
   /** Whether the peer skips frames that it does not know (firstOptionalFrame). The first thing that it says shows it. */
   peerSkips: "unknown" | "yes" | "no" = "unknown";
   #isAsked = false;
@@ -98,10 +101,9 @@ export class Session {
   }
 
   #acknowledge(number: number): void {
-    this.#frame(() => {
-      this.output.u8(frameType.acknowledgement);
-      this.output.uint(number);
-    });
+    const at = this.#beginFrame(frameType.acknowledgement);
+    this.output.uint(number);
+    this.#endFrame(at);
   }
 
   /**
@@ -126,35 +128,37 @@ export class Session {
       if (payload === undefined) return false;
       if (payload.length > channel.peerMaxMessageBytes + frameOverheadBytes) throw tooLong(channel, payload.length);
       const trace = channel.traces.sent.of(this.#cursor);
-      if (trace !== undefined && !this.#optional(traceFrame, () => output.string(trace))) return false;
       const fateAt = this.#fateAt(payload);
-      if (fateAt > 0 && !this.#optional(fateFrame, () => output.u8(payload[fateAt]!))) return false;
-      const at = output.leaveRoom(4);
-      output.u8(frameType.message);
+      if ((trace !== undefined || fateAt > 0) && !this.#announce(trace, fateAt > 0 ? payload[fateAt] : undefined))
+        return false;
+      const at = this.#beginFrame(frameType.message);
       output.uint(this.#cursor++);
       output.raw(payload);
       // The peer gets the message as the first release would have written it.
       if (fateAt > 0) output.bytes[output.length - payload.length + fateAt] = 0;
-      output.patchU32(at, output.length - at - 4);
+      this.#endFrame(at);
     }
     return this.#cursor <= channel.released;
   }
 
   /**
-   * Writes a frame about the next message, if the peer skips what it does not know. Returns false while the message must
-   * wait, because the peer has not said anything yet.
+   * Writes the frames about the next message, if the peer skips what it does not know. Returns false while the message
+   * must wait, because the peer has not said anything yet.
    */
-  #optional(type: number, write: () => void): boolean {
-    if (this.peerSkips === "yes")
+  #announce(trace: string | undefined, fate: number | undefined): boolean {
+    const { output, peerSkips } = this;
+    const about = (type: number, write: () => void): void =>
       this.#frame(() => {
-        this.output.u8(type);
-        this.output.uint(this.#cursor);
+        output.u8(type);
+        output.uint(this.#cursor);
         write();
       });
+    if (peerSkips === "yes" && trace !== undefined) about(traceFrame, () => output.string(trace));
+    if (peerSkips === "yes" && fate !== undefined) about(fateFrame, () => output.u8(fate));
     // Peers of the first release say nothing by themselves.
-    else if (this.peerSkips === "unknown" && !this.#isAsked) this.#frame(() => this.output.u8(frameType.ping));
+    if (peerSkips === "unknown" && !this.#isAsked) this.#frame(() => output.u8(frameType.ping));
     this.#isAsked = true;
-    return this.peerSkips !== "unknown";
+    return peerSkips !== "unknown";
   }
 
   /** Whether the acknowledgement is sent now. Alone in a write, it would cost both sides as much as a message does. */
@@ -229,6 +233,17 @@ export class Session {
   #frame(write: () => void): void {
     const at = this.output.leaveRoom(4);
     write();
+    this.#endFrame(at);
+  }
+
+  /** For the frames of every turn, where a closure would cost more than the frame. */
+  #beginFrame(type: number): number {
+    const at = this.output.leaveRoom(4);
+    this.output.u8(type);
+    return at;
+  }
+
+  #endFrame(at: number): void {
     this.output.patchU32(at, this.output.length - at - 4);
   }
 }

@@ -13,6 +13,11 @@ import { remoteOf, type Wire } from "./wire.ts";
 
 const dialTimeoutMs = 5_000;
 const closeTimeoutMs = 1_000;
+/**
+ * The engine keeps so few bytes inside their object, and would allocate memory to hand them to a socket. A copy in
+ * Node's pool takes less time.
+ */
+const inObjectBytes = 64;
 
 interface Connection {
   readonly socket: Socket;
@@ -121,7 +126,10 @@ export class TcpTransport implements Transport {
   write(id: number, bytes: Uint8Array): boolean {
     const connection = this.#connections.get(id);
     if (connection === undefined || connection.socket.destroyed) return true;
-    return connection.socket.write(bytes);
+    if (bytes.length > inObjectBytes) return connection.socket.write(bytes);
+    const pooled = Buffer.allocUnsafe(bytes.length);
+    pooled.set(bytes);
+    return connection.socket.write(pooled);
   }
 
   pause(id: number): void {

@@ -52,7 +52,10 @@ export class AspectWatcher {
   }
 
   run(): void {
-    if (this.#watched.length === 0 || (this.#heap.dirtyCount === 0 && this.#newborn === undefined)) return;
+    if (this.#watched.length > 0 && (this.#heap.dirtyCount > 0 || this.#newborn !== undefined)) this.#runUntilQuiet();
+  }
+
+  #runUntilQuiet(): void {
     for (const each of this.#watched) each.before = each.value;
     this.#changed = true;
     for (let round = 0; round < roundsMax; round++) {

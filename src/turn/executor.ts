@@ -61,6 +61,8 @@ export type TurnResult =
   /** The handler threw; everything is undone and the input is not consumed. */
   | { readonly kind: "failed"; readonly error: unknown; readonly outputs: TurnOutputs };
 
+type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
+
 export interface ParkOptions {
   readonly mustRecord: boolean;
   /** A dead letter to keep. */
@@ -119,7 +121,8 @@ export class TurnExecutor {
    * even when nothing changed, because the log must say that they were consumed.
    */
   run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
-    if (input.kind === "request" && enterAtOnce(input.context)) return this.#runTraced(input, writer, clock, options);
+    if (input.kind === "request" && this.#ports.tracer === undefined && enterAtOnce(input.context))
+      return this.#run(input, writer, clock, options);
     return this.#runInContext(input, writer, clock, options);
   }
 
@@ -162,7 +165,18 @@ export class TurnExecutor {
   }
 
   #run(input: TurnInput, writer: Writer, clock: TurnClock, options: { readonly mustRecord: boolean }): TurnResult {
-    let result = this.#try(input, writer, clock, options, undefined);
+    const result = this.#try(input, writer, clock, options, undefined);
+    return result.kind === "failed" ? this.#afterFailure(result, input, writer, clock, options) : result;
+  }
+
+  #afterFailure(
+    failed: TriedTurn,
+    input: TurnInput,
+    writer: Writer,
+    clock: TurnClock,
+    options: { readonly mustRecord: boolean },
+  ): TurnResult {
+    let result = failed;
     // Some suspended calls failed. They end, the input is consumed all the same, and the other calls that it resumed
     // continue.
     let threw: unknown;
@@ -209,7 +223,7 @@ export class TurnExecutor {
     clock: TurnClock,
     options: { readonly mustRecord: boolean },
     lost: LostCalls | undefined,
-  ): TurnResult & { readonly lost?: LostCalls | undefined } {
+  ): TriedTurn {
     const state = this.state;
     const turn = this.#begin(state, this.#senderOf(input), clock, lost);
     turn.comesAgain = input.kind !== "system" && input.kind !== "request";

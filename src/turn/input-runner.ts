@@ -126,21 +126,9 @@ export class InputRunner {
       if (isUnknown(error)) this.#ports.watch?.unknown?.();
       return error;
     }
-    if (dispatched.kind !== "run" && turn.mustRead === "live")
-      return "isLocked" in dispatched
-        ? new MaceKenError("MK_HELD_BACK", `${what} waits for an exclusive call`)
-        : guarded(request);
-    if (dispatched.kind === "drop") return undefined;
-    if (
-      dispatched.kind === "defer" ||
-      (this.#late.size > 0 && request.origin.kind === "node" && !isOwn(request) && this.#late.has(what))
-    ) {
-      assert(!wasDeferred, "a deferred message is tried when its guard holds");
-      if (turn.state.deferred.size >= this.#ports.maxDeferred)
-        return new MaceKenError("MK_DEFER_FULL", `${turn.state.deferred.size} messages are deferred`);
-      turn.defer(request);
-      return undefined;
-    }
+    if (dispatched.kind !== "run") return this.#notNow(turn, request, dispatched, wasDeferred);
+    if (this.#late.size > 0 && request.origin.kind === "node" && !isOwn(request) && this.#late.has(what))
+      return this.#defer(turn, request, wasDeferred);
     if (this.#ports.keepsSpares !== false) keepSpares(request.args);
     const { handler, service, args, isReadOnly } = dispatched;
     const { dirtyCount } = this.#heap;
@@ -158,6 +146,28 @@ export class InputRunner {
       const isPart = result.value instanceof ReplyState && !this.#onlyPassesOn(turn, result.value, dirtyCount);
       this.#answer(turn, request.origin, result.value, what, isPart);
     }
+    return undefined;
+  }
+
+  /** The message's guard does not hold, or an exclusive call is under way. */
+  #notNow(
+    turn: ActiveTurn,
+    request: RequestMessage,
+    dispatched: Exclude<Dispatch, { kind: "run" }>,
+    wasDeferred: boolean,
+  ): MaceKenError | undefined {
+    if (turn.mustRead !== "live")
+      return dispatched.kind === "drop" ? undefined : this.#defer(turn, request, wasDeferred);
+    return "isLocked" in dispatched
+      ? new MaceKenError("MK_HELD_BACK", `${request.service}.${request.method} waits for an exclusive call`)
+      : guarded(request);
+  }
+
+  #defer(turn: ActiveTurn, request: RequestMessage, wasDeferred: boolean): MaceKenError | undefined {
+    assert(!wasDeferred, "a deferred message is tried when its guard holds");
+    if (turn.state.deferred.size >= this.#ports.maxDeferred)
+      return new MaceKenError("MK_DEFER_FULL", `${turn.state.deferred.size} messages are deferred`);
+    turn.defer(request);
     return undefined;
   }
 

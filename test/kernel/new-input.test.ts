@@ -18,8 +18,8 @@ const planted = [
 ];
 
 const named = {
-  "driver/driver.ts": ["#performAll"],
-  "kernel/kernel.ts": ["step"],
+  "driver/driver.ts": ["#performOther"],
+  "kernel/kernel.ts": ["#takeOther"],
   "kernel/operations.ts": ["operationTurn"],
   "kernel/start/deadly-inputs.ts": ["nameOf"],
   "kernel/waiting/retry-lanes.ts": ["#isPending", "groupOf"],

@@ -5,6 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
+import { crc32 } from "node:zlib";
 import { DiskError, type Disk, type DiskCallback } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
@@ -159,6 +160,10 @@ for (const [name, make] of Object.entries(subjects)) {
       assert.equal(disk.crc32(check, 0, 2, 11), 0xcbf43926);
       assert.equal(disk.crc32(check, disk.crc32(check, 0, 2, 6), 6, 11), 0xcbf43926);
       assert.equal(disk.crc32(check, 5, 3, 3), 5);
+      // The real disk sums short ranges itself.
+      const long = Uint8Array.from({ length: 600 }, (_, at) => at * 37);
+      for (let end = 3; end <= long.length; end++)
+        assert.equal(disk.crc32(long, 0xfedcba98, 3, end), crc32(long.subarray(3, end), 0xfedcba98));
       assert.ok(disk.zeros(new Uint8Array(70_000)) && disk.zeros(new Uint8Array(0)));
       for (const at of [0, 8, 69_999]) assert.ok(!disk.zeros(new Uint8Array(70_000).fill(1, at, at + 1)));
     });

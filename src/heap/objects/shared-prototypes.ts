@@ -94,12 +94,14 @@ function isData(now: PropertyDescriptor | undefined, before: PropertyDescriptor 
 
 /** Errors: MK_VALUE_NOT_PERSISTENT, if the open turn has put data into a shared object. */
 export function demandNothingShared(): void {
-  const found = restoreShared();
-  if (found === undefined) return;
-  const { object, key } = found;
+  const found = written.size === 0 ? undefined : restoreShared();
+  if (found !== undefined) throw changedShared(found);
+}
+
+function changedShared({ object, key }: SharedProperty): MaceKenError {
   const owner = typeof object === "function" ? object : (object as { constructor?: unknown }).constructor;
   const name = typeof owner === "function" ? owner.name : "an object";
-  throw new MaceKenError(
+  return new MaceKenError(
     "MK_VALUE_NOT_PERSISTENT",
     `the turn changed ${JSON.stringify(key)} of ${typeof object === "function" ? `the function ${name}` : `the prototype of ${name}`}, which all objects of the process share`,
     { remedy: checkNames, details: { key } },

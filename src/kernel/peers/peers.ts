@@ -8,6 +8,7 @@ import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { indexOfPart, partsDiffer } from "../../base/part.ts";
+import { appended, none } from "../../base/short-list.ts";
 import { DecodeError, Reader } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import {
@@ -63,7 +64,7 @@ export class Peers {
   readonly #sessions = new Map<number, Session>();
   readonly #open = new Map<string, Session>();
   /** Sessions that may have something to write at the end of this step. */
-  readonly #touched = new Set<Session>();
+  #touched: readonly Session[] = none;
   /**
    * Sessions whose greeting has to wait while something is being learned about the peer. Once that is durable, the
    * greeting is judged again.
@@ -110,7 +111,7 @@ export class Peers {
     this.#orRefuse(session, () => {
       if (!this.#introductions.mayGreet(session, dialled)) return this.#close(session);
       this.#introductions.greet(session);
-      this.#touched.add(session);
+      this.#touchSession(session);
     });
   }
 
@@ -143,7 +144,7 @@ export class Peers {
   #doubt(session: Session): void {
     session.ping(this.#now() + doubtedAnswerWithinMs);
     this.#watched.add(session);
-    this.#touched.add(session);
+    this.#touchSession(session);
   }
 
   #redial(peer: string): void {
@@ -152,7 +153,7 @@ export class Peers {
 
   #forget(session: Session): void {
     this.#sessions.delete(session.connection);
-    this.#touched.delete(session);
+    session.isClosed = true;
     this.#postponed.delete(session);
     this.#watched.delete(session);
     this.#mayRest.delete(session);
@@ -176,10 +177,9 @@ export class Peers {
     if (session === undefined) return;
     session.lastReceivedAt = this.#now();
     session.answerDueAt = Infinity;
-    for (const frame of frames) {
-      if (!this.#sessions.has(connection)) return;
+    for (let i = 0; i < frames.length && !session.isClosed; i++) {
       try {
-        this.#frame(session, new Reader(frame));
+        this.#frame(session, new Reader(frames[i]!));
       } catch (error) {
         this.#failed(session, error);
       }
@@ -224,6 +224,21 @@ export class Peers {
 
   #frame(session: Session, reader: Reader): void {
     const type = reader.u8();
+    const { channel } = session;
+    if (channel === undefined || type === frameType.hello || type === frameType.goodbye)
+      return this.#outsideChannel(session, type, reader);
+    if (session.peerSkips === "unknown") {
+      this.#touchSession(session);
+      session.peerSkips = saysItSkips(type, reader) ? "yes" : "no";
+      if (session.peerSkips === "yes") return;
+    }
+    if (this.#refused.size > 0 && type !== frameType.rest) this.#refused.delete(channel.peer);
+    if (type === frameType.message) this.#message(session, channel, reader);
+    else if (type === frameType.acknowledgement) this.#acknowledgement(channel, reader);
+    else this.#otherFrame(session, channel, type, reader);
+  }
+
+  #outsideChannel(session: Session, type: number, reader: Reader): void {
     if (type === frameType.hello) {
       const hello = readHello(reader);
       reader.expectEnd();
@@ -249,36 +264,26 @@ export class Peers {
       this.#close(session);
       return;
     }
-    const channel = session.channel;
-    if (channel === undefined)
-      return session.peerGreeting === undefined ? reader.fail("a frame before the greeting") : this.#close(session);
-    if (session.peerSkips === "unknown") {
-      this.#touched.add(session);
-      session.peerSkips = saysItSkips(type, reader) ? "yes" : "no";
-      if (session.peerSkips === "yes") return;
-    }
-    if (this.#refused.size > 0 && type !== frameType.rest) this.#refused.delete(channel.peer);
+    if (session.peerGreeting === undefined) reader.fail("a frame before the greeting");
+    this.#close(session);
+  }
+
+  #acknowledgement(channel: Channel, reader: Reader): void {
+    const number = reader.uint();
+    reader.expectEnd();
+    if (!this.#kernel.channels.acknowledge(channel, number))
+      throw new MaceKenError(
+        "MK_PEER_ROLLED_BACK",
+        `${channel.peer} acknowledged message ${number}, but only ${channel.released} were sent`,
+      );
+  }
+
+  #otherFrame(session: Session, channel: Channel, type: number, reader: Reader): void {
     switch (type) {
-      case frameType.message: {
-        const number = reader.uint();
-        const { heardFate } = session;
-        if (heardFate?.number !== number) return this.#message(session, channel, number, reader.bytes, reader.at);
-        return this.#message(session, channel, number, withFate(reader.raw(reader.remaining), heardFate.fate), 0);
-      }
-      case frameType.acknowledgement: {
-        const number = reader.uint();
-        reader.expectEnd();
-        if (!this.#kernel.channels.acknowledge(channel, number))
-          throw new MaceKenError(
-            "MK_PEER_ROLLED_BACK",
-            `${channel.peer} acknowledged message ${number}, but only ${channel.released} were sent`,
-          );
-        return;
-      }
       case frameType.ping:
         reader.expectEnd();
         session.pong();
-        this.#touched.add(session);
+        this.#touchSession(session);
         return;
       case frameType.pong:
         reader.expectEnd();
@@ -313,7 +318,7 @@ export class Peers {
     const { options, state } = this.#kernel;
     if (count !== options.part!.count) throw partsDiffer(session.peer!, count, options.part!.count);
     session.isHeldBack = version < state.version;
-    this.#touched.add(session);
+    this.#touchSession(session);
     if (session.isHeldBack)
       this.#kernel.note({
         level: "info",
@@ -321,7 +326,13 @@ export class Peers {
       });
   }
 
-  #message(session: Session, channel: Channel, number: number, bytes: Uint8Array, start: number): void {
+  #message(session: Session, channel: Channel, reader: Reader): void {
+    const number = reader.uint();
+    let { bytes, at: start } = reader;
+    if (session.heardFate?.number === number) {
+      bytes = withFate(reader.raw(reader.remaining), session.heardFate.fate);
+      start = 0;
+    }
     switch (channel.receive(number, bytes, start)) {
       case "accepted":
         this.#kernel.counters.received++;
@@ -333,7 +344,7 @@ export class Peers {
       case "duplicate":
         this.#kernel.counters.duplicates++;
         session.acknowledgeAgain();
-        this.#touched.add(session);
+        this.#touchSession(session);
         return;
       case "gap":
         throw new MaceKenError(
@@ -345,18 +356,20 @@ export class Peers {
 
   /** Called when more turns are durable: a greeting may have waited for one of them. */
   becameDurable(): void {
-    for (const session of this.#postponed) {
-      if (!this.#introductions.isSettled(session.peer!)) continue;
-      this.#postponed.delete(session);
-      this.#orRefuse(session, () => this.#welcome(session, session.peerGreeting!, true));
-    }
+    if (this.#postponed.size > 0) for (const session of this.#postponed) this.#judgeAgain(session);
+  }
+
+  #judgeAgain(session: Session): void {
+    if (!this.#introductions.isSettled(session.peer!)) return;
+    this.#postponed.delete(session);
+    this.#orRefuse(session, () => this.#welcome(session, session.peerGreeting!, true));
   }
 
   #welcome(session: Session, hello: Hello, wasPostponed: boolean): void {
     const answer = this.#introductions.answer(session, hello, wasPostponed);
     if (answer === "close") return this.#close(session);
     if (answer === "postpone") return void this.#postponed.add(session);
-    this.#touched.add(session);
+    this.#touchSession(session);
     if (answer === "wait") return;
     const channel = this.#kernel.channels.getOrCreate(session.peer!);
     const existing = this.#open.get(channel.peer);
@@ -443,8 +456,14 @@ export class Peers {
   /** The channel's marks have moved, so its session may have something to write. */
   touch(channel: Channel): void {
     const session = this.#open.get(channel.peer);
-    if (session !== undefined) this.#touched.add(session);
+    if (session !== undefined) this.#touchSession(session);
     else if (channel.outbox.length > 0) this.#dialling.wake(channel.peer);
+  }
+
+  #touchSession(session: Session): void {
+    if (session.isTouched) return;
+    session.isTouched = true;
+    this.#touched = appended(this.#touched, session);
   }
 
   /** Dials a resting peer because this node has something to tell it other than messages. */
@@ -461,7 +480,7 @@ export class Peers {
     const session = this.#sessions.get(connection);
     if (session === undefined) return;
     session.congested = false;
-    this.#touched.add(session);
+    this.#touchSession(session);
   }
 
   /**
@@ -471,28 +490,31 @@ export class Peers {
   flush(): number {
     this.#receiving?.copyInbox();
     this.#receiving = undefined;
-    // Clearing an empty set is not free, and most steps have nothing to send.
-    if (this.#touched.size > 0) this.#flushTouched();
+    if (this.#touched.length > 0) this.#flushTouched();
     if (this.#pressure.size > 0) this.#pressure.flush(this.#now());
     this.hasWork = this.#sessions.size > 0;
-    if (this.#watched.size > 0 || this.#pressure.size > 0) return this.#now() + watchEveryMs;
-    return this.#mayRest.size > 0 ? Math.max(this.#restCheckAt, this.#now() + watchEveryMs) : Infinity;
+    const watchAt = this.#now() + watchEveryMs;
+    const restAt = this.#mayRest.size > 0 ? Math.max(this.#restCheckAt, watchAt) : Infinity;
+    return this.#watched.size + this.#pressure.size > 0 ? watchAt : restAt;
   }
 
   #flushTouched(): void {
-    for (const session of this.#touched) {
+    for (let i = 0; i < this.#touched.length; i++) {
+      const session = this.#touched[i]!;
+      if (session.isClosed) continue;
+      session.isTouched = false;
       let more = false;
       if (session.isOpen && !session.congested) {
         const channel = session.channel!;
         more = this.#fill(session);
         // The session was refused and closed because of a message that it was about to send.
-        if (!this.#sessions.has(session.connection)) continue;
+        if (session.isClosed) continue;
         if (channel.acknowledged < channel.released || session.owesAcknowledgement) this.#watched.add(session);
         if (channel.transmitted < channel.released) channel.transmitted = channel.released;
       }
       this.#flushSession(session, more);
     }
-    this.#touched.clear();
+    this.#touched = none;
   }
 
   #fill(session: Session): boolean {
@@ -522,7 +544,7 @@ export class Peers {
       const silentMs = this.#now() - session.lastReceivedAt;
       if (session.owesAcknowledgement) {
         session.acknowledgeSoon();
-        this.#touched.add(session);
+        this.#touchSession(session);
       }
       if (!session.isOpen) {
         if (silentMs > greetingTimeoutMs) this.#close(session);
@@ -535,10 +557,10 @@ export class Peers {
         if (session.dialled === undefined) this.#redial(session.peer!);
       } else if (silentMs > pingAfterMs && session.answerDueAt === Infinity) {
         session.ping(this.#now() + answerWithinMs);
-        this.#touched.add(session);
+        this.#touchSession(session);
       }
     }
-    for (const session of this.#pressure.tick(this.#now())) this.#touched.add(session);
+    for (const session of this.#pressure.tick(this.#now())) this.#touchSession(session);
     this.#restIdle();
   }
 
@@ -562,7 +584,10 @@ export class Peers {
 
   /** A message was sent to a name that nobody configured. It is kept, and the operator is warned once. */
   warnUnknown(node: string): void {
-    if (this.#open.has(node) || this.#warned.has(node) || this.#introductions.isListed(node)) return;
+    if (!this.#open.has(node) && !this.#warned.has(node) && !this.#introductions.isListed(node)) this.#warn(node);
+  }
+
+  #warn(node: string): void {
     this.#warned.add(node);
     const near = nearestName(node, this.#kernel.options.peering.listed);
     this.#kernel.note({

@@ -17,7 +17,7 @@ export class ChannelTable {
   /** Introductions that the next record must carry. */
   #introductions: RecordHead["peers"][number][] = [];
   /** Channels whose acknowledgements go into the next record. */
-  readonly #acknowledged = new Set<Channel>();
+  #acknowledged: readonly Channel[] = none;
 
   constructor(watch: OutboxWatch) {
     this.#watch = watch;
@@ -68,18 +68,14 @@ export class ChannelTable {
 
   /** The index by which records refer to the channel. Its first use introduces the channel in the next record. */
   indexOf(channel: Channel): number {
-    if (channel.recordIndex < 0) {
-      channel.recordIndex = this.#byIndex.length;
-      this.#byIndex.push(channel);
-      this.#introductions.push({
-        index: channel.recordIndex,
-        peer: channel.peer,
-        incarnation: channel.incarnation,
-        key: channel.key,
-        reset: false,
-      });
-    }
-    return channel.recordIndex;
+    return channel.recordIndex < 0 ? this.#introduce(channel) : channel.recordIndex;
+  }
+
+  #introduce(channel: Channel): number {
+    const index = this.#byIndex.push(channel) - 1;
+    const { peer, incarnation, key } = channel;
+    this.#introductions.push({ index, peer, incarnation, key, reset: false });
+    return (channel.recordIndex = index);
   }
 
   #noteIntroduction(channel: Channel, reset: boolean): void {
@@ -104,16 +100,18 @@ export class ChannelTable {
     if (number <= channel.acknowledged) return true;
     if (!channel.outbox.acknowledge(number)) return false;
     channel.traces.sent.forget(number);
-    this.#acknowledged.add(channel);
+    this.noteAcknowledged(channel);
     return true;
   }
 
   /**
-   * Called when messages of the channel's outbox were put aside in this turn. For a recovery they count as
+   * Also called when messages of the channel's outbox were put aside in this turn. For a recovery they count as
    * acknowledged.
    */
   noteAcknowledged(channel: Channel): void {
-    this.#acknowledged.add(channel);
+    if (channel.hasNewAcknowledgement) return;
+    channel.hasNewAcknowledgement = true;
+    this.#acknowledged = appended(this.#acknowledged, channel);
   }
 
   /**
@@ -122,11 +120,14 @@ export class ChannelTable {
    * which have in fact arrived.
    */
   takeAcknowledged(): RecordHead["acknowledged"] {
-    if (this.#acknowledged.size === 0) return none;
+    if (this.#acknowledged.length === 0) return none;
     let taken: RecordHead["acknowledged"] = none;
-    for (const channel of this.#acknowledged)
+    for (let i = 0; i < this.#acknowledged.length; i++) {
+      const channel = this.#acknowledged[i]!;
+      channel.hasNewAcknowledgement = false;
       taken = appended(taken, { index: this.indexOf(channel), upTo: channel.acknowledged });
-    this.#acknowledged.clear();
+    }
+    this.#acknowledged = none;
     return taken;
   }
 

@@ -142,9 +142,9 @@ function writePeers(writer: Writer, peers: RecordHead["peers"]): void {
 
 function writeAcknowledged(writer: Writer, acknowledged: RecordHead["acknowledged"]): void {
   writer.uint(acknowledged.length);
-  for (const { index, upTo } of acknowledged) {
-    writer.uint(index);
-    writer.uint(upTo);
+  for (let i = 0; i < acknowledged.length; i++) {
+    writer.uint(acknowledged[i]!.index);
+    writer.uint(acknowledged[i]!.upTo);
   }
 }
 

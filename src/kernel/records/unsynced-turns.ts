@@ -19,6 +19,8 @@ interface Step<Output> {
 
 export class UnsyncedTurns<Output> {
   readonly #maxBytes: number;
+  readonly #moved: (channel: Channel) => void;
+  readonly #release: (output: Output) => void;
   readonly #steps = new Queue<Step<Output>>();
   #newest: Step<Output> | undefined;
   #bytes = 0;
@@ -26,8 +28,11 @@ export class UnsyncedTurns<Output> {
   #channels: readonly Channel[] = none;
   #outputs: readonly Output[] = none;
 
-  constructor(maxBytes: number) {
+  /** `moved` is called for a channel on which messages or acknowledgements may leave, `release` for any other output. */
+  constructor(maxBytes: number, moved: (channel: Channel) => void, release: (output: Output) => void) {
     this.#maxBytes = maxBytes;
+    this.#moved = moved;
+    this.#release = release;
   }
 
   /**
@@ -58,7 +63,8 @@ export class UnsyncedTurns<Output> {
   /** Called at the end of a step: the records of its turns, up to this one, are on their way to the disk. */
   appended(turn: number, bytes: number): void {
     assert(this.#newest === undefined || turn > this.#newest.turn, "turns are appended in order (K7)");
-    const marks = this.#channels.length === 0 ? none : this.#channels.map((channel) => channel.takeMarks());
+    let marks: readonly ChannelMarks[] = none;
+    for (let i = 0; i < this.#channels.length; i++) marks = appended(marks, this.#channels[i]!.takeMarks());
     this.#newest = { turn, bytes, marks, outputs: this.#outputs };
     this.#steps.push(this.#newest);
     this.#bytes += bytes;
@@ -66,16 +72,18 @@ export class UnsyncedTurns<Output> {
   }
 
   /** Called when everything up to this turn is durable: releases, in order, everything that waited for it. */
-  becameDurable(turn: number, moved: (channel: Channel) => void, release: (output: Output) => void): void {
+  becameDurable(turn: number): void {
     for (let step = this.#steps.peek(); step !== undefined && step.turn <= turn; step = this.#steps.peek()) {
       this.#steps.shift();
       this.#bytes -= step.bytes;
       if (step === this.#newest) this.#newest = undefined;
-      for (const marks of step.marks) {
-        marks.channel.becomeDurable(marks);
-        moved(marks.channel);
+      const { marks, outputs } = step;
+      for (let i = 0; i < marks.length; i++) {
+        const { channel } = marks[i]!;
+        channel.becomeDurable(marks[i]!);
+        this.#moved(channel);
       }
-      for (const output of step.outputs) release(output);
+      for (let i = 0; i < outputs.length; i++) this.#release(outputs[i]!);
     }
   }
 }

@@ -82,6 +82,10 @@ export class Lanes {
 
   /** Wakes the lanes whose pause is over. */
   resume(now: number): void {
+    if (this.#paused.size > 0) this.#resumeDue(now);
+  }
+
+  #resumeDue(now: number): void {
     for (const lane of this.#paused) {
       if (lane.pausedUntil > now) continue;
       lane.pausedUntil = 0;
@@ -92,6 +96,10 @@ export class Lanes {
 
   /** When the next pause is over; Infinity when no lane is paused. */
   get nextResumeAt(): number {
+    return this.#paused.size === 0 ? Infinity : this.#firstResumeAt();
+  }
+
+  #firstResumeAt(): number {
     let next = Infinity;
     for (const lane of this.#paused) next = Math.min(next, lane.pausedUntil);
     return next;

@@ -177,17 +177,18 @@ export class TurnQueue {
 
   /** A message arrived in the channel's inbox. */
   wakeChannel(channel: Channel): void {
-    let lane = this.#channelLanes.get(channel);
-    if (lane === undefined) {
-      lane = makeLane(channel.peer, true, {
-        isEmpty: () => channel.inbox.length === 0,
-        peek: () => this.#readInbox(channel),
-        take: () => channel.consume(),
-      });
-      this.#channelLanes.set(channel, lane);
-      lane.channel = channel;
-    }
-    this.#lanes.wake(lane);
+    this.#lanes.wake(this.#channelLanes.get(channel) ?? this.#addLane(channel));
+  }
+
+  #addLane(channel: Channel): Lane {
+    const lane = makeLane(channel.peer, true, {
+      isEmpty: () => channel.inbox.length === 0,
+      peek: () => this.#readInbox(channel),
+      take: () => channel.consume(),
+    });
+    lane.channel = channel;
+    this.#channelLanes.set(channel, lane);
+    return lane;
   }
 
   /** Called when requests of peers are accepted again. */
@@ -223,7 +224,11 @@ export class TurnQueue {
     lane.take(input);
     if (!wrote) return;
     if (this.#deferred.length > 0) this.#lanes.wake(this.#laneOf.deferred);
-    if (!this.#aside.isEmpty) for (const aside of this.#aside.lanes()) this.#lanes.wake(aside);
+    if (!this.#aside.isEmpty) this.#wakeAside();
+  }
+
+  #wakeAside(): void {
+    for (const lane of this.#aside.lanes()) this.#lanes.wake(lane);
   }
 
   /**
@@ -281,24 +286,26 @@ export class TurnQueue {
     try {
       const payload = readPayload(message.bytes, message.start);
       if (payload.kind === "request" && !this.#ports.takesRequests()) return undefined;
-      if (payload.kind === "failure")
-        this.#ports.note({
-          level: "warn",
-          message: `${channel.peer}: ${payload.what} failed, and no caller waits for the answer: ${messageOf(payload.error)}`,
-        });
+      if (payload.kind === "failure") this.#noteFailure(channel.peer, payload.what, payload.error);
       const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
       const trace = channel.traces.received.of(channel.executed + 1);
       const input = messageInput(channel.peer, payload, begun, trace, this.#ports.part);
       return this.#aside.isEmpty ? input : this.#unlessBehind(channel, input);
     } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      this.#ports.note({
-        level: "error",
-        code: "MK_FRAME_MALFORMED",
-        message: `a message from ${channel.peer} could not be read and was dropped: ${error.message}`,
-      });
-      return { kind: "unusable", what: "bytes that cannot be read" };
+      return this.#unreadable(channel.peer, error);
     }
+  }
+
+  #noteFailure(peer: string, what: string, error: unknown): void {
+    const message = `${peer}: ${what} failed, and no caller waits for the answer: ${messageOf(error)}`;
+    this.#ports.note({ level: "warn", message });
+  }
+
+  #unreadable(peer: string, error: unknown): TurnInput {
+    if (!(error instanceof DecodeError)) throw error;
+    const message = `a message from ${peer} could not be read and was dropped: ${error.message}`;
+    this.#ports.note({ level: "error", code: "MK_FRAME_MALFORMED", message });
+    return { kind: "unusable", what: "bytes that cannot be read" };
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
- * CRC-32 as zlib computes it, in plain TypeScript, for disks that have no native one (the simulator's). The real disk
- * uses node:zlib; a conformance test checks that both give the same results.
+ * CRC-32 as zlib computes it, in plain TypeScript, for the simulator's disk and for a few bytes. For more, the real
+ * disk uses node:zlib; a conformance test checks that both give the same results.
  */
 const table = new Uint32Array(256);
 for (let n = 0; n < 256; n++) {

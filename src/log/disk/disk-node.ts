@@ -7,6 +7,7 @@ import { performance } from "node:perf_hooks";
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import * as zlib from "node:zlib";
+import { crc32 } from "./crc32.ts";
 import { DiskError, type Disk, type DiskCallback, type DiskFile, type DiskOperation } from "./disk.ts";
 
 class NodeFile implements DiskFile {
@@ -24,6 +25,9 @@ class NodeFile implements DiskFile {
  * bcachefs, NILFS.
  */
 const copyingFileSystems = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e, 0x3434]);
+
+/** Calling zlib takes as long as summing so many bytes here. */
+const nativeCrcFromBytes = 200;
 
 export class NodeDisk implements Disk {
   #zeros = new Uint8Array(0);
@@ -86,7 +90,11 @@ export class NodeDisk implements Disk {
   }
 
   syncNow(file: DiskFile): void {
-    attempt("sync", file.path, () => fs.fdatasyncSync(descriptor(file)));
+    try {
+      fs.fdatasyncSync(descriptor(file));
+    } catch (error) {
+      throw asDiskError(error, "sync", file.path);
+    }
   }
 
   rename(from: string, to: string): void {
@@ -175,6 +183,7 @@ export class NodeDisk implements Disk {
   }
 
   crc32(bytes: Uint8Array, seed: number, start: number, end: number): number {
+    if (end - start < nativeCrcFromBytes) return crc32(bytes, seed, start, end);
     return zlib.crc32(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end), seed);
   }
 

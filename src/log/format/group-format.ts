@@ -48,6 +48,7 @@ export function sealFrame(disk: Disk, salt: number, bytes: Uint8Array, header: F
   putU32(bytes, 4, disk.crc32(bytes, salt, 8, frameHeaderBytes));
 }
 
+/** Stores the lowest 32 bits. */
 export function putU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value;
   bytes[at + 1] = value >>> 8;
@@ -57,7 +58,7 @@ export function putU32(bytes: Uint8Array, at: number, value: number): void {
 
 export function putU48(bytes: Uint8Array, at: number, value: number): void {
   assert(value >= 0 && value <= largestU48, "a number beyond 48 bits");
-  putU32(bytes, at, value % 2 ** 32);
+  putU32(bytes, at, value);
   const high = Math.floor(value / 2 ** 32);
   bytes[at + 4] = high;
   bytes[at + 5] = high >>> 8;

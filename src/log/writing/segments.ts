@@ -49,7 +49,8 @@ export class Segments {
   readonly #archive: KeptForArchive | undefined;
   readonly #history: History | undefined;
   current: CurrentSegment;
-  #closed: ClosedSegment[];
+  readonly #closed: ClosedSegment[] = [];
+  #closedBytes = 0;
 
   constructor(
     disk: Disk,
@@ -66,7 +67,7 @@ export class Segments {
     this.#archive = archive;
     this.#history = history;
     this.current = begun.current;
-    this.#closed = begun.closed;
+    for (const segment of begun.closed) this.#keep(segment);
     this.reserve = new SegmentReserve(disk, work, begun.free, options);
   }
 
@@ -77,9 +78,7 @@ export class Segments {
 
   /** About how many bytes a recovery would read. */
   get liveBytes(): number {
-    let total = this.current.position;
-    for (const segment of this.#closed) total += segment.sizeBytes;
-    return total;
+    return this.#closedBytes + this.current.position;
   }
 
   prepareNext(): void {
@@ -93,7 +92,11 @@ export class Segments {
    */
   roomFor(frameBytes: number): CurrentSegment {
     const { position, capacityBytes } = this.current;
-    if (position === 0 || position + alignFrame(frameBytes) + frameHeaderBytes <= capacityBytes) return this.current;
+    const fits = position === 0 || position + alignFrame(frameBytes) + frameHeaderBytes <= capacityBytes;
+    return fits ? this.current : this.#takeNext();
+  }
+
+  #takeNext(): CurrentSegment {
     const use = this.current.use + 1;
     const next = this.reserve.take(use);
     assert(next.use === use, "segments are used in the order of their numbers");
@@ -110,8 +113,9 @@ export class Segments {
    */
   releaseBefore(group: number): void {
     // They leave the list first, so that the history's room is counted without them.
+    this.#closedBytes = 0;
     for (const segment of this.#closed.splice(0)) {
-      if (segment.lastGroup >= group) this.#closed.push(segment);
+      if (segment.lastGroup >= group) this.#keep(segment);
       else if (this.#archive === undefined) this.#release(segment);
       else {
         const { lastGroup, sizeBytes: bytes } = segment;
@@ -131,12 +135,17 @@ export class Segments {
 
   #close(segment: CurrentSegment): void {
     this.#work.close(segment.file);
-    this.#closed.push({
+    this.#keep({
       name: segmentName(segment.use),
       use: segment.use,
       lastGroup: segment.lastGroup,
       sizeBytes: Math.max(segment.capacityBytes, segment.position),
     });
+  }
+
+  #keep(segment: ClosedSegment): void {
+    this.#closed.push(segment);
+    this.#closedBytes += segment.sizeBytes;
   }
 
   #release(segment: ClosedSegment): void {

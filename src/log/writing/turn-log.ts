@@ -407,7 +407,7 @@ export class TurnLog {
   #writeGroup(): Flight | null {
     try {
       this.#flight = this.#writer.writeGroup(this.#pending, this.#durableGroup);
-      this.#report("group", null);
+      if (!this.reserved) this.#report("group", null);
     } catch (error) {
       if (error instanceof DiskError && mayPass(error) && this.counters.syncs > 0) this.#report("group", error);
       else this.#fail(error);

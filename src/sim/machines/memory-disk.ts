@@ -9,7 +9,7 @@
  * Any operation can be made to fail or to be the last. The disk itself uses no randomness and no real time.
  */
 import { assert } from "../../base/assert.ts";
-import { crc32 } from "./crc32.ts";
+import { crc32 } from "../../log/disk/crc32.ts";
 import { DiskError, type Disk, type DiskCallback, type DiskFile, type DiskOperation } from "../../log/disk/disk.ts";
 import { FileImage } from "./file-image.ts";
 import {

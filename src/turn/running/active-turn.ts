@@ -286,11 +286,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   #demandSize(node: string, bytes: number, what: string): void {
     const maxMessageBytes = this.ports.maxMessageBytesTo(node);
-    if (bytes > maxMessageBytes)
-      throw new MaceKenError(
-        "MK_TOO_LARGE",
-        `${what} has ${bytes} bytes; the limit for a message is ${maxMessageBytes}`,
-      );
+    if (bytes > maxMessageBytes) throw tooLarge(what, bytes, maxMessageBytes);
   }
 
   /**
@@ -301,7 +297,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   #demandRoom(node: string, bytes: number, what: string): void {
     const room = this.ports.outboxRoomBytes(node, this.origin?.kind === "external");
     // There is room even if everything that the turn sends goes to this node.
-    if (this.#sending === undefined && sentBytes.length <= room) return;
+    if (this.#sending !== undefined || sentBytes.length > room) this.#countSending(node, bytes, what, room);
+  }
+
+  #countSending(node: string, bytes: number, what: string, room: number): void {
     this.#sending ??= bytesByNode(this.sends);
     const sending = (this.#sending.get(node) ?? 0) + bytes;
     if (sending > room)
@@ -579,6 +578,10 @@ export class ActiveTurn implements RunningTurn, StateTurn {
     }
     this.outputs.messages = this.#outgoing;
   }
+}
+
+function tooLarge(what: string, bytes: number, limit: number): MaceKenError {
+  return new MaceKenError("MK_TOO_LARGE", `${what} has ${bytes} bytes; the limit for a message is ${limit}`);
 }
 
 function bytesByNode(sends: readonly PendingSend[]): Map<string, number> {

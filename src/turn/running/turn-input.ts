@@ -83,7 +83,7 @@ export function messageInput(
       const { service, method, args, call, refused } = payload;
       const origin: Origin =
         begun === undefined ? { kind: "node", node: peer, call } : { kind: "node", node: peer, call, begun };
-      const isOwn = indexOfPart(part, peer) !== undefined;
+      const isOwn = part !== undefined && indexOfPart(part, peer) !== undefined;
       // Other nodes can neither speak for somebody else, nor use this one to reach its peers.
       if (!isOwn && (payload.sender !== undefined || (part !== undefined && service.includes("/"))))
         return { kind: "unusable", what: "a message that only a part of this node may send" };
@@ -227,7 +227,7 @@ export function inWords(input: TurnInput): string | undefined {
       // A request with a key is described by the entry of its key, which names the method.
       if (origin.kind === "external" && input.fingerprint !== undefined) return undefined;
       const name = handlerName(service, method);
-      if (origin.kind !== "external") return name.slice(0, longestWords);
+      if (origin.kind !== "external") return name.length > longestWords ? name.slice(0, longestWords) : name;
       if (name !== lastRequest.name) lastRequest = { name, words: `request ${name}` };
       return lastRequest.words;
     }
