@@ -6,7 +6,7 @@
  */
 
 /** Up to this length, the engine stores the bytes inside the object, which is cheapest. */
-const inObjectBytes = 64;
+export const inObjectBytes = 64;
 /** Above this length, separate memory costs little compared with the copying. */
 const cutUpToBytes = 4 * 1024;
 const firstPieceBytes = 1024;

@@ -147,18 +147,19 @@ export class Session {
    */
   #announce(trace: string | undefined, fate: number | undefined): boolean {
     const { output, peerSkips } = this;
-    const about = (type: number, write: () => void): void =>
-      this.#frame(() => {
-        output.u8(type);
-        output.uint(this.#cursor);
-        write();
-      });
-    if (peerSkips === "yes" && trace !== undefined) about(traceFrame, () => output.string(trace));
-    if (peerSkips === "yes" && fate !== undefined) about(fateFrame, () => output.u8(fate));
+    if (peerSkips === "yes" && trace !== undefined) this.#about(traceFrame, () => output.string(trace));
+    if (peerSkips === "yes" && fate !== undefined) this.#about(fateFrame, () => output.u8(fate));
     // Peers of the first release say nothing by themselves.
     if (peerSkips === "unknown" && !this.#isAsked) this.#frame(() => output.u8(frameType.ping));
     this.#isAsked = true;
     return peerSkips !== "unknown";
+  }
+
+  #about(type: number, write: () => void): void {
+    const at = this.#beginFrame(type);
+    this.output.uint(this.#cursor);
+    write();
+    this.#endFrame(at);
   }
 
   /** Whether the acknowledgement is sent now. Alone in a write, it would cost both sides as much as a message does. */

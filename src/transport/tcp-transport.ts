@@ -4,6 +4,7 @@
  */
 import type { AddressInfo, Server, Socket } from "node:net";
 import { setTimeout } from "../base/timers-node.ts";
+import { inObjectBytes } from "../codec/kept-bytes.ts";
 import { connectionBounds } from "./connection-bounds.ts";
 import { FrameAssembler, FrameTooLong } from "./frame-assembler.ts";
 import { failureText, rememberingLookup } from "./host-lookup.ts";
@@ -13,11 +14,6 @@ import { remoteOf, type Wire } from "./wire.ts";
 
 const dialTimeoutMs = 5_000;
 const closeTimeoutMs = 1_000;
-/**
- * The engine keeps so few bytes inside their object, and would allocate memory to hand them to a socket. A copy in
- * Node's pool takes less time.
- */
-const inObjectBytes = 64;
 
 interface Connection {
   readonly socket: Socket;
@@ -127,6 +123,7 @@ export class TcpTransport implements Transport {
     const connection = this.#connections.get(id);
     if (connection === undefined || connection.socket.destroyed) return true;
     if (bytes.length > inObjectBytes) return connection.socket.write(bytes);
+    // The engine would allocate memory to hand so few bytes to a socket. A copy in Node's pool takes less time.
     const pooled = Buffer.allocUnsafe(bytes.length);
     pooled.set(bytes);
     return connection.socket.write(pooled);
