@@ -73,7 +73,8 @@ const rules: readonly Row[] = [
   ["3.2.4 is for OPTIONS", `GET * HTTP/1.1\r\n${host}\r\n`, "400", "closed"],
   // section 3.2: Host
   ["3.2 no Host", from(""), "400", "closed", /^date: /im],
-  ["3.2 no Host, for a page", "GET /livez HTTP/1.1\r\n\r\n", "400", "closed"],
+  ["3.2 no Host, for a message that reads", "GET /s/m HTTP/1.1\r\n\r\n", "400", "closed"],
+  ["3.2 a probe needs none", "GET /livez HTTP/1.1\r\n\r\n", "200", "open"],
   ["3.2 two Hosts", from("Host: a\r\nHost: b\r\n"), "400", "closed"],
   ["3.2 the same one twice", from("Host: a\r\nhost: a\r\n"), "400", "closed"],
   ...[

@@ -55,6 +55,11 @@ export class AdminPages {
     return path === "/livez" || path === "/readyz" || path === "/metrics";
   }
 
+  /** Whether `handle` answers the URL with one of the pages of `has`. */
+  isProbe(url: string): boolean {
+    return this.has(lastPart(pathOf(url)));
+  }
+
   /**
    * Behind the program's own login. Some frameworks leave the path of the mount in the URL, and Next.js removes a slash at
    * its end. So the dashboard is also at `/admin`, and at any other path that a browser opens. `pass`: what to call instead,

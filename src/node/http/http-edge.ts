@@ -282,7 +282,7 @@ export class HttpEdge implements HttpHandler {
 
   // ---- messages
 
-  isOwn(url: string): boolean {
+  isProbe(url: string): boolean {
     return this.#options.admin?.has(pathOf(url)) === true;
   }
 

@@ -108,6 +108,6 @@ export interface HttpExchange {
 /** What a server passes its requests to. */
 export interface HttpHandler {
   handle(exchange: HttpExchange): void;
-  /** Whether the request is about this process, and not for the node, which may have moved to another one. */
-  isOwn?(url: string): boolean;
+  /** Whether the URL is that of /livez, /readyz or /metrics. These are about this process, even if the node has moved to another one. */
+  isProbe?(url: string): boolean;
 }

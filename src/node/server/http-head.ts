@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
-import type { HeadFault } from "../http/http-exchange.ts";
+import type { HeadFault, HttpHandler } from "../http/http-exchange.ts";
 import { isHost } from "../http/http-request.ts";
 
 /** What this needs of a request. `originalUrl`: with the part that a framework has removed. */
@@ -27,9 +27,20 @@ const absolute = /^(https?):\/\/([^/?]*)/i;
 /** A fragment, a backslash, which some read as a slash, and steps between folders. */
 const unclear = /#|^[^?]*(?:\\|\/(?:\.|%2e){1,2}(?:[/?]|$))/i;
 
-/** Undefined for a head that everybody understands alike. */
-export function faultOf(request: CheckedHead): HeadFault | undefined {
-  return faultOfVersion(request) ?? faultOfTarget(request) ?? faultOfHeaders(request) ?? faultOfCoding(request);
+/**
+ * Undefined for a head that everybody understands alike. The probes of `handler` are answered whatever their headers say about the host
+ * or the user: they decide nothing by these, and health checkers often send no Host, or a socket's path in its place.
+ */
+export function faultOf(request: CheckedHead, handler?: HttpHandler): HeadFault | undefined {
+  const isForProbe =
+    (request.method === "GET" || request.method === "HEAD") && handler?.isProbe?.(request.url!) === true;
+  return (
+    faultOfVersion(request) ??
+    faultOfTarget(request) ??
+    (isForProbe ? undefined : faultOfHeaders(request)) ??
+    faultOfExpect(request) ??
+    faultOfCoding(request)
+  );
 }
 
 /** The host that the request was sent to, such as `shop.example:8443`: an absolute target says it, or else the header Host. */
@@ -76,14 +87,17 @@ function faultOfHeaders(request: CheckedHead): HeadFault | undefined {
     if (seen.includes(name)) return fault(400, `a request can have only one ${single.get(name)}`);
     seen.push(name);
   }
-  // HTTP/1.0 has no such header, and it is to be ignored there.
-  if (httpVersion === "1.1" && (headers.expect ?? asks).toLowerCase() !== asks)
-    return fault(417, `the node does not do what Expect: ${headers.expect} wants`, `Leave it out, or send ${asks}.`);
   const named = headers[":authority"];
   const host = headers.host ?? named;
   if (host === undefined) return httpVersion === "1.0" ? undefined : fault(400, "the request has no Host header");
   if (typeof host === "string" && isHost(host) && (named ?? host) === host) return undefined;
   return fault(400, `the request has no valid Host header, but ${JSON.stringify(host)}`);
+}
+
+function faultOfExpect({ headers, httpVersion }: CheckedHead): HeadFault | undefined {
+  // HTTP/1.0 has no such header, and it is to be ignored there.
+  if (httpVersion !== "1.1" || (headers.expect ?? asks).toLowerCase() === asks) return undefined;
+  return fault(417, `the node does not do what Expect: ${headers.expect} wants`, `Leave it out, or send ${asks}.`);
 }
 
 /** Whoever does not know how the body was coded does not know where it ends, and where the next request begins. */

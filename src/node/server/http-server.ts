@@ -258,14 +258,14 @@ export class HttpServer {
     // What follows a fault may be a part of it.
     if (this.#failedSockets.has(socket)) return;
     this.#latest.set(socket, response);
-    const fault = faultOf(request);
+    const fault = faultOf(request, this.#handler);
     if (fault !== undefined) {
       this.#failedSockets.add(socket);
       const exchange = new NodeExchange(request, response, this.#exchanges);
       return exchange.answer(faultAnswer(fault, request.headers), true);
     }
     const isHere =
-      this.#successor === undefined || (this.#isForwarding && this.#handler.isOwn?.(request.url!) === true);
+      this.#successor === undefined || (this.#isForwarding && this.#handler.isProbe?.(request.url!) === true);
     if (isHere) return this.#take(request, response, awaitsContinue);
     void this.#successor!.known.then((at) => {
       if (at === undefined) return this.#take(request, response, awaitsContinue);
@@ -354,7 +354,7 @@ const ofConnection: ReadonlySet<string> = new Set(["connection", "keep-alive", "
  */
 export function relay(request: IncomingMessage, response: ServerResponse, { host, port }: HostPort): void {
   const { method, url: path, rawHeaders, headers: known } = request;
-  // Only HTTP/1.0 does without, and the other process gets HTTP/1.1.
+  // Only HTTP/1.0 and probes do without, and the other process gets HTTP/1.1.
   const headers = [...withoutConnection(rawHeaders), ...(known.host === undefined ? ["host", "localhost"] : [])];
   const asked = process
     .getBuiltinModule("node:http")

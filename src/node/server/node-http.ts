@@ -64,8 +64,9 @@ export class NodeHttp {
   }
 
   #handler(of: HttpPort): HttpHandler {
+    if (of === "services") return this.#edge;
     const { access } = this.#options;
-    return of === "services" ? this.#edge : { handle: (exchange) => this.#admin.handle(exchange, access) };
+    return { handle: (exchange) => this.#admin.handle(exchange, access), isProbe: (url) => this.#admin.isProbe(url) };
   }
 
   /** Listens with what another process has given. */

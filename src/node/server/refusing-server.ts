@@ -27,13 +27,14 @@ export async function refusingServer(
     metrics: () => ({ contentType: "text/plain; version=0.0.4", body: "" }),
     ask: () => Promise.reject(refusal()),
   });
+  const isProbe = (url: string): boolean => probes.has(pathOf(url));
   const answerTo = (exchange: HttpExchange): HttpAnswer => {
     const { url, headers } = exchange;
-    if (probes.has(pathOf(url))) return probes.answer(pathOf(url), exchange);
+    if (isProbe(url)) return probes.answer(pathOf(url), exchange);
     return errorAnswer(refusal(), { format: answerFormat(headers), maxDepth: 0, isRepeated: mayRepeat(headers) });
   };
   const server = new HttpServer(
-    { handle: (exchange) => exchange.answer(answerTo(exchange), true) },
+    { handle: (exchange) => exchange.answer(answerTo(exchange), true), isProbe },
     { limits: defaultHttpLimits, memory: new BodyMemory(defaultHttpLimits.maxBodiesBytes) },
   );
   await server.listenUnbound({ host: "", port: 0 });
