@@ -25,7 +25,7 @@ export function shapeOfSchema(schema: StandardSchemaV1): ValueShape {
 function shapeOfJson(json: Json | undefined, root: Json, depth: number): ValueShape {
   if (typeof json !== "object" || depth > deepestShape) return unknownShape;
   const inner = (next: Json | undefined): ValueShape => shapeOfJson(next, root, depth + 1);
-  const { $ref, type, anyOf = json["choiceOf"], prefixItems, items, properties = {}, required = [] } = json;
+  const { $ref, type, anyOf = json["oneOf"], prefixItems, items, properties = {}, required = [] } = json;
   if ($ref !== undefined) return inner(root["$defs"]?.[$ref.split("/").at(-1)]);
   if ("const" in json) return choiceOf(json["const"]);
   if ("enum" in json) return choiceOf(...json["enum"]);

@@ -57,9 +57,10 @@ export function valuesOfShape(shape: ValueShape, name: string, hints: Hints): un
     }
     case "union": {
       const lists = shape.options.map((option) => valuesOfShape(option, name, hints));
+      // Each branch gets at least one value.
       return Array.from({ length: mostValues }, (_, at) => lists.flatMap((list) => list.slice(at, at + 1)))
         .flat()
-        .slice(0, mostValues);
+        .slice(0, Math.max(mostValues, lists.length));
     }
     case "unknown":
       return [];
