@@ -173,7 +173,8 @@ export interface CheckResult extends CheckProgress {
  * `eventually`, `eventuallyAlways` and `leadsTo` assume weak fairness for each channel, timer, effect and client: whatever keeps waiting gets
  * its turn, unless it is cancelled first. Faults and restarts need not happen, and `choose`, `random()` and effects may give the unlucky value
  * every time, so limit the losses of a lossy channel with a counter. The trace of a violation ends where nothing more can happen, or in a
- * cycle that is marked in the margin. With a `constraint`, only the runs within it are judged. Walks do not detect a property that keeps
+ * cycle that is marked in the margin. If a `constraint` cuts runs, they are judged as far as they go, and the verdict is "incomplete", unless
+ * the only such properties are `eventually` properties that have come true before each cut. Walks do not detect a property that keeps
  * alternating between true and false, and their violations of these properties are very likely, but not certain.
  *
  * A world is quiet when only periodic timers are left. A property that is false in a quiet state is not violated if they would make it true.

@@ -144,7 +144,7 @@ function judged({ properties }: WorldDefinition, { result, notes, handlers }: Pa
   const end = violation === undefined ? result.end : "violated";
   const gapOf = (wanted: GapKind): CheckGap | undefined => gaps.find(({ kind }) => kind === wanted);
   return {
-    verdict: verdictOf(violation !== undefined, end === "complete", gaps),
+    verdict: verdictOf(violation !== undefined, end === "complete" && !notes.hasUndecidedProperty, gaps),
     ...result,
     end,
     violation,

@@ -168,7 +168,7 @@ const planted: readonly [GapKind, mark: string, WorldDefinition, CheckOptions?][
 for (const [kind, mark, definition, options] of planted)
   test(`${kind} is named with its line: ${mark} ${JSON.stringify(options ?? {})}`, async () => {
     const { verdict, gaps } = await check(definition, options);
-    assert.equal(verdict, kind === "constraint" ? "incomplete" : "holds with gaps");
+    assert.equal(verdict, "holds with gaps");
     assert.deepEqual(
       gaps.map((gap) => gap.kind),
       [kind],

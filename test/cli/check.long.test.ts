@@ -94,7 +94,7 @@ test("what is bounded is not complete, and has its exit code", async () => {
   }
 });
 
-test("gaps stand under the verdict with their lines; --strict and runs that were cut have exit code 11", async () => {
+test("gaps stand under the verdict with their lines; --strict turns them into exit code 11", async () => {
   const folder = new Folder();
   const clock = `import { call, world } from "maceken/check";
 import { appOf, script, Scripted } from "./services.ts";
@@ -111,9 +111,32 @@ export default world({ nodes: { a: appOf({ clock: Scripted }) }, clients: { x: [
   assert.doesNotMatch(stdout, /every reachable state/);
   assert.equal((await folder.ask("check", "clock.ts", "--strict")).code, exitCode.incomplete);
   const cut = await folder.run("check", "cut.ts");
-  assert.equal(cut.code, exitCode.incomplete);
+  assert.equal(cut.code, exitCode.ok);
   assert.match(cut.stdout, /runs were cut by the constraint.*\(cut\.ts:6\)/);
-  assert.doesNotMatch(cut.stdout, /holds/);
+  assert.match(cut.stdout, /^holds as far as explored: \d+ states within the constraint, /m);
+});
+
+test("a constraint that cuts runs gives exit code 0, unless --strict or a property about whole runs needs more", async () => {
+  const folder = new Folder();
+  const worldWith = (property: string): string => `import { always, call, eventually, world } from "maceken/check";
+import { appOf, script, Scripted } from "./services.ts";
+const grow = script((self) => void (self.kept++, self.turn.send(self.run, grow)));
+const size = (view) => view.service("a/it").kept;
+export default world({ nodes: { a: appOf({ it: Scripted }) }, clients: { x: [call("a/it").run(grow)] },
+  constraint: (view) => size(view) < 5, properties: [${property}] });`;
+  folder.write("services.ts", servicesModule);
+  folder.write("states.ts", worldWith('always("not negative", (view) => size(view) >= 0)'));
+  folder.write("runs.ts", worldWith('eventually("large", (view) => size(view) > 9)'));
+  const ends = async (...args: string[]): Promise<unknown[]> => {
+    const { code, stdout } = await folder.run("check", ...args, "--json");
+    const { complete, verdict } = JSON.parse(stdout);
+    return [code, complete, verdict];
+  };
+  assert.deepEqual(await ends("states.ts"), [exitCode.ok, true, "holds with gaps"]);
+  assert.deepEqual(await ends("states.ts", "--strict"), [exitCode.incomplete, true, "holds with gaps"]);
+  assert.deepEqual(await ends("runs.ts"), [exitCode.incomplete, false, "incomplete"]);
+  const { stdout } = await folder.run("check", "states.ts");
+  assert.match(stdout, /^holds: every reachable state within the constraint was visited$/m);
 });
 
 test("a violation: the property, the trace as a table, and a file of it that replay walks again", async () => {

@@ -15,7 +15,7 @@ import {
 } from "../../sim/world/world-definition.ts";
 import { WorldRules } from "../world/world-rules.ts";
 import { type Found, walkThrough } from "./trace-walk.ts";
-import { livenessViolation, type LivenessViolation } from "./liveness.ts";
+import { dependsOnCutRuns, type GraphProperty, livenessViolation, type LivenessViolation } from "./liveness.ts";
 import { StateGraph } from "../tables/state-graph.ts";
 import { stepsAhead } from "../world/look-ahead.ts";
 
@@ -79,11 +79,8 @@ class PathProperties {
     const { graph } = this;
     if (graph === undefined) return undefined;
     for (const [index, { kind, name, holds }] of this.#properties.entries()) {
-      const marks = this.#marks[index]!;
       const found = livenessViolation(graph, states, initial, {
-        kind,
-        holds: (state) => (marks[state]! & 1) !== 0,
-        from: (state) => (marks[state]! & 2) !== 0,
+        ...this.#onGraph(index),
         isExcused: (state) => isExcused(holds, state),
       });
       if (found === undefined) continue;
@@ -95,6 +92,22 @@ class PathProperties {
       };
     }
     return undefined;
+  }
+
+  /** The names of the properties that the graph cannot decide if runs were cut. */
+  undecided(states: number, initial: number): string[] {
+    return this.#properties
+      .filter((_, index) => dependsOnCutRuns(this.graph!, states, initial, this.#onGraph(index)))
+      .map(({ name }) => name);
+  }
+
+  #onGraph(property: number): GraphProperty {
+    const marks = this.#marks[property]!;
+    return {
+      kind: this.#properties[property]!.kind,
+      holds: (state) => (marks[state]! & 1) !== 0,
+      from: (state) => (marks[state]! & 2) !== 0,
+    };
   }
 }
 
@@ -128,7 +141,15 @@ export class EveryState {
       return end;
     this.#lookAt = 2 * count;
     this.#broken = this.#brokenLiveness();
-    return this.#broken === undefined && this.rules.stuck === undefined ? end : "violated";
+    if (this.#broken !== undefined || this.rules.stuck !== undefined) return "violated";
+    if (end !== undefined) this.#noteUndecided();
+    return end;
+  }
+
+  #noteUndecided(): void {
+    const { notes } = this.#model;
+    if (!notes.has("constraint")) return;
+    for (const name of this.#paths.undecided(this.states, this.#initial)) notes.gap("constraint", name, undefined);
   }
 
   #brokenLiveness(): ReturnType<PathProperties["violation"]> {

@@ -75,6 +75,17 @@ export function livenessViolation(
   };
 }
 
+/**
+ * Whether the property depends on how runs go on from states that were not expanded. `eventually` is decided for a run
+ * as soon as its predicate has held. Any later state can still break the other kinds.
+ */
+export function dependsOnCutRuns(graph: StateGraph, states: number, initial: number, property: GraphProperty): boolean {
+  if (property.kind !== "eventually") return true;
+  const isPending = (state: number): boolean => !property.holds(state);
+  const pending = reach(graph, states, range(initial).filter(isPending), isPending);
+  return pending.states.some((state) => !graph.isExpanded(state));
+}
+
 function range(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index);
 }

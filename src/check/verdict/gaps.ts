@@ -50,13 +50,14 @@ export interface CheckGap {
 
 /**
  * "holds": every reachable state was visited, and nothing was left out. "holds with gaps": the search has come to its end, but has left out what its
- * `gaps` say. "incomplete": nothing was found, but the search was stopped, runs were cut by the constraint, or `symmetric` does not hold.
+ * `gaps` say, such as the states beyond a constraint. "incomplete": nothing was found, but the search was stopped, `symmetric` does not hold, or the constraint has cut runs and
+ * left a property about whole runs undecided.
  * @group Supporting types
  */
 export type Verdict = "holds" | "holds with gaps" | "incomplete" | "violated";
 
 interface GapRule {
-  /** `names`: the fields, timers, effects or nodes that it is about. */
+  /** `names`: the fields, timers, effects, nodes or properties that it is about. */
   what(names: string): string;
   readonly remedy: string;
   /** With this gap, no verdict says "holds". */
@@ -68,9 +69,11 @@ interface GapRule {
 /** In the order in which they are listed. */
 const rules: Readonly<Record<GapKind, GapRule>> = {
   constraint: {
-    what: () => "runs were cut by the constraint, so nothing is known about how they go on",
+    what: (undecided) =>
+      undecided === ""
+        ? "runs were cut by the constraint, so only states within the constraint were explored"
+        : `runs were cut by the constraint, which leaves these properties about whole runs undecided: ${undecided}`,
     remedy: "Let the clients or the services stop by themselves, and remove the constraint.",
-    isFatal: true,
   },
   symmetry: {
     what: (why) => `\`symmetric\` does not hold: ${why}`,
@@ -166,7 +169,7 @@ function isFatal({ kind }: CheckGap): boolean {
   return rules[kind].isFatal === true;
 }
 
-/** `isComplete`: the search has run out of states. */
+/** `isComplete`: the search has run out of states, and no cut has left a property about whole runs undecided. */
 export function verdictOf(isViolated: boolean, isComplete: boolean, gaps: readonly CheckGap[]): Verdict {
   if (isViolated) return "violated";
   if (!isComplete || gaps.some(isFatal)) return "incomplete";

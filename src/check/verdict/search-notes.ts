@@ -14,7 +14,7 @@ export class SearchNotes {
   readonly reached = new Set<string>();
   readonly #gaps = new Map<GapKind, NotedGap>();
 
-  /** `name`: the field, timer, effect or node that it is about. `place`: a line of the program. */
+  /** `name`: the field, timer, effect, node or property that it is about. `place`: a line of the program. */
   gap(kind: GapKind, name: string | undefined, place: string | undefined): void {
     let noted = this.#gaps.get(kind);
     if (noted === undefined) this.#gaps.set(kind, (noted = { names: new Set(), places: new Set() }));
@@ -25,6 +25,11 @@ export class SearchNotes {
   has(kind: GapKind, name?: string): boolean {
     const noted = this.#gaps.get(kind);
     return noted !== undefined && (name === undefined || noted.names.has(name));
+  }
+
+  /** Whether the constraint has cut a run on which a property about whole runs depends. Its gap names these properties. */
+  get hasUndecidedProperty(): boolean {
+    return (this.#gaps.get("constraint")?.names.size ?? 0) > 0;
   }
 
   /** Takes in what another search of the same world has noted. `withGaps`: also what that one has left out. */

@@ -36,8 +36,9 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
     facts.coloured ? styleText(style, text) : text;
   const parts = [figures(result, facts)];
   if (violation === undefined) {
+    const heading = isOnlyConstrained(result) ? headings.holds : headings[result.verdict];
     parts.push(
-      `${paint(result.verdict === "holds" ? "green" : "bold", headings[result.verdict])}: ${endInWords(result, facts)}\n${propertyList(facts)}${gapsInWords(result)}${growthInWords(result)}${unreachedInWords(result.unreached, result.neverRan)}`,
+      `${paint(result.verdict === "holds" ? "green" : "bold", heading)}: ${endInWords(result, facts)}\n${propertyList(facts)}${gapsInWords(result)}${growthInWords(result)}${unreachedInWords(result.unreached, result.neverRan)}`,
     );
   } else {
     const { property, what, trace, ...marks } = violation;
@@ -58,14 +59,17 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
   return parts.join("\n");
 }
 
+/** Whether the properties hold, and the search has left out nothing but what the world's constraint excludes. */
+function isOnlyConstrained({ verdict, gaps }: CheckResult): boolean {
+  return verdict === "holds with gaps" && gaps.every(({ kind }) => kind === "constraint");
+}
+
 function turns(count: number): string {
   return count === 1 ? "1 turn" : `${whole(count)} turns`;
 }
 
-function endInWords(
-  { end, verdict, waiting, states, transitions, seconds, stoppedIn, isSymmetric }: CheckResult,
-  { definition, options }: ReportFacts,
-): string {
+function endInWords(result: CheckResult, { definition, options }: ReportFacts): string {
+  const { end, verdict, gaps, waiting, states, transitions, seconds, stoppedIn, isSymmetric } = result;
   const open = `${whole(waiting)} states were found but not explored${stoppedIn === undefined ? "" : `; ${stoppedIn} was running`}`;
   switch (end) {
     case "complete": {
@@ -75,8 +79,10 @@ function endInWords(
         : unused;
       const { faults = [], crashes = 1 } = options;
       const lost = faults.length === 0 ? "" : `; with up to ${crashes} ${faults.join(" or ")}`;
-      if (verdict === "holds") return `every reachable state was visited${alike}${lost}`;
-      return `${whole(states)} states, ${verdict === "incomplete" ? "which prove nothing about the world as it is declared" : "without what is listed below"}${alike}${lost}`;
+      const within = gaps.some(({ kind }) => kind === "constraint") ? " within the constraint" : "";
+      if (verdict === "holds" || isOnlyConstrained(result))
+        return `every reachable state${within} was visited${alike}${lost}`;
+      return `${whole(states)} states${within}, ${verdict === "incomplete" ? "which prove nothing about the world as it is declared" : "without what is listed below"}${alike}${lost}`;
     }
     case "states":
       return `stopped after ${whole(states)} states because of --max-states; ${open}`;

@@ -321,7 +321,8 @@ export interface WorldOptions {
   readonly effects?: Readonly<Record<string, (...args: readonly never[]) => readonly Outcome<unknown>[]>> | undefined;
   /**
    * For the model checker: states in which this does not hold are checked, but nothing is explored from them. This
-   * limits a world that would grow for ever. If it cuts a run, the verdict is "incomplete".
+   * limits a world that would grow for ever. If it cuts a run, that is a gap, and the properties hold within the constraint.
+   * The verdict is "incomplete" if a cut leaves a property about whole runs undecided.
    */
   readonly constraint?: Predicate | undefined;
   /**
