@@ -90,7 +90,8 @@ for (const build of ["newest", ...releases()] as const) {
     await post("keep");
     const kept = [200, [true, "kept", "TOO_MUCH", 0]];
     assert.deepEqual(await post("kept"), kept);
-    if (build === "newest") {
+    // Copies share refs and classes since 0.3.0.
+    if (build === "newest" || !["0.1.0", "0.2.0"].includes(build.version)) {
       assert.deepEqual(await post("order"), [200, [true, 2]]);
       assert.deepEqual(await post("remember"), [200, "a/stock"]);
       assert.deepEqual(await post("give"), [200, true]);

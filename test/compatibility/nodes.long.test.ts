@@ -168,7 +168,9 @@ for (const { release, installed } of older)
     const told = async (node: RunningNode, ...asked: [node: string, method: string]) =>
       (await node.post("till/ask", asked)).body;
     const failed = ["MK_HANDLER_FAILED", "Error: a bug", null];
-    assert.deepEqual(await told(before, young, "pay"), [...failed, true]);
+    // Releases before 0.3.0 take every failed handler for one that did not run.
+    const isOldRule = ["0.1.0", "0.2.0"].includes(release.version);
+    assert.deepEqual(await told(before, young, "pay"), [...failed, isOldRule]);
     assert.deepEqual(await told(now, old, "pay"), [...failed, false]);
     assert.deepEqual(await told(now, young, "pay"), [...failed, false]);
     for (const [node, other] of [

@@ -1,5 +1,5 @@
 /**
- * Goal: to a node of each release, a node in parts is one peer with one key and address, and no release opens the data of a part. Method: real
+ * Goal: to a node of each release, a node in parts is one peer with one key and address, and a release without parts refuses their data. Method: real
  * processes, SIGKILL, and numbers that each end checks.
  */
 import assert from "node:assert/strict";
@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { partOf } from "maceken";
 import { releases, unpackData } from "../fixtures/releases.ts";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { eventually, Installation, type RunningNode } from "./installation.ts";
 
@@ -68,15 +68,15 @@ for (const release of releases()) {
     await Promise.all([old.kill(), lines.process.kill("SIGTERM")]);
   });
 
+  if (release.hasParts) continue;
   test(`${release.version} refuses the data of a node in parts`, async () => {
+    const kept = releases().find(({ hasParts }) => hasParts)!;
+    const copy = unpackData(kept.path("parts"), join(data, `${release.version}-boxes`));
     for (const [folder, name, code] of [
-      ["top", "boxes", "MK_DIRECTORY_FOREIGN"],
+      [".", "boxes", "MK_DIRECTORY_FOREIGN"],
       ["part-0", "boxes", "MK_DIRECTORY_FORMAT"],
       ["part-1", "boxes.1", "MK_DIRECTORY_FORMAT"],
-    ] as const) {
-      const kept = join(repository, "test/fixtures/records-3", folder);
-      const copy = unpackData(kept, join(data, `${release.version}-${folder}`));
-      assert.match((await older.run("line.ts", name, copy).ended).stderr, new RegExp(code));
-    }
+    ] as const)
+      assert.match((await older.run("line.ts", name, join(copy, folder)).ended).stderr, new RegExp(code));
   });
 }

@@ -15,7 +15,6 @@ import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import everythingApp, { answer, everything, Item } from "../fixtures/everything-app.ts";
 import partsApp from "../fixtures/parts-app.ts";
 import { type Release, releases, unpackData } from "../fixtures/releases.ts";
-import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { Recorder } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
@@ -250,29 +249,30 @@ for (const release of releases()) {
   });
 }
 
-test("a node in parts (records of format 3) opens whole, and its messages go on their way", async () => {
-  const kept = join(repository, "test/fixtures/records-3");
-  const data = unpackData(join(kept, "top"), join(root, "parts"));
-  for (const part of ["part-0", "part-1"]) unpackData(join(kept, part), join(data, part));
-  const common = { app: partsApp, onNote() {} };
-  await using third = await startNode({
-    ...common,
-    name: "third",
-    data: join(root, "third"),
-    listen: "127.0.0.1:0",
-    accept: "any",
+for (const release of releases().filter(({ hasParts }) => hasParts))
+  test(`data of ${release.version}: a node in parts opens whole, and its messages go on their way`, async () => {
+    const folder = mkdtempSync(join(root, "parts-"));
+    const data = unpackData(release.path("parts"), join(folder, "boxes"));
+    const common = { app: partsApp, onNote() {} };
+    await using third = await startNode({
+      ...common,
+      name: "third",
+      data: join(folder, "third"),
+      listen: "127.0.0.1:0",
+      accept: "any",
+    });
+    const peers = { third: `127.0.0.1:${third.address.listen!.port}` };
+    await using node = await startNode({ ...common, name: "boxes", parts: 2, data, peers });
+    assert.equal(await node.client("eve", { idempotencyKey: "first" }).put("apples"), 1);
+    assert.equal(await node.client("eve", { idempotencyKey: "waits" }).ask("boxes/all", "kiwis"), "kiwis: 3");
+    const lists = () => Promise.all([node.client("eve").list(), node.client("all").list(), third.client("all").list()]);
+    await until("all have arrived", async () => (await lists()).flat().length === 7);
+    assert.deepEqual(
+      (await lists()).map((list) => list.sort()),
+      [
+        ["apples from client", "figs from self", "plums from other"],
+        ["kiwis from self", "limes from self", "pears from client"],
+        ["dates from boxes"],
+      ],
+    );
   });
-  const peers = { third: `127.0.0.1:${third.address.listen!.port}` };
-  await using node = await startNode({ ...common, name: "boxes", parts: 2, data, peers });
-  assert.equal(await node.client("eve", { idempotencyKey: "first" }).put("apples"), 1);
-  const lists = () => Promise.all([node.client("eve").list(), node.client("all").list(), third.client("all").list()]);
-  await until("all have arrived", async () => (await lists()).flat().length === 6);
-  assert.deepEqual(
-    (await lists()).map((list) => list.sort()),
-    [
-      ["apples from client", "figs from self", "plums from other"],
-      ["limes from self", "pears from client"],
-      ["dates from boxes"],
-    ],
-  );
-});

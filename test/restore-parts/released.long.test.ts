@@ -1,6 +1,6 @@
 /**
- * Goal: the data of a released version grow into parts, a crash in the first start of the parts changes nothing, and that version refuses
- * to open a part. Method: the real release leaves work of every kind pending; the newest build finishes it in one piece and in parts.
+ * Goal: the data of a released version grow into parts, a crash in the first start of the parts changes nothing, and a version without
+ * parts refuses to open one. Method: the real release leaves work of every kind pending; the newest build finishes it in one piece and in parts.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -63,8 +63,11 @@ for (const release of releasesSince("0.2.0"))
       ["parts", "4"],
     ] as const)
       assert.equal((await newest.start("restore", at("data"), at(target), "--parts", parts).ended).stderr, "");
-    assert.match((await run(old, "nothing", "parts/part-0", "2")).stderr, /MK_DIRECTORY_FORMAT/);
-    assert.match((await run(old, "nothing", "parts", "2")).stderr, /MK_DIRECTORY_FOREIGN/);
+    if (release.hasParts) assert.equal((await run(old, "nothing", "parts", "2", "4")).stderr, "");
+    else {
+      assert.match((await run(old, "nothing", "parts/part-0", "2")).stderr, /MK_DIRECTORY_FORMAT/);
+      assert.match((await run(old, "nothing", "parts", "2")).stderr, /MK_DIRECTORY_FOREIGN/);
+    }
 
     for (const note of ["1", "2", "4", "nothing"])
       assert.equal((await run(newest, note, "parts", "3", "4")).stderr, "");
