@@ -8,7 +8,7 @@ import { readArguments, readMessageValue } from "../codec/message-reader.ts";
 import { writeArguments, writeMessageValue } from "../codec/message-writer.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { Writer } from "../codec/writer.ts";
-import type { Caller, ExternalRequest } from "../kernel/contract/kernel-input.ts";
+import type { Caller, ExternalRequest, Repetition } from "../kernel/contract/kernel-input.ts";
 import { passedFrame } from "../protocol/frame.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
@@ -41,6 +41,9 @@ const flag = {
   caller: 64,
   trace: 128,
   effects: 256,
+  // No bytes follow these two, so a part of version 0.3.0 ignores them.
+  mustBeKnown: 512,
+  reportWaiting: 1024,
 } as const;
 
 /** Returns where the frame begins, for `endFrame`. */
@@ -58,12 +61,14 @@ export function endFrame(writer: Writer, at: number): void {
 
 /** Errors: MK_VALUE_NOT_SENDABLE. */
 export function writeRequest(writer: Writer, request: OutsideRequest): void {
-  const { service, method, args, via, key, session, caller, mustRead, accepts, trace, effects } = request;
+  const { service, method, args, via, key, repetition, session, caller, mustRead, accepts, trace, effects } = request;
   const kind = mustRead === "live" ? flag.live : (mustRead ? flag.read : 0) | (accepts === undefined ? 0 : flag.json);
   writer.uint(
     kind |
       (via === "client" ? flag.client : 0) |
       (key === undefined ? 0 : flag.key) |
+      (repetition?.mustBeKnown ? flag.mustBeKnown : 0) |
+      (repetition?.reportWaiting ? flag.reportWaiting : 0) |
       (session === undefined ? 0 : flag.session) |
       (caller === undefined ? 0 : flag.caller) |
       (trace === undefined ? 0 : flag.trace) |
@@ -97,6 +102,7 @@ export function readRequest(reader: Reader, request: number, acceptsJson: Accept
     args: readArguments(reader),
     via: flags & flag.client ? "client" : "http",
     key,
+    repetition: repetitionIn(flags),
     session,
     caller,
     accepts: flags & flag.json ? acceptsJson : undefined,
@@ -105,6 +111,12 @@ export function readRequest(reader: Reader, request: number, acceptsJson: Accept
     context: undefined,
     effects,
   };
+}
+
+function repetitionIn(flags: number): Repetition | undefined {
+  const mustBeKnown = (flags & flag.mustBeKnown) !== 0;
+  const reportWaiting = (flags & flag.reportWaiting) !== 0;
+  return mustBeKnown || reportWaiting ? { mustBeKnown, reportWaiting } : undefined;
 }
 
 /** The turn has measured the value already. A message has no room for the remedy of an error. */

@@ -57,6 +57,7 @@ export interface ExternalRequest {
   readonly via: "http" | "client";
   /** With a key, the request runs exactly once. */
   readonly key?: string | undefined;
+  readonly repetition?: Repetition | undefined;
   /** The session of a client. `number` takes the place of a key; answers up to `acknowledged` may be forgotten. */
   readonly session?: { readonly id: string; readonly number: number; readonly acknowledged: number } | undefined;
   /** The caller, if the program has authenticated it. */
@@ -70,6 +71,14 @@ export interface ExternalRequest {
   readonly effects?: string | undefined;
   /** Called when the request's first turn gives the answer. An error undoes the turn, and becomes the answer. */
   readonly accepts?: AcceptsAnswer | undefined;
+}
+
+/** How a request with a key is handled, if its sender has said that it may have been sent before. */
+export interface Repetition {
+  /** The caller may not be the user who made the call. The request gets the answer that is kept for this caller, and never runs. */
+  readonly mustBeKnown: boolean;
+  /** If the request has arrived before and has no answer yet, it gets MK_CLIENT_WAITING instead of waiting too. */
+  readonly reportWaiting: boolean;
 }
 
 export interface Caller {
