@@ -32,11 +32,12 @@ export interface Timer {
 export type CronExpression = `${string} ${string} ${string} ${string} ${string}`;
 
 /**
- * When a periodic timer fires: every so often, or at the times of a cron expression. `timeZone` is one of Intl's, default "UTC", never the machine's. A local
- * time that a change of clocks leaves out comes right after the gap, and one that comes twice counts once. With a `name`, `every` may be called again, as
- * in `restarted()`: the same schedule leaves the timer as it is, and another one replaces it.
+ * When a periodic timer fires: every so often, or at the times of a cron expression. `timeZone` is one of Intl's, default "UTC", never the machine's.
+ * With a `name`, `every` may be called again, as in `restarted()`: the same schedule leaves the timer as it is, and another one replaces it.
+ * `0 18 L * *` is 18:00 on the last day of each month.
  *
- * So `0 * * * *` pauses for two hours when the clocks go back, except in UTC. `0 18 L * *` is 18:00 on the last day of each month.
+ * When the clocks change, a schedule that names every hour, such as `30 * * * *`, keeps its rhythm: it fires in both passes of a repeated hour, and
+ * not for a skipped one. Any other schedule fires once for a repeated time, and right after the gap for a skipped one.
  * @example
  * const nightly: Schedule = {
  *   cron: "0 2 * * *",

@@ -23,6 +23,15 @@ function clockAt(start: string): {
   return { world, node, fired };
 }
 
+/** `expected`: the next times of the schedule after `from`, as hours and minutes in UTC. */
+function assertTimes(cron: string, timeZone: string, from: string, expected: string): void {
+  let at = Date.parse(from);
+  const times = expected
+    .split(" ")
+    .map(() => new Date((at = nextTime({ cron, timeZone }, at))).toISOString().slice(11, 16));
+  assert.equal(times.join(" "), expected, `${cron} in ${timeZone} after ${from}`);
+}
+
 test("a length of time may have a unit; what is none is refused", () => {
   const { world, node, fired } = clockAt("2026-01-01T00:00Z");
   node.call("clock.schedule", ["90 min"]);
@@ -35,6 +44,7 @@ test("a length of time may have a unit; what is none is refused", () => {
     "0 ms",
     { periodMs: 0 },
     { cron: "0 0 30 2 *" },
+    { cron: "0 * 30 2 *" },
     { cron: "61 * * * *" },
     { cron: "x" },
     { cron: "0 2 * * *", timeZone: "Europe/Atlantis" },
@@ -78,24 +88,54 @@ test("lists, ranges and steps: a time in the gap comes right after it, and one t
     ["30 2,14 * * *", "Europe/Berlin", "2026-03-28T20:00Z", "01:00 12:30 00:30"],
     ["30 2,14 * * *", "Europe/Berlin", "2026-10-24T21:30Z", "00:30 13:30 01:30"],
     ["0 1-4 * * *", "Europe/Berlin", "2026-03-28T23:30Z", "00:00 01:00 02:00 23:00"],
-    ["*/30 * * * *", "Europe/Berlin", "2026-03-29T00:10Z", "00:30 01:00 01:30"],
-    ["*/30 * * * *", "Europe/Berlin", "2026-10-24T23:50Z", "00:00 00:30 02:00 02:30"],
+    ["0 */2 * * *", "Europe/Berlin", "2026-10-24T21:00Z", "22:00 00:00 03:00"],
     // Set while the hour is repeated.
     ["45 2 * * *", "Europe/Berlin", "2026-10-25T01:10Z", "01:45 01:45"],
-    ["* * * * * *", "Europe/Berlin", "2026-10-25T01:10Z", "02:00 02:00"],
     ["15,45 1 * * *", "America/New_York", "2026-11-01T04:00Z", "05:15 05:45 06:15"],
     // Half an hour; midnight; a whole day, when Samoa crossed the date line.
     ["15 2,3 * * *", "Australia/Lord_Howe", "2026-10-03T12:00Z", "15:30 16:15 15:15"],
     ["0 0,12 * * *", "America/Santiago", "2026-09-05T20:00Z", "04:00 15:00 03:00"],
     ["0 9 * * *", "Pacific/Apia", "2011-12-29T20:00Z", "10:00 19:00 19:00"],
     ["0 9 * * *", "Asia/Kathmandu", "2026-01-01T00:00Z", "03:15 03:15"],
-  ] as const) {
-    let at = Date.parse(from);
-    const times = expected
-      .split(" ")
-      .map(() => new Date((at = nextTime({ cron, timeZone }, at))).toISOString().slice(11, 16));
-    assert.equal(times.join(" "), expected, `${cron} in ${timeZone} after ${from}`);
-  }
+  ] as const)
+    assertTimes(cron, timeZone, from, expected);
+});
+
+test("a schedule that names every hour keeps its rhythm when the clocks change", () => {
+  for (const [cron, timeZone, from, expected] of [
+    ["*/30 * * * *", "Europe/Berlin", "2026-10-24T23:50Z", "00:00 00:30 01:00 01:30 02:00"],
+    ["0 * * * *", "Europe/Berlin", "2026-10-24T23:50Z", "00:00 01:00 02:00"],
+    ["0 0-23 * * *", "Europe/Berlin", "2026-10-24T23:50Z", "00:00 01:00 02:00"],
+    ["0 0-11,12-23 * * *", "Europe/Berlin", "2026-10-24T23:50Z", "00:00 01:00 02:00"],
+    ["@hourly", "Europe/Berlin", "2026-10-24T23:50Z", "00:00 01:00 02:00"],
+    ["30 * * * *", "Europe/Berlin", "2026-03-29T00:10Z", "00:30 01:30 02:30"],
+    ["*/30 * * * *", "Europe/Berlin", "2026-03-29T00:10Z", "00:30 01:00 01:30"],
+    // Set while the hour is repeated, and in the last millisecond before.
+    ["* * * * * *", "Europe/Berlin", "2026-10-25T01:10Z", "01:10 01:10"],
+    ["0 * * * *", "Europe/Berlin", "2026-10-25T00:59:59.999Z", "01:00 02:00"],
+    // Half an hour.
+    ["*/30 * * * *", "Australia/Lord_Howe", "2026-04-04T14:10Z", "14:30 15:00 15:30"],
+    // Set months before, for a day whose first hour is repeated or skipped.
+    ["30 * 1 11 *", "America/Havana", "2026-01-10T00:00Z", "04:30 05:30 06:30"],
+    ["30 * 6 9 *", "America/Santiago", "2026-01-10T00:00Z", "04:30 05:30"],
+    // The last hour of a day is repeated, and the schedule has only that day.
+    ["30 * 4 4 *", "America/Santiago", "2026-04-05T02:00Z", "02:30 03:30"],
+  ] as const)
+    assertTimes(cron, timeZone, from, expected);
+});
+
+test("a node that restarts within the repeated hour goes on firing every quarter of an hour", () => {
+  const { world, node, fired } = clockAt("2026-10-25T00:40Z");
+  node.call("clock.every", [{ cron: "*/15 * * * *", timeZone: "Europe/Berlin" }]);
+  world.pass(40 * 60_000);
+  node.restart();
+  world.pass(45 * 60_000);
+  assert.equal(
+    fired()
+      .map((entry) => entry.slice(11, 16))
+      .join(" "),
+    "00:45 01:00 01:15 01:30 01:45 02:00",
+  );
 });
 
 test("schedules agree with a clock that is read every minute around its changes", () => {
@@ -104,17 +144,21 @@ test("schedules agree with a clock that is read every minute around its changes"
     ["Europe/Berlin", "2026-10-24"],
     ["America/Havana", "2026-10-31"],
     ["Australia/Lord_Howe", "2026-04-03"],
+    ["Australia/Lord_Howe", "2026-10-02"],
   ] as const) {
     const format = new Intl.DateTimeFormat("sv", { timeZone, dateStyle: "short", timeStyle: "short" });
     const minutes = Array.from({ length: 3 * 1440 }, (_, i) => Date.parse(day) + i * 60_000);
     const readings = minutes.map((at) => Date.parse(`${format.format(at).replace(" ", "T")}Z`));
     for (const [cron, fits] of [
       ["*/20 * * * *", (_hour: number, minute: number) => minute % 20 === 0],
+      ["15 * * * *", (_hour: number, minute: number) => minute === 15],
       ["10,40 0-3 * * *", (hour: number, minute: number) => hour <= 3 && minute % 30 === 10],
       ["0 */2 * * *", (hour: number, minute: number) => hour % 2 === 0 && minute === 0],
     ] as const) {
       let passed = readings[0]!;
       const expected = minutes.filter((_, i) => {
+        const shown = new Date(readings[i]!);
+        if (cron.endsWith("* * * *")) return i > 0 && fits(shown.getUTCHours(), shown.getUTCMinutes());
         let isDue = false;
         while (passed < readings[i]!) {
           const reading = new Date((passed += 60_000));

@@ -3,7 +3,7 @@
  * reading of the local clock that fits; this file finds its moment, also where the clocks change. A time is computed once,
  * in the turn that sets the timer, and stored.
  */
-import { Cron } from "croner";
+import { Cron, CronPattern } from "croner";
 import { millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Schedule } from "../../service/turn-context.ts";
@@ -39,10 +39,7 @@ export function plan(schedule: Schedule, now: number): Planned {
   return { dueAt, periodMs: Math.max(1, nextTime(timetable, dueAt) - dueAt), timetable };
 }
 
-/**
- * The first time after `now`. A local time that a change of clocks leaves out is the first moment after the gap; one that
- * comes twice counts once. Errors: MK_TIMER_PERIOD.
- */
+/** The first time after `now`. `Schedule` says what happens when the clocks change. Errors: MK_TIMER_PERIOD. */
 export function nextTime({ cron = "", timeZone = "UTC" }: Timetable, now: number): number {
   const key = `${now} ${timeZone} ${cron}`;
   let time = recent.get(key);
@@ -57,26 +54,48 @@ const recent = new Map<string, number>();
 const mostRecent = 64;
 
 function findNextTime(cron: string, timeZone: string, now: number): number {
-  let next: Date | null;
-  let zone: Zone;
+  let time: number;
   try {
-    zone = zoneOf(timeZone);
-    // While the clock repeats an hour, all its readings up to the change have been used.
-    const change = changeNear(zone, now);
-    const used = Math.max(
-      now + zone(now),
-      change !== undefined && change.at <= now ? change.at + change.before - 1 : 0,
-    );
+    const zone = zoneOf(timeZone);
     // croner also takes expressions with seconds, in front.
-    next = new Cron(cron, { utcOffset: 0, paused: true, mode: "5-or-6-parts" }).nextRun(new Date(used));
+    const mode = "5-or-6-parts";
+    const readings = new Cron(cron, { utcOffset: 0, paused: true, mode });
+    const nextReading: NextReading = (after) => readings.nextRun(new Date(after))?.getTime() ?? Infinity;
+    const namesEveryHour = new CronPattern(cron, undefined, { mode }).hour.every(Boolean);
+    time = namesEveryHour ? nextIntervalTime(nextReading, zone, now) : nextFixedTime(nextReading, zone, now);
   } catch (error) {
     throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" in ${timeZone} is no schedule: ${messageOf(error)}`);
   }
-  if (next === null) throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" never comes`);
-  const reading = next.getTime();
+  if (time === Infinity) throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" never comes`);
+  return time;
+}
+
+/** Returns the first reading of the local clock after the given one that fits the schedule; Infinity if there is none. */
+type NextReading = (after: number) => number;
+
+/** For a schedule with fixed hours: each reading fires once, also if the clock skips or repeats it. */
+function nextFixedTime(nextReading: NextReading, zone: Zone, now: number): number {
+  // While the clock repeats an hour, all its readings up to the change have been used.
+  const past = changeNear(zone, now);
+  const used = Math.max(now + zone(now), past !== undefined && past.at <= now ? past.at + past.before - 1 : 0);
+  const reading = nextReading(used);
+  if (reading === Infinity) return Infinity;
   const change = changeNear(zone, reading);
   if (change === undefined) return reading - zone(reading);
   return reading - change.before < change.at ? reading - change.before : Math.max(change.at, reading - change.after);
+}
+
+/** For a schedule that names every hour: it fires whenever the clock shows a reading that fits, so it keeps its rhythm. */
+function nextIntervalTime(nextReading: NextReading, zone: Zone, now: number): number {
+  const offset = zone(now + 1);
+  const time = nextReading(now + offset) - offset;
+  if (time === Infinity) return Infinity;
+  const change = changeNear(zone, now);
+  if (change !== undefined && now + 1 < change.at && change.at <= time)
+    return nextIntervalTime(nextReading, zone, change.at - 1);
+  // The offset may be another one by then, so the search starts again shortly before.
+  if (time - now > nearMs) return nextIntervalTime(nextReading, zone, time - 0.75 * nearMs);
+  return time;
 }
 
 /** How far the local clock is ahead of UTC at a moment, ms. */
