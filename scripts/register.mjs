@@ -1,6 +1,6 @@
 // `node --import ./scripts/register.mjs FILE`: compiles TypeScript and services as `maceken/register` does for users, and lets `maceken` and
 // `#maceken/…` mean the same files. Without it `maceken` is the published bundle, a second copy that knows nothing of the classes of the first.
-import { register } from "node:module";
+import Module from "node:module";
 
 const entries = {
   maceken: "../dist/index.js",
@@ -17,6 +17,15 @@ const urls = Object.fromEntries(
 );
 const hooks = `const urls = ${JSON.stringify(urls)};
 export const resolve = (specifier, context, next) => next(urls[specifier] ?? specifier, context);`;
-// Node asks each hook about each module that is loaded later, in another thread: the library comes first.
+// Node asks each hook about each module that is loaded later, on Node 20 in another thread: the library comes first.
 await import("../dist/node/register.js");
-register(`data:text/javascript,${encodeURIComponent(hooks)}`);
+if (Module.registerHooks === undefined) Module.register(`data:text/javascript,${encodeURIComponent(hooks)}`);
+else {
+  // Unlike those of Node 20, these hooks also see `require`, which takes no URL.
+  const resolve = (specifier, context, next) =>
+    next(
+      Object.hasOwn(urls, specifier) && [...context.conditions].includes("import") ? urls[specifier] : specifier,
+      context,
+    );
+  Module.registerHooks({ resolve });
+}

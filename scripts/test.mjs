@@ -10,6 +10,7 @@ const help = `npm test -- [WORD…] [OPTIONS]
 npm run test:long -- [WORD…] [OPTIONS]
 
   WORD…          only files whose path contains one of the words, such as kernel/ or codec/reader; npm test then runs long ones too
+  --short        no long ones, even if they match a word
   --name TEXT    only tests whose title contains the text; upper and lower case are alike
   --inspect-brk  run one file in a process that waits for a debugger
   --help         this text
@@ -36,6 +37,7 @@ const words = [];
 const options = [];
 let name;
 let onlyLong = false;
+let onlyShort = false;
 const given = process.argv.slice(2);
 for (let arg = given.shift(); arg !== undefined; arg = given.shift()) {
   if (arg === "--help") {
@@ -44,6 +46,7 @@ for (let arg = given.shift(); arg !== undefined; arg = given.shift()) {
   } else if (arg === "--name") name = given.shift() ?? fail("--name takes a part of a title");
   else if (arg.startsWith("--name=")) name = arg.slice("--name=".length);
   else if (arg === "--long") onlyLong = true;
+  else if (arg === "--short") onlyShort = true;
   else (arg.startsWith("-") ? options : words).push(arg);
 }
 
@@ -51,7 +54,7 @@ const files = readdirSync(join(root, "test"), { recursive: true, withFileTypes: 
   .filter((entry) => entry.isFile() && entry.name.endsWith(".test.ts"))
   .map((entry) => relative(root, join(entry.parentPath, entry.name)))
   .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
-  .filter((file) => (isLong(file) ? onlyLong || words.length > 0 : !onlyLong))
+  .filter((file) => (isLong(file) ? onlyLong || (words.length > 0 && !onlyShort) : !onlyLong))
   .sort();
 if (files.length === 0) fail(`no test file matches ${words.join(" ")}`);
 
