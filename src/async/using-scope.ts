@@ -90,8 +90,7 @@ function fail(scope: UsingScope, reason: unknown): void {
     scope.e = reason;
     return;
   }
-  const Suppressed = (globalThis as { SuppressedError?: new (error: unknown, suppressed: unknown) => Error })
-    .SuppressedError;
+  const Suppressed = suppressedErrorClass();
   const earlier = scope.error;
   scope.e = Suppressed
     ? new Suppressed(reason, earlier)
@@ -100,6 +99,11 @@ function fail(scope: UsingScope, reason: unknown): void {
         error: reason,
         suppressed: earlier,
       });
+}
+
+/** Node 24 has this class. A polyfill may add it at any time. */
+function suppressedErrorClass(): (new (error: unknown, suppressed: unknown) => Error) | undefined {
+  return (globalThis as { SuppressedError?: new (error: unknown, suppressed: unknown) => Error }).SuppressedError;
 }
 
 /** Looked up only when it is needed, because a function could not be stored. */
@@ -136,3 +140,13 @@ class Disposal implements Waiter {
 
 registerClass(UsingScope, "maceken#UsingScope");
 registerClass(Disposal, "maceken#Disposal");
+
+/** Lets a version of Node without SuppressedError load the instances that a later one has stored. */
+class StoredSuppressedError extends Error {
+  override get name(): string {
+    return "SuppressedError";
+  }
+}
+
+// A failed disposal can reject a promise of the heap, so its error must be storable.
+registerClass(suppressedErrorClass() ?? StoredSuppressedError, "maceken#SuppressedError");

@@ -4,6 +4,7 @@
  */
 import { touch, touchArray, touchComputed, touchKey } from "./changes/barrier.ts";
 import { borrowed, installBorrowedApply } from "./changes/borrowed-methods.ts";
+import { wrapHostFunction } from "./changes/host-functions.ts";
 import { installNativeWriters } from "./changes/native-writers.ts";
 import { privateCell, withSideTables } from "./changes/side-tables.ts";
 import { trackSubclass } from "./changes/tracked-collections.ts";
@@ -39,6 +40,7 @@ export function installBarrier(asyncRuntime: object): void {
       n: registerModule,
       m: noteModuleWrite,
       s: noteStaticWrite,
+      h: wrapHostFunction,
       d: asyncRuntime,
     },
   });

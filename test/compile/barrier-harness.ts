@@ -51,6 +51,7 @@ export function mockRuntime(touch: (target: unknown) => void = () => undefined):
     q: (arrow) => arrow,
     p: (_, value) => ({ writable: true, value }),
     n: () => undefined,
+    h: () => {},
     m: () => true,
     s: () => true,
     d: { on: false, f: (frames: unknown) => frames } as unknown as BarrierRuntime["d"],

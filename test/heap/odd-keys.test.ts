@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { exactText } from "../lib/exact.ts";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 
 const symbol: unique symbol = Symbol("odd");
@@ -112,13 +113,18 @@ test("a hidden stack is kept", () => {
   harness.turn((root) => Error.captureStackTrace(root["target"] as object));
   const target = harness.root["target"] as Odd;
   const copy = harness.recovered().root["target"] as Odd;
-  assert.deepEqual(Object.getOwnPropertyDescriptors(copy), Object.getOwnPropertyDescriptors(target));
+  assert.equal(exactText(copy), exactText(target));
   assert.equal(Object.getOwnPropertyDescriptor(copy, "stack")!.enumerable, false);
   harness.turn((root) => void (root["fresh"] = withStack()));
-  assert.deepEqual(
-    Object.getOwnPropertyDescriptors(harness.recovered().root["fresh"] as Odd),
-    Object.getOwnPropertyDescriptors(harness.root["fresh"] as Odd),
-  );
+  assert.equal(exactText(harness.recovered().root["fresh"]), exactText(harness.root["fresh"]));
+});
+
+test("a change of a sealed error is undone, with its stack", () => {
+  const error = Object.seal(new Error("first"));
+  const harness = HeapHarness.planted({ error });
+  const before = exactText(error);
+  harness.undone(() => Object.assign(error, { message: "second", stack: "another" }));
+  assert.equal(exactText(error), before);
 });
 
 function withStack(): object {

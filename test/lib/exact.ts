@@ -77,7 +77,7 @@ function describe(object: object, slot: (value: unknown) => string, acrossTexts:
   if (types.isArrayBuffer(object)) parts.push(Buffer.from(object).toString("hex"));
   if (ArrayBuffer.isView(object)) parts.push(slot(object.buffer), String(object.byteOffset), String(object.byteLength));
   for (const key of ownKeys(object)) {
-    const { value, writable, enumerable, configurable, get } = Object.getOwnPropertyDescriptor(object, key)!;
+    const { value, writable, enumerable, configurable, get } = propertyOf(object, key);
     if (trackingMethods.has(value as object) || record?.volatiles.has(String(key))) continue;
     parts.push(
       `${typeof key === "string" ? escape(key) : String(key)}${enumerable ? "" : "~"}${writable ? "" : "!"}${configurable ? "" : "#"}${get === undefined ? "" : "get"}:${slot(value)}`,
@@ -87,6 +87,16 @@ function describe(object: object, slot: (value: unknown) => string, acrossTexts:
     parts.push(...info!.privates!.get(object).map((value, i) => `${info!.privates!.names[i]}:${slot(value)}`));
   return parts.join(" ");
 }
+
+/** From Node 22 on, the engine makes a stack as an accessor. A stored one comes back as a value, as on Node 20. */
+function propertyOf(object: object, key: PropertyKey): PropertyDescriptor {
+  const descriptor = Object.getOwnPropertyDescriptor(object, key)!;
+  if (stackGetter === undefined || descriptor.get !== stackGetter) return descriptor;
+  const { get, set, ...attributes } = descriptor;
+  return { ...attributes, value: Reflect.get(object, key), writable: !Object.isFrozen(object) };
+}
+
+const stackGetter = Object.getOwnPropertyDescriptor(new Error(), "stack")!.get;
 
 /** Of a typed array without its elements, which come first and are the buffer's. Listing those of a long one takes longer than all else. */
 function ownKeys(object: object): PropertyKey[] {

@@ -10,6 +10,7 @@ import { afterDirectives, forEachChild, isClass, isFunction, type Node } from ".
 import { Refusal, type Warning } from "../text/compile-error.ts";
 import type { Edits } from "../text/edits.ts";
 import type { ModuleFormat } from "../text/module-format.ts";
+import { hostFunctionStatements } from "../writes/host-functions.ts";
 import { ModuleState } from "../writes/module-state.ts";
 import { callExpression, taggedTemplate } from "../writes/mutator-calls.ts";
 import { chooseNames, preludeText } from "../writes/prelude.ts";
@@ -36,7 +37,7 @@ export function writeBarrier(
   const body: readonly Node[] = input.program["body"];
   const constructors = walker.constructorsIn(input.program);
   const { layer, statement } = registration(state, input, scope.constants);
-  const statements = statement + constructors;
+  const statements = statement + constructors + hostFunctionStatements(input.code);
   const prelude = preludeText({
     names: state.names,
     used: state.used,

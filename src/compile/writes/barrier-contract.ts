@@ -102,6 +102,9 @@ export interface BarrierRuntime {
   /** The same for `key` of `type`, which may be a class: then the key is a static field. */
   s(type: unknown, key: string): boolean;
 
+  /** Called as a module begins, for each function of Node that it mentions and that can fill or transfer bytes. */
+  h(name: string): void;
+
   /** Durable async functions. Only modules with async functions use it. */
   readonly d: AsyncRuntime;
 }
@@ -201,6 +204,13 @@ export const mutatorNames: ReadonlySet<string> = new Set([
   "swap32",
   "swap64",
   "write",
+  "asciiWrite",
+  "base64Write",
+  "base64urlWrite",
+  "hexWrite",
+  "latin1Write",
+  "ucs2Write",
+  "utf8Write",
   "writeInt8",
   "writeUInt8",
   "writeUint8",

@@ -158,6 +158,8 @@ const borrowable: ReadonlySet<string> = new Set([
   "add",
   "delete",
   "clear",
+  "getOrInsert",
+  "getOrInsertComputed",
   "exec",
   "test",
   "compile",

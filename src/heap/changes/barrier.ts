@@ -6,7 +6,7 @@
  * barrier: nothing changes unnoticed.
  *
  * Map, Set, Date and RegExp are tracked by methods on each instance instead (tracked-collections.ts), and engine
- * functions that write into their arguments by native-writers.ts.
+ * functions that write into their arguments by native-writers.ts and host-functions.ts.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { oneCopyRemedy } from "../../base/other-copy.ts";
@@ -242,7 +242,9 @@ function announceElement(view: ArrayBufferView, key: unknown): void {
 }
 
 /** Before bytes of a view change, which belong to its buffer. `start` and `end` count from the start of the view. */
-function touchBytes(view: ArrayBufferView, start: number, end: number): void {
+export function touchBytes(view: ArrayBufferView, start: number, end: number): void {
+  // The engine's methods take an offset of NaN for 0.
+  if (Number.isNaN(start)) return touchBytes(view, 0, Infinity);
   const { buffer, byteOffset, byteLength } = view;
   if (buffer === undefined) return touchDisguised(view);
   const shape = shapeIn(buffer);

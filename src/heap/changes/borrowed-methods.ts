@@ -51,6 +51,11 @@ addMutators(
   DataView.prototype,
   Object.getOwnPropertyNames(DataView.prototype).filter((name) => name.startsWith("set")),
 );
+const { Buffer } = globalThis as { Buffer?: { readonly prototype: object } };
+if (Buffer !== undefined) {
+  const names = Object.getOwnPropertyNames(Buffer.prototype).filter((name) => /^(write|swap|fill)|Write$/.test(name));
+  addMutators(Buffer.prototype, names);
+}
 for (const { builtIn, descriptors } of Object.values(collectionMethods)) {
   for (const name of Reflect.ownKeys(descriptors)) {
     addTwin((builtIn as Record<string | symbol, unknown>)[name], descriptors[name as string]!.value as Callable);

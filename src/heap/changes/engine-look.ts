@@ -16,22 +16,27 @@ export function replaceNative(owner: object, name: string, wrapper: AnyFunction)
   // The engine gives the text of native functions to bound ones.
   const bound = apply(bind, wrapper, [undefined]) as AnyFunction;
   copyNameAndLength(Reflect.get(owner, name) as AnyFunction, bound);
-  defineHidden(owner, name, bound);
+  replaceValue(owner, name, bound);
 }
 
-/** Makes a method of the engine call `before` first, with `this` and the arguments. Slower than `replaceNative`. */
-export function precedeMethod(
+/**
+ * Makes a method of the engine call `before` first, with `this` and the arguments, which `before` may replace. Slower
+ * than `replaceNative`.
+ */
+export function precedeMethod(owner: object, name: string, before: (self: unknown, list: unknown[]) => unknown): void {
+  interceptMethod(owner, name, (method, self, list) => {
+    before(self, list);
+    return apply(method, self, list);
+  });
+}
+
+/** Makes each call of a method of the engine go to `call`, which gets the original method. */
+export function interceptMethod(
   owner: object,
   name: string,
-  before: (self: unknown, list: readonly unknown[]) => unknown,
+  call: (method: AnyFunction, self: unknown, list: unknown[]) => unknown,
 ): void {
-  const method = new EngineProxy(Reflect.get(owner, name) as AnyFunction, {
-    apply(target, self, list: unknown[]) {
-      before(self, list);
-      return apply(target, self, list);
-    },
-  });
-  defineHidden(owner, name, method);
+  replaceValue(owner, name, new EngineProxy(Reflect.get(owner, name) as AnyFunction, { apply: call }));
 }
 
 export function copyNameAndLength(from: Function, to: Function): void {
@@ -39,6 +44,7 @@ export function copyNameAndLength(from: Function, to: Function): void {
   nativeDefineProperty(to, "length", { value: from.length, configurable: true });
 }
 
-function defineHidden(owner: object, name: string, value: unknown): void {
-  nativeDefineProperty(owner, name, { value, writable: true, enumerable: false, configurable: true });
+/** The property stays as enumerable as it was. */
+function replaceValue(owner: object, name: string, value: unknown): void {
+  nativeDefineProperty(owner, name, { value, writable: true, configurable: true });
 }

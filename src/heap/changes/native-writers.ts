@@ -12,7 +12,7 @@ import { isPersistent } from "../objects/mark.ts";
 import { isMemo, nativeDefineProperty } from "../objects/own-properties.ts";
 import { isShared } from "../objects/shared-prototypes.ts";
 import { touch, touchKey } from "./barrier.ts";
-import { precedeMethod, replaceNative } from "./engine-look.ts";
+import { interceptMethod, precedeMethod, replaceNative } from "./engine-look.ts";
 
 let installed = false;
 
@@ -45,11 +45,27 @@ export function installNativeWriters(): void {
   wrapProxy();
   for (const name of ["add", "and", "compareExchange", "exchange", "or", "store", "sub", "xor"])
     wrap(Atomics, name, (target, [, at]) => touchKey(target, at));
-  // Functions that only Node has (crypto, files) are not wrapped, because they would have to be loaded for it. The
-  // audit finds their writes.
+  wrapTransfers();
+  // Most functions that only Node has are wrapped on demand (host-functions.ts).
   const { TextEncoder } = globalThis as { TextEncoder?: { prototype: object } };
   if (TextEncoder !== undefined)
     precedeMethod(TextEncoder.prototype, "encodeInto", (_, [, target]) => void touch(target));
+}
+
+/**
+ * Undo cannot attach a buffer again. So a persistent buffer stays as it is, and a copy of it is transferred in its
+ * place.
+ */
+function wrapTransfers(): void {
+  const { apply } = Reflect;
+  const { slice } = ArrayBuffer.prototype;
+  for (const name of ["transfer", "transferToFixedLength"]) {
+    if (!(name in ArrayBuffer.prototype)) continue;
+    interceptMethod(ArrayBuffer.prototype, name, (transfer, buffer, list) => {
+      const source: unknown = isPersistent(buffer) ? apply(slice, buffer, []) : buffer;
+      return apply(transfer, source, list);
+    });
+  }
 }
 
 function beforeDefine(target: unknown, [, key, descriptor]: readonly unknown[]): void {

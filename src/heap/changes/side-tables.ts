@@ -199,13 +199,14 @@ function watch(table: Table): void {
     }
     if (isState) touch(object);
   };
-  const methods = table instanceof WeakMap ? native : nativeSet;
-  for (const name of ["set", "add", "delete"] as const) {
+  const methods = table instanceof WeakMap ? map : set;
+  for (const name of ["set", "add", "delete", "getOrInsert", "getOrInsertComputed"] as const) {
     if (!(name in methods)) continue;
     const method = (methods as unknown as Record<string, (...list: unknown[]) => unknown>)[name]!;
+    const onlyInserts = name.startsWith("getOrInsert");
     nativeDefineProperty(table, name, {
       value(this: Table, object: object, value: unknown) {
-        before(object);
+        if (!onlyInserts || !native.has.call(this, object)) before(object);
         return method.call(this, object, value);
       },
       writable: true,

@@ -46,6 +46,30 @@ const mapMethods: Methods = {
   },
 };
 
+// Node 26 has these two. They only write if the key is missing.
+const { getOrInsert, getOrInsertComputed } = Map.prototype as unknown as Record<
+  string,
+  ((this: unknown, key: unknown, given: unknown) => unknown) | undefined
+>;
+if (getOrInsert !== undefined) {
+  mapMethods["getOrInsert"] = function (this: Map<unknown, unknown>, key: unknown, value: unknown) {
+    if (!Map.prototype.has.call(this, key)) changesOf(this)?.beforeSet(key);
+    return getOrInsert.call(this, key, value);
+  };
+}
+if (getOrInsertComputed !== undefined) {
+  mapMethods["getOrInsertComputed"] = function (this: Map<unknown, unknown>, key: unknown, compute: unknown) {
+    // The engine throws its usual error.
+    if (typeof compute !== "function") return getOrInsertComputed.call(this, key, compute);
+    // The callback may throw or change the map, so the write is announced after it has returned.
+    return getOrInsertComputed.call(this, key, (canonicalKey: unknown) => {
+      const value: unknown = compute(canonicalKey);
+      changesOf(this)?.beforeSet(canonicalKey);
+      return value;
+    });
+  };
+}
+
 const setMethods: Methods = {
   add(this: Set<unknown>, value: unknown) {
     if (!Set.prototype.has.call(this, value)) changesOf(this)?.beforeSet(value);

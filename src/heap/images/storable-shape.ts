@@ -31,6 +31,11 @@ const lateClass =
 const lateClassRemedy =
   "Declare the class at the top level of a module. If the program makes it at every start before the node starts, give it a static persistentName.";
 
+/** A result of `JSON.rawJSON` looks like a frozen object, and would be loaded as one. */
+const { isRawJSON } = JSON as { isRawJSON?: (value: unknown) => boolean };
+const rawJson = "a result of JSON.rawJSON";
+const rawJsonRemedy = "Store the text, and call JSON.rawJSON where you write the JSON.";
+
 /** Makes an error of another copy of maceken one of this copy, which has its class. Returns whether it was one. */
 function adoptError(object: object): boolean {
   const type = [Rejection, MaceKenError].find((each) => object instanceof each);
@@ -73,11 +78,13 @@ export function shapeOf(heap: ImagedHeap, object: object, fresh: boolean): Shape
   if (record !== undefined && isMadeLate(record, heap.classCount))
     throw new Refused(object, lateClass, lateClassRemedy);
   if (fresh) {
+    if (kind === "nullObject" && isRawJSON?.(object) === true) throw new Refused(object, rawJson, rawJsonRemedy);
     refuseSymbols(object);
     if (unusual !== undefined && isDisguised(object))
       throw new Refused(object, "an object whose prototype was changed");
     if (!isGenuine(object, kind, record)) throw new Refused(object, "an object with a prototype that is not its own");
   }
+  refuseDetached(object, kind);
   const { shapes } = heap;
   const mayHaveAttributes = unusual !== undefined || record?.base.kind === "error";
   if (kind !== "array") return ownShape(shapes, object, kind, record, mayHaveAttributes);
@@ -92,6 +99,21 @@ export function shapeOf(heap: ImagedHeap, object: object, fresh: boolean): Shape
   if (!fresh) refuseSymbols(object);
   const form = isDense(object as unknown[], names) ? "denseArray" : "array";
   return record === undefined && integrity === 0 ? shapes.fixed[form]! : shapes.find(form, record, [], integrity)!;
+}
+
+/** Throws Refused for a buffer that was transferred away, and for a view of one. */
+export function refuseDetached(object: object, kind: string): void {
+  if (kind !== "arrayBuffer" && kind !== "typedArray") return;
+  if (!isGenuine(object, kind, undefined)) return;
+  const buffer = kind === "arrayBuffer" ? object : (object as ArrayBufferView).buffer;
+  if (!(buffer instanceof ArrayBuffer) || buffer.byteLength > 0) return;
+  try {
+    // Node 20 has no `detached`.
+    new Uint8Array(buffer);
+  } catch {
+    const what = kind === "arrayBuffer" ? "an ArrayBuffer" : "a view of an ArrayBuffer";
+    throw new Refused(object, `${what} that was transferred away`, "Store the result of the transfer, or a copy.");
+  }
 }
 
 function ownShape(

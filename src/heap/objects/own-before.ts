@@ -80,8 +80,10 @@ function restoreProperties(
 
 function restoreValues(object: object, keys: readonly string[], values: readonly unknown[]): void {
   for (let i = 0; i < keys.length; i++) {
-    const { value } = Object.getOwnPropertyDescriptor(object, keys[i]!)!;
-    if (!Object.is(value, values[i])) nativeDefineProperty(object, keys[i]!, { value: values[i] });
+    const { value, set } = Object.getOwnPropertyDescriptor(object, keys[i]!)!;
+    // The only accessor that can be stored is a stack.
+    if (set !== undefined) set.call(object, values[i]);
+    else if (!Object.is(value, values[i])) nativeDefineProperty(object, keys[i]!, { value: values[i] });
   }
 }
 

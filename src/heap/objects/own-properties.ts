@@ -108,6 +108,9 @@ export function restoreKeys(
       nativeDefineProperty(object, keys[i]!, descriptor(values[i], attributes.charCodeAt(i) - 48));
 }
 
+/** From Node 22 on, the stack of an error, or the one that `Error.captureStackTrace` adds, is an accessor with this getter. */
+const stackGetter = Object.getOwnPropertyDescriptor(new Error(), "stack")?.get ?? null;
+
 /**
  * The attributes of the properties, one digit each; "" if all are as an assignment makes them, undefined if one is an
  * accessor. `known`: bits to leave out, because they follow from the object being frozen or sealed.
@@ -117,9 +120,8 @@ export function attributesOf(object: object, names: readonly string[], known: nu
   let any = false;
   for (const name of names) {
     const { enumerable, writable, configurable, get, set } = Object.getOwnPropertyDescriptor(object, name)!;
-    // Some engines show an error's stack as an accessor.
     const isAccessor = get !== undefined || set !== undefined;
-    if (isAccessor && !(name === "stack" && object instanceof Error)) return undefined;
+    if (isAccessor && !(name === "stack" && (object instanceof Error || get === stackGetter))) return undefined;
     const bits =
       ((enumerable ? 0 : hidden) | (writable || isAccessor ? 0 : readOnly) | (configurable ? 0 : fixed)) & ~known;
     any ||= bits !== 0;
@@ -143,8 +145,15 @@ export function setOwn(object: object, key: string, value: unknown): void {
   else nativeDefineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
 }
 
-export function restoreIntegrity(object: object, { integrity }: Shape): void {
+export function restoreIntegrity(object: object, { integrity, kind, keys }: Shape): void {
   if (integrity === 3) freeze(object);
+  else if (integrity === 2 && kind === "typedArray") sealView(object, keys);
   else if (integrity === 2) seal(object);
   else if (integrity === 1) preventExtensions(object);
+}
+
+/** From Node 24 on, `Object.seal` throws for a typed array with elements, although `Object.isSealed` can be true. */
+function sealView(view: object, keys: readonly string[]): void {
+  for (const key of keys) nativeDefineProperty(view, key, { configurable: false });
+  preventExtensions(view);
 }
