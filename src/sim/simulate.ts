@@ -69,7 +69,8 @@ export interface SimulateOptions {
   readonly audit?: "full" | "off" | undefined;
   /**
    * A node that keeps itself busy for more turns, with messages to itself or timers without a delay, is reported as a
-   * livelock. Default 250,000. If it is given, no notice is printed about messages that go round between nodes.
+   * livelock. By default it is reported only if, after 250,000 such turns, it keeps returning to the same state. If a limit is
+   * given, no notice is printed about messages that go round between nodes.
    */
   readonly maxTurnsInARow?: number | undefined;
   /** Runs the surviving turns again without failures, and compares the results. Default true. */

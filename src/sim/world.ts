@@ -26,7 +26,6 @@ import {
   untilPeriodicTimersMs,
   waitingHandlers,
 } from "./judges/pending-work.ts";
-import { turnsInARow } from "./judges/busy-handlers.ts";
 import { CirclingMessages } from "./judges/circling-messages.ts";
 import { OwnWork } from "./judges/own-work.ts";
 import { PropertyWatch } from "./judges/property-watch.ts";
@@ -180,7 +179,7 @@ export class World {
     const { nodes } = this.#definition;
     const { node, app, part } = this.#members.get(name)!;
     const { timeline } = this;
-    const ownWork = new OwnWork(name, turnsInARow(this.#options.maxTurnsInARow));
+    const ownWork = new OwnWork(name, this.#options.maxTurnsInARow, () => this.machines.get(name)!.kernel!.state);
     return new SimulatedMachine({
       name,
       app,
@@ -220,6 +219,7 @@ export class World {
             this.isLivelock = true;
             this.violated(everythingEnds, livelock);
           },
+          committed: (turn) => ownWork.ran(turn),
           settled: () => this.#properties.look(),
           started: () => this.#properties.startedAgain(),
           ran: this.#options.seen?.ran,

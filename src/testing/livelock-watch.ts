@@ -1,11 +1,15 @@
 /**
- * Notices that a system under test does not come to rest. After some seconds it says which handlers keep it busy. It ends the
- * test only after a number of turns, so that the result does not depend on the speed of the machine.
+ * Notices that a system under test does not come to rest. After some seconds it says which handlers keep it busy. Whether it ends the
+ * test depends only on the turns (sim/judges/turn-limit.ts), so that the result does not depend on the speed of the machine.
  */
 import { MaceKenError } from "../base/error.ts";
 import { span } from "../base/span.ts";
 import { sharedClockNs } from "../base/timers-node.ts";
-import { BusyHandlers, livelockRemedy, turnsInARow } from "../sim/judges/busy-handlers.ts";
+import { BusyHandlers, livelockRemedy } from "../sim/judges/busy-handlers.ts";
+import { TurnLimit } from "../sim/judges/turn-limit.ts";
+import type { TappedTurn } from "../sim/machines/kernel-tap.ts";
+import { handlerOf, type TurnInput } from "../turn/running/turn-input.ts";
+import type { NodeState } from "../turn/state/node-state.ts";
 
 /** Less than the five seconds after which Vitest and Jest give up. */
 const noticeAfterNs = 3_000_000_000n;
@@ -13,7 +17,7 @@ const noticeAfterNs = 3_000_000_000n;
 const leastTurns = 500;
 
 export class LivelockWatch {
-  readonly #mostTurns: number;
+  readonly #limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
   #maySpeak: boolean;
   /** Since the test last went on. */
@@ -22,9 +26,9 @@ export class LivelockWatch {
   #inARow = 0;
   #atMs = 0;
 
-  /** A test that gives a limit expects long work, and gets no notice. Errors: MK_USAGE. */
-  constructor(maxTurnsInARow: number | undefined) {
-    this.#mostTurns = turnsInARow(maxTurnsInARow);
+  /** A test that gives a limit expects long work, and gets no notice. `states`: returns those of all running nodes. Errors: MK_USAGE. */
+  constructor(maxTurnsInARow: number | undefined, states: () => readonly NodeState[]) {
+    this.#limit = new TurnLimit(maxTurnsInARow, states);
     this.#maySpeak = maxTurnsInARow === undefined;
   }
 
@@ -35,17 +39,22 @@ export class LivelockWatch {
   }
 
   /** Call it before each turn. Returns the error for a livelock, if this is one. `nowMs`: the system's time. */
-  begins(node: string, handler: string, isCall: boolean, nowMs: number): MaceKenError | undefined {
-    this.#handlers.add(node, handler);
+  begins(node: string, input: TurnInput, state: NodeState, isCall: boolean, nowMs: number): MaceKenError | undefined {
+    this.#handlers.add(node, handlerOf(input, state));
     if (isCall || nowMs !== this.#atMs) this.#inARow = 0;
     this.#atMs = nowMs;
     if (this.#maySpeak) this.#noticeLongWait(nowMs);
-    if (++this.#inARow <= this.#mostTurns) return undefined;
+    if (!this.#limit.isLivelock(++this.#inARow, input, state)) return undefined;
     return new MaceKenError(
       "MK_TIMED_OUT",
-      `a livelock: the system has not come to rest after ${this.#mostTurns} turns in which no time has passed. These handlers go round: ${this.#handlers.words}`,
+      `a livelock: the system has not come to rest after ${this.#inARow - 1} turns in which no time has passed. These handlers go round: ${this.#handlers.words}`,
       { remedy: livelockRemedy },
     );
+  }
+
+  /** Call it after each turn that was committed. */
+  ran(turn: TappedTurn): void {
+    this.#limit.ran(turn);
   }
 
   #noticeLongWait(nowMs: number): void {

@@ -135,11 +135,12 @@ export class PartUnderTest {
         recovered: (lastTurn) => sent.cut(name, lastTurn),
         begins: (input, { kind }, { turnNumber }) => {
           sent.begins(member, turnNumber, input);
-          const handler = handlerOf(input, machine.kernel!.state);
-          const livelock = system.livelocks.begins(node, handler, kind === "call", progress.nowMs);
+          const livelock = system.livelocks.begins(node, input, machine.kernel!.state, kind === "call", progress.nowMs);
           if (livelock !== undefined) progress.fail(livelock);
         },
-        ran: ({ clock, consumed, outputs }) => {
+        ran: (turn) => {
+          const { clock, consumed, outputs } = turn;
+          system.livelocks.ran(turn);
           if (!this.#passesOn(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.state);
         },
         acknowledged() {},

@@ -79,8 +79,9 @@ export interface SystemOptions<A> {
   /** Decides chance in services, and which of two messages arrives first. Default 1. */
   readonly seed?: number | undefined;
   /**
-   * The test fails with a livelock (MK_TIMED_OUT) after so many turns without a call from outside and without any time passing. Default 250,000. If it is
-   * given, the system does not print which handlers keep it busy when the test has waited for three seconds.
+   * The test fails with a livelock (MK_TIMED_OUT) after so many turns without a call from outside and without any time passing. By default it
+   * fails only if, after 250,000 such turns, the nodes keep returning to the same state. If a limit is given, the system
+   * does not print which handlers keep it busy when the test has waited for three seconds.
    */
   readonly maxTurnsInARow?: number | undefined;
 }

@@ -82,7 +82,9 @@ export class SystemUnderTest {
     startLine: TestLine,
   ) {
     this.#startLine = startLine;
-    const livelocks = new LivelockWatch(maxTurnsInARow);
+    const livelocks = new LivelockWatch(maxTurnsInARow, () =>
+      [...this.#parts.values()].flatMap(({ machine }) => machine.kernel?.state ?? []),
+    );
     this.#startedAt = now === undefined ? usualStart : now.getTime();
     const timeline = new Timeline(new SeededChoices(seed));
     const members = membersOf(apps);

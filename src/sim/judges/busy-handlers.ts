@@ -1,23 +1,10 @@
-/**
- * Names the handlers of work that does not end. Whether it would end some day cannot be known: a loop that counts to a
- * million looks like one that counts for ever. So there is a limit, which a test can raise.
- */
-import { MaceKenError } from "../../base/error.ts";
+/** Names the handlers of work that does not end. turn-limit.ts decides when that is a livelock. */
 
-const usualTurnsInARow = 250_000;
 const mostKept = 200;
 const mostNamed = 8;
 
-/** The option `maxTurnsInARow`. Errors: MK_USAGE. */
-export function turnsInARow(given: number = usualTurnsInARow): number {
-  if (typeof given === "number" && given >= 1) return given;
-  throw new MaceKenError("MK_USAGE", `\`maxTurnsInARow\` takes a number of turns, not ${String(given)}`, {
-    remedy: "Give a number of at least 1, or Infinity.",
-  });
-}
-
 export const livelockRemedy =
-  "Let one of these handlers stop, or wait with a timer before it tries again. If the work does end, raise `maxTurnsInARow`.";
+  "Let one of these handlers stop, or wait with a timer before it tries again. If the work does end, allow more turns with `maxTurnsInARow`.";
 
 /** The handlers of the latest turns. */
 export class BusyHandlers {

@@ -24,6 +24,7 @@ export interface InvariantPorts {
   machine(node: string): SimulatedMachine | undefined;
   violated(property: string, what: string): void;
   readonly begins: TapListener["begins"];
+  readonly committed: TapListener["ran"];
   /** The world is in a state on which its properties must be checked. */
   settled(): void;
   /** A process of the node has run its first turn. */
@@ -130,6 +131,7 @@ export class InvariantWatch implements TapListener {
     const { history, timeline } = this.#ports;
     const { name } = this.#machine;
     const { clock, wallMs, randoms, consumed, outputs, parked } = ran;
+    this.#ports.committed(ran);
     history.add(this.#history, {
       order: history.nextOrder(),
       node: name,

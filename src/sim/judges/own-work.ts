@@ -5,24 +5,26 @@
 import { handlerOf, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { Consumed } from "../machines/kernel-tap.ts";
+import type { Consumed, TappedTurn } from "../machines/kernel-tap.ts";
 import { BusyHandlers, livelockRemedy } from "./busy-handlers.ts";
+import { TurnLimit } from "./turn-limit.ts";
 
 /** How many turns of its own a node may take for each that has another cause, without being suspected. */
 const turnsPerCause = 100;
 
 export class OwnWork {
   readonly #node: string;
-  readonly #mostTurns: number;
+  readonly #limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
   #turns = 0;
   /** The first turns of the last two milliseconds that had any. Timers with larger numbers were set later. */
   #latest: TurnClock | undefined;
   #before: TurnClock | undefined;
 
-  constructor(node: string, mostTurns: number) {
+  /** `state`: returns the node's present one. Errors: MK_USAGE. */
+  constructor(node: string, maxTurnsInARow: number | undefined, state: () => NodeState) {
     this.#node = node;
-    this.#mostTurns = mostTurns;
+    this.#limit = new TurnLimit(maxTurnsInARow, () => [state()]);
   }
 
   /** Call it before each turn. Returns the words for a livelock, if this is one. */
@@ -35,9 +37,14 @@ export class OwnWork {
       this.#turns = Math.max(0, this.#turns - turnsPerCause);
       return undefined;
     }
-    if (++this.#turns > this.#mostTurns - 1_000) this.#handlers.add(this.#node, handlerOf(input, state));
-    if (this.#turns <= this.#mostTurns) return undefined;
-    return `a livelock: ${this.#node} has kept itself busy for ${this.#mostTurns} turns, with ${this.#handlers.words}. ${livelockRemedy}`;
+    if (this.#limit.isNear(++this.#turns)) this.#handlers.add(this.#node, handlerOf(input, state));
+    if (!this.#limit.isLivelock(this.#turns, input, state)) return undefined;
+    return `a livelock: ${this.#node} has kept itself busy for ${this.#turns - 1} turns, with ${this.#handlers.words}. ${livelockRemedy}`;
+  }
+
+  /** Call it after each turn that was committed. */
+  ran(turn: TappedTurn): void {
+    this.#limit.ran(turn);
   }
 
   #isOwn(consumed: Consumed, state: NodeState): boolean {
