@@ -7,7 +7,7 @@ export type { Address } from "./base/address.ts";
 export type { Duration } from "./base/duration.ts";
 export { partOf, type Part } from "./base/part.ts";
 export { Service } from "./service/service.ts";
-export { nodeOf, peer, ref, serviceOf } from "./service/ref.ts";
+export { finalCall, nodeOf, peer, ref, serviceOf } from "./service/ref.ts";
 export { app, type App, type AppOptions } from "./service/app.ts";
 export { effect, type EffectOptions } from "./service/effect.ts";
 export { cron, duration } from "./service/settings.ts";

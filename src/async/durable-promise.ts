@@ -20,6 +20,8 @@ export class DurablePromise {
   waiters: Waiter | Waiter[] | null = null;
   /** What will settle it: a call frame, a combination of promises, another promise that it follows, or what came from outside. Null once it has settled. */
   source: object | null;
+  /** A call that waits for it has left nothing so far (turn/running/clean-calls.ts). Absent in most promises. */
+  declare isWatched?: true;
 
   /** Called by the runtime. `new Promise(…)` in durable code ends up here as well, with a function. */
   constructor(source: object | null) {

@@ -44,7 +44,7 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
       return { kind: "system", what, run: () => pauseEffect(kernel.state, name, isPaused) };
     }
     case "cancelCall":
-      return { kind: "system", what: "cancel a call", run: () => cancel(kernel.state, operation.id) };
+      return { kind: "system", what: "cancel a call", run: () => cancel(activeTurn("calls cancel"), operation.id) };
     case "forgetPeer":
       return {
         kind: "system",
@@ -55,9 +55,10 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
 }
 
 /** The suspended function gets the error where it waits. It may catch the error and go on. */
-function cancel(state: NodeState, id: number): void {
-  for (const { promise, call } of waitingCalls(state)) {
+function cancel(turn: ActiveTurn, id: number): void {
+  for (const { promise, call } of waitingCalls(turn.state)) {
     if (idOf(promise) !== id) continue;
+    if (call !== undefined) turn.cleanCalls.continues(call);
     cancelCall(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
     return;
   }

@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { nameOfKey } from "../base/service-key.ts";
 import { installRefs, refTo } from "../codec/ref-value.ts";
 import type { App } from "./app.ts";
-import type { Ref, Serves } from "./messages.ts";
+import type { Ref, Reply, Serves } from "./messages.ts";
 import type { Service } from "./service.ts";
 import { runningTurn } from "./turn-context.ts";
 
@@ -95,6 +95,29 @@ export function peer<N extends object>(node: string): Refs<ServicesOf<N>> {
         typeof service === "symbol" || service === "then" ? undefined : demandRef(`${node}/${service}`),
     },
   ) as Refs<ServicesOf<N>>;
+}
+
+/**
+ * Makes a failure of this call final, for callers that act on it, as a saga does. Returns the reply.
+ *
+ * If the handler fails at every try, its dead letter cannot be retried, and `certainlyDidNotRun` of the error is true. It is also
+ * true if the handler fails after an `await` without having changed or sent anything. With `failure: "hold"`, the caller waits for
+ * an operator as usual. Nodes before version 0.4.0 treat the call like any other.
+ *
+ * Errors: MK_USAGE unless the reply is that of a message that was sent in this turn.
+ * @example
+ * class Desk extends Service {
+ *   async book(order: string) {
+ *     const flights = ref<Bookings>("air/bookings");
+ *     return await finalCall(flights.book(order));
+ *   }
+ * }
+ */
+export function finalCall<R extends Reply<unknown>>(reply: R): R {
+  if (runningTurn("finalCall").makeFinal(reply)) return reply;
+  throw new MaceKenError("MK_USAGE", "finalCall was given something that is not the reply to a message of this turn", {
+    remedy: "Wrap the call where it is made, as in finalCall(bank.charge(30)).",
+  });
 }
 
 type Target = Address | { readonly address: Address };

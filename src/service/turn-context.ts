@@ -296,6 +296,7 @@ export interface Turn<O extends Outside, U = unknown> {
 /** What the running turn offers to refs and services. */
 export interface RunningTurn {
   send(to: MethodAddress, args: readonly unknown[]): Reply<unknown>;
+  makeFinal(reply: unknown): boolean;
   addressOf(service: object): Address;
   facadeOf(service: object): Turn<Outside>;
 }

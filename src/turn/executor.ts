@@ -33,12 +33,14 @@ import {
   traceOfInput,
   type TurnInput,
 } from "./running/turn-input.ts";
-import { callsAbove, describeWaiting, holdsFailure, isToBeHeld, postpone } from "./failures/held-calls.ts";
+import { describeWaiting, holdsFailure, isToBeHeld, postpone } from "./failures/held-calls.ts";
 import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "./keyed-services.ts";
 import { runBirth, runRestart, type RestartWork } from "./birth-and-restart.ts";
 import type { TimerState, NodeState, RequestMessage } from "./state/node-state.ts";
-import { mayHaveRun } from "./state/outcome-bytes.ts";
+import { isFinalCall } from "./state/final-calls.ts";
+import { mayHaveRun, withCertainty } from "./state/outcome-bytes.ts";
+import { callsAbove } from "./state/suspended-call.ts";
 import { publicError } from "./state/payload.ts";
 import { endObsoleteEffects } from "./failures/obsolete-effects.ts";
 import { refusedLetter } from "./failures/refused-letters.ts";
@@ -97,9 +99,11 @@ export class TurnExecutor {
     this.#ports = ports;
     this.#host = {
       ports,
+      heap,
       effectNames: new Set(Object.keys(app.effects)),
       routes: ports.part && new Routes(ports.part, app),
       isKeyed: (name) => app.isKeyed(name),
+      newService: () => this.#keyed?.newService(),
       isWaitedFor: (call) => this.replies.to(call) !== undefined,
     };
     this.#aspects = new AspectWatcher(heap);
@@ -294,8 +298,10 @@ export class TurnExecutor {
       if (letter?.endsTimer === true && input.kind === "timer") this.state.timers.delete(input.id);
       if (letter !== undefined) this.#keepLetter(turn, kept!, letter, timer);
       if (holds) postpone(turn, awaited === undefined ? request : callsAbove(awaited), outcome);
-      else if (request !== undefined) turn.answer(request.origin, outcome, `${request.service}.${request.method}`);
-      else if (reply !== undefined && reply.forward !== null)
+      else if (request !== undefined) {
+        const told = letter !== undefined && isFinalCall(request.origin) ? settledOutcome(outcome) : outcome;
+        turn.answer(request.origin, told, `${request.service}.${request.method}`);
+      } else if (reply !== undefined && reply.forward !== null)
         turn.answer(reply.forward, mayHaveRun(outcome), reply.what);
       turn.settleSends();
       return this.#commit(turn, writer, options.mustRecord, settledCall);
@@ -477,6 +483,12 @@ export class TurnExecutor {
     if (turn.outputs.notes.length > 0) result.outputs.notes = [...turn.outputs.notes, ...result.outputs.notes];
     return result;
   }
+}
+
+/** The outcome of a final call that has become a dead letter: each try was undone, and the letter cannot run again. */
+function settledOutcome(outcome: Outcome<unknown>): Outcome<unknown> {
+  const { error } = outcome;
+  return error instanceof MaceKenError ? { ok: false, error: withCertainty(error, true) } : outcome;
 }
 
 /** An error as the caller of a failed handler sees it. */

@@ -32,6 +32,7 @@ import {
   type RequestMessage,
   type Origin,
 } from "./state/node-state.ts";
+import { isFinalCall } from "./state/final-calls.ts";
 import { mayHaveRun } from "./state/outcome-bytes.ts";
 import { getOrCreateSuspended, SuspendedCall } from "./state/suspended-call.ts";
 import { TimedPromise } from "./state/timed-promises.ts";
@@ -190,7 +191,8 @@ export class InputRunner {
 
   /** Whether the call leaves nothing but what the one leaves whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
-    return this.#heap.dirtyCount === dirtyCountBefore && turn.onlyAsks(reply);
+    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.ended !== undefined) return false;
+    return turn.onlyAsks(reply) && this.#keyed?.newService()?.isChanged !== true;
   }
 
   /**
@@ -247,6 +249,7 @@ export class InputRunner {
     if (args.length > 0 && (!turn.isAnswered(origin) || this.#rules.isToBeHeld(what))) call.args = args;
     calls.add(call);
     subscribe(promise, call);
+    if (isFinalCall(origin)) turn.cleanCalls.begins(call);
     return call;
   }
 
@@ -260,6 +263,7 @@ export class InputRunner {
     if (value instanceof ReplyState) {
       claim(value, { forward: origin });
       if (isPart) touch(value).isPart = true;
+      else if (isFinalCall(origin)) turn.makeFinal(value);
       if (value.outcome !== null) turn.addLocal({ call: value.call, outcome: value.outcome });
       turn.state.calls.set(value.call, value);
       return;

@@ -12,6 +12,7 @@ import { classOfService } from "../service/service-class.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import type { AspectWatcher } from "./aspects.ts";
 import { callHook } from "./running/call-handler.ts";
+import type { NewService } from "./running/clean-calls.ts";
 import { demandService } from "./birth-and-restart.ts";
 import { isNamed, nameOfService, noteKeyed } from "./state/service-table.ts";
 import { keyedThatWaits } from "./running/who-waits.ts";
@@ -106,15 +107,14 @@ export class KeyedServices {
   /** Whether the service that this turn has made, if any, did more than read. */
   hasActed({ sends, effects }: ActiveTurn): boolean {
     if (this.#newborn === undefined) return false;
-    const { service, content, dirtyCount } = this.#newborn;
-    if (sends.length + effects.length > 0 || this.#heap.dirtyCount > dirtyCount) return true;
-    const now = contentOf(service);
-    return (
-      content === undefined ||
-      now === undefined ||
-      now.length !== content.length ||
-      now.some((each, at) => !Object.is(each, content[at]))
-    );
+    const newborn = this.#newborn;
+    return sends.length + effects.length > 0 || this.#heap.dirtyCount > newborn.dirtyCount || isChanged(newborn);
+  }
+
+  /** The service that this turn has made, if any. */
+  newService(): NewService | undefined {
+    const newborn = this.#newborn;
+    return newborn && { isChanged: isChanged(newborn), content: [newborn.service, ...(newborn.content ?? [])] };
   }
 
   committed(): void {
@@ -125,6 +125,16 @@ export class KeyedServices {
   undone(): void {
     this.#newborn = this.#woken = undefined;
   }
+}
+
+function isChanged({ service, content }: Newborn): boolean {
+  const now = contentOf(service);
+  return (
+    content === undefined ||
+    now === undefined ||
+    now.length !== content.length ||
+    now.some((each, at) => !Object.is(each, content[at]))
+  );
 }
 
 /** More objects than this are taken for changed. */

@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import {
   app,
   type Deferred,
+  finalCall,
   MaceKenError,
   ref,
   Rejection,
@@ -18,8 +19,8 @@ import {
 import { idOf } from "#maceken/heap/objects/mark.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { waitingCalls } from "#maceken/turn/state/suspended-call.js";
-import { type TestNode, TestWorld } from "../lib/test-world.ts";
-import { Relay } from "../lib/services.ts";
+import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
+import { appOf, Relay, script, Scripted } from "../lib/services.ts";
 
 let isBroken = true;
 const fail = (): void => {
@@ -57,6 +58,10 @@ class Till extends Service<typeof effects> {
     },
     isForHttp: { from: "http" },
     cannotBeSent: true,
+    onlyWaits: true,
+    onlySleeps: true,
+    paysWhenCancelled: true,
+    isHeldAfterItOnlyWaited: { failure: "hold" },
     open: true,
   };
   paid = 0;
@@ -144,6 +149,24 @@ class Till extends Service<typeof effects> {
     this.paid++;
     return () => "a function";
   }
+  async onlyWaits(): Promise<void> {
+    await this.turn.sleep(5);
+    this.atOnce();
+  }
+  async onlySleeps(): Promise<void> {
+    await this.turn.sleep("1 d");
+    this.paid++;
+  }
+  async paysWhenCancelled(): Promise<void> {
+    try {
+      await this.turn.sleep("1 d");
+    } finally {
+      this.paid++;
+    }
+  }
+  async isHeldAfterItOnlyWaited(): Promise<void> {
+    await this.onlyWaits();
+  }
   open(): void {
     this.isOpen = true;
   }
@@ -156,12 +179,26 @@ class Vault extends Service {
   }
 }
 
+/** Makes final calls, and keeps their outcomes. */
+class FinalCaller extends Service {
+  static readonly messages: Messages<FinalCaller> = { ask: true };
+  outcome: Outcome<unknown> | undefined;
+  ask(way: Way): void {
+    const send = ref<Till>("b/till")[way] as () => Reply<unknown>;
+    this.turn.when(finalCall(send()), this.keep);
+  }
+  private keep(outcome: Outcome<unknown>): void {
+    this.outcome = outcome;
+  }
+}
+
 type Way = Exclude<keyof Till, keyof Service | "paid" | "isOpen" | "answer" | "open">;
 
 const shop = app({ version: 1 })
   .service("till", () => new Till())
   .service("vault", () => new Vault())
   .service("relay", () => new Relay())
+  .service("final", () => new FinalCaller())
   .outside(effects);
 
 interface Shop {
@@ -205,13 +242,21 @@ const callers: Readonly<Record<string, (shop: Shop, way: Way) => () => Outcome<u
     b.ask("relay.ask", [`b/till.${way}`]);
     return () => b.service<Relay>("relay").outcomes.at(-1);
   },
+  "final, from another node": ({ a }, way) => {
+    a.ask("final.ask", [way]);
+    return () => a.service<FinalCaller>("final").outcome;
+  },
+  "final, from the same node": ({ b }, way) => {
+    b.ask("final.ask", [way]);
+    return () => b.service<FinalCaller>("final").outcome;
+  },
 };
 
 /** What callers are told: "never ran", "may have run", or "refused", which is the word of the service. */
 const expected: Readonly<Record<Way, string | Readonly<Record<string, string>>>> = {
-  // Another node's message becomes a dead letter, and an operator may run it again.
-  atOnce: { outside: "never ran", else: "may have run" },
-  beforeItWaits: { outside: "never ran", else: "may have run" },
+  // Another node's message becomes a dead letter, and an operator may run it again, unless the call is final.
+  atOnce: { outside: "never ran", final: "never ran", else: "may have run" },
+  beforeItWaits: { outside: "never ran", final: "never ran", else: "may have run" },
   afterItWaited: "may have run",
   refuses: "refused",
   refusesAfterItWaited: "refused",
@@ -225,11 +270,15 @@ const expected: Readonly<Record<Way, string | Readonly<Record<string, string>>>>
   waitsTooLong: "may have run",
   isHeld: { "from outside": "never ran", "from outside, with a key": "may have run", else: "nothing" },
   isHeldAfterItWaited: { outside: "may have run", else: "nothing" },
-  isPutOff: "may have run",
+  isPutOff: { final: "never ran", outside: "may have run", else: "may have run" },
+  onlyWaits: { final: "never ran", outside: "may have run", else: "may have run" },
+  onlySleeps: { final: "never ran", outside: "may have run", else: "may have run" },
+  paysWhenCancelled: "may have run",
+  isHeldAfterItOnlyWaited: { outside: "may have run", else: "nothing" },
   isGuarded: "never ran",
   isValidated: "never ran",
   isForHttp: { outside: "ok", else: "never ran" },
-  cannotBeSent: { outside: "never ran", else: "may have run" },
+  cannotBeSent: { outside: "never ran", final: "never ran", else: "may have run" },
 };
 
 function inWords(outcome: Outcome<unknown> | undefined): string {
@@ -254,7 +303,7 @@ describe("what callers are told of a call that", () => {
         const told = call(open_, way);
         test.pass(100);
         if (way === "isPutOff") b.ask("till.open");
-        if (way === "sleeps")
+        if (way === "sleeps" || way === "onlySleeps" || way === "paysWhenCancelled")
           for (const { promise } of waitingCalls(b.kernel.state))
             test.world.operate(b.node, { kind: "cancelCall", id: idOf(promise) });
         test.pass(10_000);
@@ -262,9 +311,40 @@ describe("what callers are told of a call that", () => {
         retryAll(open_);
         if (words === "never ran") assert.equal(b.service<Till>("till").paid, 0, "it has run");
         const wanted = expected[way];
-        const side = caller.startsWith("from outside") ? "outside" : "else";
-        assert.equal(words, typeof wanted === "string" ? wanted : (wanted[caller] ?? wanted[side]));
+        const side = caller.startsWith("from outside") ? "outside" : caller.startsWith("final") ? "final" : "else";
+        assert.equal(words, typeof wanted === "string" ? wanted : (wanted[caller] ?? wanted[side] ?? wanted["else"]));
       });
     }
   }
+});
+
+describe("a final call that is held, and then dropped,", () => {
+  for (const [way, words] of [
+    ["isHeld", "never ran"],
+    ["isHeldAfterItOnlyWaited", "never ran"],
+    ["isHeldAfterItWaited", "may have run"],
+  ] as const)
+    it(`${words}: ${way}`, () => {
+      const open_ = open();
+      const { test, b } = open_;
+      const told = callers["final, from another node"]!(open_, way);
+      test.pass(10_000);
+      for (const id of b.kernel.state.dead.keys()) test.world.operate(b.node, { kind: "dropDeadLetter", id });
+      test.pass(100);
+      assert.equal(inWords(told()), words);
+    });
+});
+
+it("finalCall refuses what is not the reply to a message of this turn", () => {
+  const misuse = script((self) => finalCall(self.turn.event() as unknown as Reply<unknown>));
+  const node = new TestWorld().node("a", appOf({ it: Scripted }));
+  assert.equal(codeOf(node.call("it.run", [misuse])), "MK_USAGE");
+});
+
+it("a held final call runs when it is retried, and its caller gets the answer", () => {
+  const open_ = open();
+  const told = callers["final, from another node"]!(open_, "isHeld");
+  open_.test.pass(10_000);
+  retryAll(open_);
+  assert.deepEqual([inWords(told()), open_.b.service<Till>("till").paid], ["ok", 1]);
 });

@@ -19,6 +19,7 @@ import { Heap } from "../../heap/heap.ts";
 import { unmark } from "../../heap/objects/mark.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { parkingOf } from "../../kernel/waiting/parking.ts";
+import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import {
   declareTables,
   getOrCreateHistory,
@@ -266,15 +267,15 @@ export class LoadedNode {
       if (object instanceof ReplyState) {
         if (!object.isOpen) continue;
         replies.loaded(object);
-        calls.add(object.call);
+        calls.add(withoutFinalMark(object.call));
         this.#waiting.push(object);
         if (object.node !== "") this.#elsewhere.push(object.call);
       }
       // Also one that has fired: the program may still cancel it.
       else if (object instanceof TimerState) this.#lastId = Math.max(this.#lastId, object.id);
-      else if (isLocalOrigin(object)) calls.add(object.call);
+      else if (isLocalOrigin(object)) calls.add(withoutFinalMark(object.call));
     }
-    for (const message of state.local.values()) if ("call" in message) calls.add(message.call);
+    for (const message of state.local.values()) if ("call" in message) calls.add(withoutFinalMark(message.call));
     // Also if nothing waits for it: its outcome must not answer another call.
     if (state.effects.size > 0) for (const { call } of state.effects.values()) calls.add(call);
     this.#timerIds = [...state.timers.keys()];
@@ -323,7 +324,7 @@ export class LoadedNode {
     while (this.#calls.has(call)) call += length;
     this.#calls.add(call);
     // Otherwise its answer would go to the new call. Written as in `#setAgain`.
-    if (this.#unanswered?.call === call) this.#unanswered.call = 0;
+    if (this.#unanswered !== undefined && withoutFinalMark(this.#unanswered.call) === call) this.#unanswered.call = 0;
     return call;
   }
 
@@ -422,7 +423,7 @@ export class LoadedNode {
         call !== settled &&
         !images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call && object.isOpen)
       )
-        floor = Math.max(floor, call);
+        floor = Math.max(floor, withoutFinalMark(call));
     const { nodes, isSymmetric } = this.#ports;
     // It must not lie between the numbers of two nodes that are swapped.
     if (isSymmetric) floor = Math.ceil(floor / nodes.length) * nodes.length;
@@ -460,7 +461,7 @@ export class LoadedNode {
     if (message === undefined || !("request" in message) || message.request.origin.kind !== "local") return;
     const origin: { call: number } = message.request.origin;
     if (this.#waiting.some(({ call }) => call === origin.call)) return;
-    this.#calls.delete(origin.call);
+    this.#calls.delete(withoutFinalMark(origin.call));
     this.#unanswered = origin;
   }
 

@@ -5,6 +5,7 @@
  * progress of a saga is a field.
  */
 import {
+  finalCall,
   MaceKenError,
   ref,
   Rejection,
@@ -125,9 +126,10 @@ export interface Saga {
  *   until it is done.
  * - A step that has not answered after `giveUpAfterMs` is no longer waited for. The others are undone, and so is this
  *   step if an answer later shows that it was done. `details.silent` of the error names these nodes.
- * - If a step failed, and may have left something or may run later, `undo` is sent too: after `MK_PARKED` or
- *   `MK_PEER_LOST`, and if its handler threw after an `await`. So `undo` must do nothing for a step that was not done.
- *   Drop the dead letter of such a step instead of retrying it.
+ * - A step that failed without having changed or sent anything is not undone, and its dead letter cannot be retried.
+ * - If a step failed and may have left something, `undo` is sent too: if its handler changed or sent something before an
+ *   `await`, after `MK_PEER_LOST`, and after any failure of a handler on a node older than version 0.4.0. In these cases
+ *   `undo` must reverse only what was done.
  * - A step that throws a `Rejection` is not undone: it must itself undo what it did before an `await`.
  * @example
  * class Agency extends Service {
@@ -197,13 +199,12 @@ export class Sagas extends Service {
       if (next === undefined) return this.#end(saga);
       for (const step of next) {
         step.state = "asked";
-        this.turn.when(send(step.run), this.#onStep, saga, step);
+        this.turn.when(finalCall(send(step.run)), this.#onStep, saga, step);
       }
     }
   }
 
   #onStep(outcome: Outcome<unknown>, saga: Saga, step: RunningStep) {
-    // If Ken has given up a node, nobody can know whether it has done the step.
     const mayBeDone = outcome.ok || (outcome.error instanceof MaceKenError && !outcome.error.certainlyDidNotRun);
     step.state = mayBeDone ? "done" : "not done";
     if (outcome.ok) step.result = outcome.value;

@@ -151,6 +151,11 @@ function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
       remedy:
         "Look whether the peer has what `maceken dead ls DIR ID` shows, and repeat the work if not. Then `dead drop` deletes the letter.",
     });
+  if ((letter.input as SomeInput).isFinal === true)
+    return new MaceKenError("MK_USAGE", `dead letter ${id} cannot run again: its caller relies on it never running`, {
+      remedy:
+        "It is a step of a saga, or another final call. Let the caller start again; `dead drop` deletes the letter.",
+    });
   return new MaceKenError(
     "MK_USAGE",
     `dead letter ${id} cannot run again: this node has no handler for it, or no code in which it could go on, or the call was cancelled`,
@@ -175,6 +180,7 @@ interface SomeInput {
   /** Of an outcome: what its handler gets after it. */
   readonly context?: readonly unknown[];
   readonly effect?: { readonly args: readonly unknown[] };
+  readonly isFinal?: true;
 }
 
 function reportOf(id: number, { at, input, error, attempts }: DeadLetter, whole: boolean): DeadLetterReport {

@@ -12,6 +12,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { watchCallsAbove } from "../running/clean-calls.ts";
 import { entryOf } from "../running/dispatch.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
 import {
@@ -25,7 +26,7 @@ import {
 import { isOutdated } from "./outdated-frames.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
-import { SuspendedCall } from "../state/suspended-call.ts";
+import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { outcomeOf, type DeadInput, type LostCall, type TurnInput, requestOf } from "../running/turn-input.ts";
 import { waitingFunction, whoWaitsFor } from "../running/who-waits.ts";
 
@@ -68,13 +69,6 @@ export function isToBeHeld(
 /** Whether the caller can have the answer when an operator has retried the call. */
 function canAskAgain(origin: Origin | null): boolean {
   return origin?.kind !== "external" || origin.key !== null;
-}
-
-/** The handlers that learn how the functions end that wait for the promise. */
-export function callsAbove(promise: DurablePromise): SuspendedCall[] {
-  return [...outermost(promise), promise].flatMap((each) =>
-    waitersOf(each).filter((waiter): waiter is SuspendedCall => waiter instanceof SuspendedCall),
-  );
 }
 
 /**
@@ -162,6 +156,7 @@ export function dropHeld(turn: ActiveTurn, input: DeadInput): void {
   // Where nobody waits for the answer, the call ends without another letter.
   const isTold = callsAbove(input.promise!).some(({ origin }) => turn.isAnswered(origin));
   const reason = isTold ? error : new MaceKenError("MK_CANCELLED", error.message);
+  watchCallsAbove(turn, input.promise!);
   for (const call of outermost(input.promise!)) {
     if (hasCode) cancelCall(call, reason);
     else {

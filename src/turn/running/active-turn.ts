@@ -14,11 +14,14 @@ import { writeArguments } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { demandWriting, touch } from "../../heap/changes/barrier.ts";
+import type { Heap } from "../../heap/heap.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { runningTurn, type RunningTurn, type Outside, type Sender, type Turn } from "../../service/turn-context.ts";
 import type { Reply } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { TurnWork, type LostCalls } from "./async-turn.ts";
+import { CleanCalls, type NewService } from "./clean-calls.ts";
+import { withFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { bindsKey, encodeAnswer, keepLongAnswer, longAnswerBytes } from "../state/kept-answers.ts";
 import {
@@ -107,10 +110,13 @@ export function activeTurn(what: string): ActiveTurn {
 /** What all turns of a node have in common. */
 export interface TurnHost {
   readonly ports: TurnPorts;
+  readonly heap: Heap;
   readonly effectNames: ReadonlySet<string>;
   /** Undefined in a node in one piece. */
   readonly routes: Routes | undefined;
   isKeyed(name: string): boolean;
+  /** The keyed service that the running turn has made, if any. */
+  newService(): NewService | undefined;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
   isWaitedFor(call: number): boolean;
 }
@@ -154,6 +160,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   #effectIndex = 0;
   readonly #host: TurnHost;
   #work: TurnWork | undefined;
+  #cleanCalls: CleanCalls | undefined;
   readonly #lost: LostCalls | undefined;
 
   constructor(
@@ -181,6 +188,11 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** Made on first use: most turns have no async work. */
   get work(): TurnWork {
     return (this.#work ??= new TurnWork(this, this.#lost));
+  }
+
+  /** Made on first use: only final calls that are suspended need it. */
+  get cleanCalls(): CleanCalls {
+    return (this.#cleanCalls ??= new CleanCalls(this, this.#host.heap));
   }
 
   nextId(): number {
@@ -275,6 +287,15 @@ export class ActiveTurn implements RunningTurn, StateTurn {
       context: contextToKeep(),
     });
     return reply as unknown as Reply<unknown>;
+  }
+
+  /** Returns false if the reply is not that of a message that this turn sends. */
+  makeFinal(reply: unknown): boolean {
+    const sent = this.sends.find((send) => send.reply === reply)?.reply;
+    if (sent === undefined) return false;
+    // The number is not used before the end of the turn.
+    (sent as { call: number }).call = withFinalMark(sent.call);
+    return true;
   }
 
   /** What the turn begins belongs to its trace. */
@@ -533,6 +554,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   /** Before the patch is written: puts into the heap what the messages and effects of this turn need there. */
   settleSends(): void {
+    this.#cleanCalls?.settle(this.#host.newService());
     const { sends } = this;
     for (let i = 0; i < sends.length; i++) this.#keepIfClaimed(sends[i]!.reply);
     if (this.effects.length > 0) this.#keepEffects();

@@ -19,6 +19,8 @@ import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import type { Sender } from "../../service/turn-context.ts";
+import { isFinalCall } from "../state/final-calls.ts";
+import { watchCallsAbove } from "./clean-calls.ts";
 import { DeferredState, releaseGroups } from "../state/node-state.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
@@ -86,6 +88,7 @@ export class TurnWork {
   /** The input settles a promise that calls wait for. `holds`: unless one of them handles its error, they go on waiting. */
   resume(promise: DurablePromise, outcome?: Outcome<unknown>, holds = false): void {
     this.#resumed = promise;
+    if (promise.isWatched === true) watchCallsAbove(this.#turn, promise);
     if (holds) this.#held = outcome?.error;
     const { watch } = this.#turn.ports;
     if (watch !== undefined) {
@@ -107,6 +110,7 @@ export class TurnWork {
     if (this.#lost === undefined) return;
     const { errors, caught } = this.#lost;
     for (const [promise, error] of errors) {
+      watchCallsAbove(this.#turn, promise);
       const innermost = [...framesBelow(promise)].at(-1);
       if (innermost !== undefined) this.#waited.set(promise, describeFrame(innermost));
       if (caught !== undefined && unwindCall(promise, error, caught)) continue;
@@ -134,12 +138,14 @@ export class TurnWork {
     try {
       // The call returned its own deferred reply: the caller gets its answer when that is settled.
       if (value instanceof DeferredState && value.origin === origin) return;
-      this.#turn.answer(
-        origin,
-        ok ? { ok: true, value } : { ok: false, error: publicError(withTrueCause(value)) },
-        what,
-        true,
-      );
+      const error = ok ? undefined : publicError(withTrueCause(value));
+      if (
+        error instanceof MaceKenError &&
+        isFinalCall(origin) &&
+        this.#turn.cleanCalls.takesFailure(call, origin, error)
+      )
+        return;
+      this.#turn.answer(origin, error === undefined ? { ok: true, value } : { ok: false, error }, what, true);
     } catch (error) {
       this.#fail(promise, error);
     }

@@ -11,6 +11,7 @@ import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { FailureRule, ServiceClass } from "../../service/messages.ts";
 import { releaseGroups, type NodeState, type TimerState } from "../state/node-state.ts";
 import { activeTurn, type ActiveTurn } from "./active-turn.ts";
+import { watchCallsAbove } from "./clean-calls.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 
@@ -56,7 +57,9 @@ class GroupLock extends TimedPromise {
 
   due(): void {
     const { call, maxMs } = this;
-    releaseGroups(activeTurn("the end of a lock").state, call);
+    const turn = activeTurn("the end of a lock");
+    watchCallsAbove(turn, call.promise);
+    releaseGroups(turn.state, call);
     cancelCall(
       call.promise,
       new MaceKenError(

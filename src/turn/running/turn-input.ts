@@ -23,6 +23,7 @@ import {
   type Origin,
 } from "../state/node-state.ts";
 import type { RefusedShare } from "../state/dead-letters.ts";
+import { isFinalCall } from "../state/final-calls.ts";
 import type { Payload } from "../state/payload.ts";
 import { nameOfService } from "../state/service-table.ts";
 import { whoWaitsFor } from "./who-waits.ts";
@@ -308,7 +309,7 @@ export type DeadInput =
 
 type KindAlone = "outcome" | "local" | "effect" | "system" | "nothing";
 
-/** An async handler that failed after an `await`, and whose caller was not told. */
+/** An async handler that failed after an `await`, and whose caller was not told; or a final call that failed at every try. */
 export interface LostCall {
   readonly kind: "call";
   /** `bank.transfer`. */
@@ -323,6 +324,9 @@ export interface LostCall {
   readonly outcome?: Outcome<unknown>;
   /** The outcome was the failure of this effect, which runs again instead. */
   readonly effect?: EffectState;
+  /** Both are given for a final call. Its caller was told that it did not run. */
+  readonly told?: true;
+  readonly isFinal?: true;
 }
 
 /** To be called before the input is consumed. Keeps enough for people to read, and to run the input again. */
@@ -360,6 +364,17 @@ function describeRequest(
 ): DeadInput {
   const described = { kind: "request", service, method, args, sender: { ...sender } } as const;
   if (isHeld) return { ...described, origin };
+  // Older versions would retry any letter of the kind "request", whatever fields it has.
+  if (isFinalCall(origin))
+    return {
+      kind: "call",
+      what: `${service}.${method}`,
+      sender: described.sender,
+      args,
+      waited: undefined,
+      told: true,
+      isFinal: true,
+    };
   const isTold = origin.kind === "external" || (origin.kind === "node" ? origin.call !== 0 : calls.has(origin.call));
   return isTold ? { ...described, told: true } : described;
 }

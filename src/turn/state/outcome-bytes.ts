@@ -47,6 +47,14 @@ export function mayHaveRun(outcome: Outcome<unknown>): Outcome<unknown> {
 }
 
 /** The same error, without the certainty that the call did not run. */
-export function withDoubt({ code, message, details, remedy }: MaceKenError): MaceKenError {
-  return new MaceKenError(code as ErrorCode, message, { details, remedy, certainlyDidNotRun: false });
+export function withDoubt(error: MaceKenError): MaceKenError {
+  return withCertainty(error, false);
+}
+
+/** The same error, with another answer to the question whether the call certainly did not run. */
+export function withCertainty(
+  { code, message, details, remedy }: MaceKenError,
+  certainlyDidNotRun: boolean,
+): MaceKenError {
+  return new MaceKenError(code as ErrorCode, message, { details, remedy, certainlyDidNotRun });
 }

@@ -3,7 +3,7 @@
  * the frames of its functions, and is notified of their end like any other waiter (async/). Runs nothing; async-turn.ts
  * decides what the end means for the turn.
  */
-import { DurablePromise } from "../../async/durable-promise.ts";
+import { DurablePromise, waitersOf } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { framesBelow, outermost } from "../../async/suspended-calls.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
@@ -24,6 +24,11 @@ export class SuspendedCall implements Waiter {
   readonly promise: DurablePromise;
   /** The arguments, for a dead letter. Absent if there are none, or if a failure would leave no letter. */
   declare args?: readonly unknown[];
+  /**
+   * Given while a final call has left nothing (running/clean-calls.ts): the promises that it waits for, and the objects that
+   * only it can reach.
+   */
+  declare clean?: { readonly promises: readonly DurablePromise[]; readonly locals: readonly object[] } | undefined;
 
   constructor(origin: Origin | null, sender: Sender, what: string, since: number, promise: DurablePromise) {
     this.origin = origin;
@@ -49,6 +54,13 @@ export class SuspendedCall implements Waiter {
 }
 
 registerClass(SuspendedCall, "maceken#SuspendedCall");
+
+/** The handlers that learn how the functions end that wait for the promise. */
+export function callsAbove(promise: DurablePromise): SuspendedCall[] {
+  return [...outermost(promise), promise].flatMap((each) =>
+    waitersOf(each).filter((waiter): waiter is SuspendedCall => waiter instanceof SuspendedCall),
+  );
+}
 
 export interface WaitingCall {
   readonly promise: DurablePromise;
