@@ -512,6 +512,7 @@ export class Driver {
       scheduler: this.#ports.scheduler,
       policy: this.#snapshotPolicy,
       spillMessages: () => this.step({ kind: "spillMessages" }),
+      tick: () => this.step({ kind: "tick" }),
       isStopped: () => this.#failed || this.keepsSegments,
       orFail: (action) => this.#orFail(action),
       done: (error) => this.#snapshotDone(log, error),

@@ -3,7 +3,7 @@
  * kernel's state is written piece by piece while turns run; then the log waits until the turns that it shows are
  * durable (K1). This file decides how fast; driver.ts decides when.
  */
-import type { MaceKenError } from "../base/error.ts";
+import { MaceKenError } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { isBehind, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { SnapshotWriter } from "../log/writing/snapshot-writer.ts";
@@ -18,6 +18,8 @@ const pauseMs = 1;
  * At most this many blocks are written before the snapshot: an application may send messages as fast as they move out.
  */
 const mostSpilledBlocks = 128;
+/** How long to wait for the turn that logs untracked writes. No turn runs while the disk is full, for example. */
+const patchTimeoutMs = 10_000;
 
 export interface SnapshotTakingPorts {
   readonly kernel: Kernel;
@@ -26,6 +28,8 @@ export interface SnapshotTakingPorts {
   readonly policy: SnapshotPolicy;
   /** Steps the kernel with the input "spillMessages". */
   spillMessages(): void;
+  /** Steps the kernel with the input "tick". */
+  tick(): void;
   isStopped(): boolean;
   /** Runs an action whose error ends the node. */
   orFail(action: () => void): void;
@@ -40,6 +44,8 @@ export class SnapshotTaking {
   #writer: SnapshotWriter | undefined;
   /** The log's `bytesWritten` when the snapshot began. */
   #bytesWritten = 0;
+  /** Set while the snapshot waits for the turn that logs untracked writes. */
+  #waiting: { readonly sinceMs: number; tickedAtTurn: number } | undefined;
 
   constructor(ports: SnapshotTakingPorts) {
     this.#ports = ports;
@@ -51,14 +57,14 @@ export class SnapshotTaking {
   #next(action: () => void): void {
     const { isStopped, orFail } = this.#ports;
     if (!isStopped()) orFail(action);
-    if (isStopped()) this.#giveUp();
+    if (isStopped()) this.#giveUp(null);
   }
 
-  #giveUp(): void {
+  #giveUp(error: MaceKenError | null): void {
     this.#snapshot?.end();
     this.#snapshot = undefined;
     this.#writer?.abort();
-    this.#ports.done(null);
+    this.#ports.done(error);
   }
 
   #spillMessages(): void {
@@ -71,7 +77,7 @@ export class SnapshotTaking {
   #begin(): void {
     const { kernel, log } = this.#ports;
     // Between steps, all executed turns have been appended, so the snapshot begins at a turn that the log knows.
-    this.#snapshot = new KernelSnapshot(kernel);
+    this.#snapshot = new KernelSnapshot(kernel, kernel.channels.all(), true);
     this.#writer = log.beginSnapshot(kernel.executed);
     this.#bytesWritten = log.counters.bytesWritten;
     this.#write();
@@ -87,20 +93,44 @@ export class SnapshotTaking {
   }
 
   #write(): void {
-    const { scheduler } = this.#ports;
     const snapshot = this.#snapshot!;
-    const writer = this.#writer!;
-    if (!snapshot.done && writer.error === null) {
-      const begun = scheduler.nowMs();
-      do writer.write(snapshot.slice());
-      while (
-        !snapshot.done &&
-        !this.#writer!.isFull &&
-        writer.error === null &&
-        (scheduler.nowMs() - begun < workMs || this.#isLate)
-      );
-      this.#pause();
-    } else this.#finish();
+    if (this.#writer!.error !== null) return this.#finish();
+    if (snapshot.done) return snapshot.needsPatch ? this.#awaitPatch() : this.#finish();
+    try {
+      this.#writeSlices(snapshot, this.#writer!);
+    } catch (error) {
+      // The log still has everything that was confirmed, so the node goes on without this snapshot.
+      if (error instanceof MaceKenError && error.code === "MK_HEAP_UNTRACKED_WRITE") return this.#giveUp(error);
+      throw error;
+    }
+    this.#pause();
+  }
+
+  #writeSlices(snapshot: KernelSnapshot, writer: SnapshotWriter): void {
+    const { scheduler } = this.#ports;
+    const begun = scheduler.nowMs();
+    do writer.write(snapshot.slice());
+    while (
+      !snapshot.done &&
+      !writer.isFull &&
+      writer.error === null &&
+      (scheduler.nowMs() - begun < workMs || this.#isLate)
+    );
+  }
+
+  /** Asks for the turn that logs untracked writes, and checks again after a pause. */
+  #awaitPatch(): void {
+    const { kernel, scheduler, tick } = this.#ports;
+    const waiting = (this.#waiting ??= { sinceMs: scheduler.nowMs(), tickedAtTurn: -1 });
+    if (scheduler.nowMs() - waiting.sinceMs > patchTimeoutMs) {
+      const message = `the state has untracked writes, and no turn has stored them within ${patchTimeoutMs} ms`;
+      return this.#giveUp(new MaceKenError("MK_HEAP_UNTRACKED_WRITE", message));
+    }
+    if (waiting.tickedAtTurn !== kernel.executed) {
+      waiting.tickedAtTurn = kernel.executed;
+      tick();
+    }
+    if (!this.#ports.isStopped()) this.#pause();
   }
 
   /** Either way, the event loop handles the network and the disk before the next slice. */

@@ -9,18 +9,19 @@ import { refOfAnotherCopy } from "../codec/ref-value.ts";
 import { adviceForStored } from "../codec/value-advice.ts";
 import { shownAs } from "../codec/value-codec.ts";
 import { childrenOfValue, describePath, findPaths } from "../codec/value-path.ts";
-import type { Writer } from "../codec/writer.ts";
+import { Writer } from "../codec/writer.ts";
 import { closeTurn, demandOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "./changes/barrier.ts";
 import { DirtyList } from "./changes/dirty-list.ts";
 import { classCount, classOfInstance, takeNewClasses } from "./classes/class-registry.ts";
 import { registerConstructors } from "./classes/constructor-functions.ts";
 import { EncodedValues } from "./classes/encoded-values.ts";
 import { noteCount } from "./classes/unusual-objects.ts";
-import { HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
+import { type AuditedHeap, HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
 import type { SnapshottedHeap } from "./images/heap-snapshot.ts";
 import { Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
 import { PatchWriter } from "./images/patch-writer.ts";
+import { refuseDetached } from "./images/storable-shape.ts";
 import type { UnwrittenParts } from "./images/unwritten-parts.ts";
 import { shapeIn } from "./objects/mark.ts";
 import { markConstants, ReferencedConstants } from "./objects/referenced-constants.ts";
@@ -38,7 +39,7 @@ export type RootLabels = (root: object) => Iterable<[label: string, value: unkno
  */
 let heaps = 0;
 
-export class Heap implements RunningHeap, SnapshottedHeap {
+export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   readonly shapes = new ShapeTable(this);
   readonly constants = new ReferencedConstants(this.shapes);
   readonly logged = new LoggedObjects();
@@ -124,12 +125,17 @@ export class Heap implements RunningHeap, SnapshottedHeap {
 
   /** `isStart`: the turn is the first one after a start, and may set up what lies outside of the heap. */
   begin(isStart = false): void {
+    // A further untracked write may have made such an object unstorable, and this turn must not fail for that.
+    if (this.logged.stale.size > 0) for (const object of [...this.logged.stale]) this.logAgain(object);
+    this.#openTurn(isStart);
+  }
+
+  #openTurn(isStart: boolean): void {
     assert(!this.#open, "turns do not nest");
     this.#open = true;
     this.isStarting = isStart;
     this.#notesAtBegin = noteCount();
     openTurn(this);
-    if (this.logged.stale.size > 0) for (const object of this.logged.stale) touch(object);
   }
 
   /** The heap's audit, made at the first call. `remembersFields` is for tests. */
@@ -143,17 +149,48 @@ export class Heap implements RunningHeap, SnapshottedHeap {
   }
 
   /**
-   * Words a finding of the audit as an error. If the object's content can be logged, the next record gets all of it.
+   * Call it between turns, for an object that an untracked write has changed: the next commit logs the whole object,
+   * with the new objects in it. Returns false if its content cannot persist; the log then keeps what it has.
    */
+  logAgain(object: object): boolean {
+    const { stale, snapshot } = this.logged;
+    stale.add(object);
+    if (this.#canLog(object)) return true;
+    stale.delete(object);
+    snapshot?.seeUnstorable(object);
+    return false;
+  }
+
+  /** Writes a patch with the object, and throws the patch away. */
+  #canLog(object: object): boolean {
+    const writer = new Writer();
+    const shapesBefore = this.shapes.size;
+    this.#openTurn(false);
+    try {
+      refuseDetached(object, shapeIn(object)?.kind ?? "");
+      touch(object);
+      while (!this.#patch.write(writer, this.#nextId, undefined, true)) this.#takeBack(writer, 0, shapesBefore);
+      return true;
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      return false;
+    } finally {
+      this.#takeBack(writer, 0, shapesBefore);
+      this.#end();
+      this.constants.undo();
+    }
+  }
+
+  /** Words a finding of the audit as an error. */
   untrackedWriteError({ object, field, canPersist }: UntrackedWrite): MaceKenError {
-    if (canPersist) this.logged.stale.add(object);
     const { path } = describePath(this.#root, object, "", this.#childrenOf);
     const shape = shapeIn(object);
     const name = shape?.record?.name ?? shape?.kind ?? shownAs(object)!.name;
     const where = `${path}${field ?? ""}` || "the root";
+    const loss = canPersist || shape === undefined ? "" : ", and what it holds now cannot be stored";
     return new MaceKenError(
       "MK_HEAP_UNTRACKED_WRITE",
-      `${where} (${field === undefined ? "" : "in "}${name}) was changed in a way that MaceKen cannot see`,
+      `${where} (${field === undefined ? "" : "in "}${name}) was changed in a way that MaceKen cannot see${loss}`,
       {
         details: { path, class: name, ...(field === undefined ? {} : { field }) },
         ...(shape === undefined
@@ -175,6 +212,7 @@ export class Heap implements RunningHeap, SnapshottedHeap {
   commit(writer: Writer): void {
     assert(this.#open, "a turn is open");
     demandNothingShared();
+    if (this.logged.stale.size > 0) for (const object of this.logged.stale) touch(object);
     const start = writer.length;
     const shapesBefore = this.shapes.size;
     const patch = this.#patch;
@@ -187,6 +225,7 @@ export class Heap implements RunningHeap, SnapshottedHeap {
       this.#takeBack(writer, start, shapesBefore);
       throw refusal;
     }
+    patch.end();
     this.#nextId = patch.nextId;
     this.logged.settle();
     this.dirty.settle();
@@ -201,7 +240,7 @@ export class Heap implements RunningHeap, SnapshottedHeap {
     this.dirty.restoreShapes();
     this.#patch.takeBack();
     // An open snapshot has seen these IDs, so no other object may get them.
-    this.#nextId = this.#patch.nextId;
+    this.#nextId = Math.max(this.#nextId, this.#patch.nextId);
   }
 
   /** Puts every object back as the turn found it and ends the turn. */

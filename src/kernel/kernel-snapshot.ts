@@ -28,10 +28,10 @@ export class KernelSnapshot {
   readonly #channels: Iterator<Channel>;
   #channel: IteratorResult<Channel> | undefined;
 
-  /** `channels`: those that it has. */
-  constructor(kernel: Kernel, channels = kernel.channels.all()) {
+  /** `channels`: those that it has. `awaitsPatches`: the caller runs a turn whenever `needsPatch` is true at the end. */
+  constructor(kernel: Kernel, channels = kernel.channels.all(), awaitsPatches = false) {
     this.#kernel = kernel;
-    this.#heap = new HeapSnapshot(kernel.heap);
+    this.#heap = new HeapSnapshot(kernel.heap, awaitsPatches);
     this.atTurn = kernel.executed;
     kernel.recorder.snapshotBegins();
     this.#channels = channels[Symbol.iterator]();
@@ -41,7 +41,12 @@ export class KernelSnapshot {
     return this.#next === "heap" && this.#heap.done;
   }
 
-  /** The next chunk; valid until the next call. */
+  /** Whether a turn must log untracked writes before the snapshot may be installed. The input "tick" queues one. */
+  get needsPatch(): boolean {
+    return this.#heap.needsPatch;
+  }
+
+  /** The next chunk; valid until the next call. Errors: MK_HEAP_UNTRACKED_WRITE, after which it must be given up. */
   slice(maxBytes = sliceBytes): Uint8Array {
     if (this.#next === "beginning") return this.#writeBeginning();
     if (this.#next === "channels") return this.#writeChannels(maxBytes);

@@ -345,6 +345,9 @@ export class Kernel {
       case "tick":
         this.#alarmAt = undefined;
         this.peers.tick();
+        // Every commit logs the objects that the audit has found, so the turn itself does nothing.
+        if (this.heap.logged.stale.size > 0)
+          this.queue.addSystem({ kind: "system", what: "untracked writes are stored", run: () => {} });
         break;
       default:
         unreachable(input, "unknown input");

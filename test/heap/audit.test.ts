@@ -60,8 +60,14 @@ const planted: [write: string, message: RegExp, canPersist?: false][] = [
   ["root.many.k7 = 0", /many\.k7/],
   ["root.bare.x = 1", /bare\.x/],
   ["root.deep[0].within.x = 2", /deep\[0\]\.within\.x/],
-  ["root.account.owner = { name: 'new' }", /account\.owner/, false],
-  ["root.list[0] = () => 1", /list\[0\]/, false],
+  ["root.account.owner = { name: 'new' }", /account\.owner/],
+  ["root.account.late = [new Map([[1, { a: 1 }]])]", /account\.late/],
+  ["root.long.push({ n: 1 }, root.account)", /long/],
+  ["Map.prototype.set.call(root.map, 'b', [new Date(2)])", /map\.keys\("b"\)/],
+  ["root.list[0] = () => 1", /list\[0\].* cannot be stored/, false],
+  ["root.account.late = { call() {} }", /account\.late.* cannot be stored/, false],
+  ["root.account.owner = new WeakMap()", /account\.owner.* cannot be stored/, false],
+  ["new ReadableStream({ type: 'bytes', start: (c) => c.enqueue(root.bytes) })", /bytes.* cannot be stored/, false],
 ];
 
 describe("the audit", () => {
@@ -76,20 +82,32 @@ describe("the audit", () => {
       unseen(write)(harness.root);
       audit.everything();
       const found = audit.takeFound();
-      assert.equal(found.length, 1);
+      // A buffer that is gone is reported with its view.
+      assert.equal(found.length, write.includes("enqueue") ? 2 : 1);
       assert.equal(found[0]!.canPersist, canPersist);
       const error = harness.heap.untrackedWriteError(found[0]!);
       assert.equal(error.code, "MK_HEAP_UNTRACKED_WRITE");
       assert.match(error.message, message);
-      if (!canPersist) return;
-      // The next turn logs it, and nothing is found again.
+      // The next turn commits and logs it, also after an undone one, and nothing is found again.
+      harness.undone((root) => void (root["kept"] = 3));
       harness.turn((root) => void (root["kept"] = 2));
       audit.everything();
       assert.deepEqual(audit.takeFound(), []);
       const copy = harness.recovered();
-      assert.deepEqual(copy.root, harness.root);
+      assert.deepEqual(copy.root, canPersist ? harness.root : { ...makeRoot(), kept: 2 });
     });
   }
+
+  it("lets turns commit when an object that it has found becomes unstorable before it is logged", () => {
+    const harness = HeapHarness.planted({ list: [], kept: 0 });
+    const audit = harness.heap.openAudit(false);
+    unseen("root.list.push({})")(harness.root);
+    audit.everything();
+    assert.equal(audit.takeFound()[0]!.canPersist, true);
+    unseen("root.list.push(() => 1)")(harness.root);
+    harness.turn((root) => void (root["kept"] = 1));
+    assert.deepEqual(harness.recovered().root, { list: [], kept: 1 });
+  });
 
   it("says nothing of undone turns, equal rewrites, matching, lazy stacks, volatile fields and private ones", () => {
     const harness = HeapHarness.planted(makeRoot());
@@ -133,7 +151,8 @@ describe("the audit", () => {
     assert.equal(others.length, 0);
     assert.equal(found!.object, (harness.root as any).deep[0].within);
     assert.match(harness.heap.untrackedWriteError(found!).message, /^\.?deep\[0\]\.within/);
-    assert.notEqual(checksumOf(found!.object), 0);
+    walk();
+    assert.deepEqual(audit.takeFound(), []);
   });
 
   it("in slices goes through a large list a part at a time", () => {
@@ -151,7 +170,7 @@ const poke = script(({ kept }, n) => unseen("root.n = value")(kept, n));
 const count = script(({ kept }) => kept.n);
 
 describe("a node's audit", () => {
-  it("full: ends the node in the turn that wrote unseen; rolling: notes it, counts it, and logs it with the next turn", async (context) => {
+  it("full: ends the node in the turn that wrote unseen; rolling: notes it, counts it, and logs it", async (context) => {
     const directory = temporaryDirectory("audit");
     context.after(() => removeDirectory(directory));
     const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 1 }));
@@ -181,13 +200,13 @@ describe("a node's audit", () => {
       onNote: (note: { code?: string; message: string }) => void notes.push(`${note.code} ${note.message}`),
     };
     let node = await startNode(options);
-    const { kernel } = nodeInternals(node);
+    const { kernel, driver } = nodeInternals(node);
     await node.client("shelf").run(put, 2);
     while (kernel.audit(100));
     await node.client("shelf").run(poke, 3);
     while (kernel.audit(100));
     assert.equal(kernel.counters.untrackedWrites, 1);
-    await node.client("shelf").run(count);
+    driver.step({ kind: "tick" });
     assert.ok(
       notes.some((note) => /^MK_HEAP_UNTRACKED_WRITE .*shelf\.kept/.test(note)),
       notes.join(),

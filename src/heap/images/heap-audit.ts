@@ -3,7 +3,7 @@
  * the last check must have the same content. Otherwise something changed it without the barrier: code that was not
  * compiled, or the engine itself. K1 depends on the barrier, and the audit watches the barrier. It keeps a checksum of
  * 31 bits for each object, and no image. Between turns, it walks the graph from the root in slices of any size, again
- * and again. heap.ts and the kernel decide when it runs and what follows from its findings.
+ * and again. The next commit logs what it finds; the kernel decides when it runs and how findings are reported.
  *
  * Values for which the program called `persistent` should never change. The audit checks this only in tests, because it
  * has to encode them.
@@ -25,13 +25,20 @@ import { ownNames } from "../objects/own-properties.ts";
 import { isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { type PartsWatch, sizeOf } from "./large-image.ts";
+import { refuseDetached } from "./storable-shape.ts";
 
 export interface UntrackedWrite {
   readonly object: object;
   /** The field that differs, such as `.total`, if the audit remembers fields. */
   readonly field: string | undefined;
-  /** Whether the object's current content can be logged. */
+  /** Whether the object's current content can be logged. If so, the next commit logs it. */
   readonly canPersist: boolean;
+}
+
+/** What the audit needs to know about a heap. */
+export interface AuditedHeap extends ImagedHeap {
+  /** Makes the next commit log the whole object. Returns false if its content cannot persist. */
+  logAgain(object: object): boolean;
 }
 
 /**
@@ -44,7 +51,7 @@ const elementsAtOnce = 20;
 /** At most this many fields of each object are remembered. */
 const fieldsMax = 2_000;
 
-export class HeapAudit extends ImageWriter {
+export class HeapAudit extends ImageWriter<AuditedHeap> {
   readonly #root: () => object;
   readonly #childrenOf: (object: object) => Iterable<[string, unknown]>;
   readonly #fields: WeakMap<object, readonly unknown[]> | undefined;
@@ -55,11 +62,12 @@ export class HeapAudit extends ImageWriter {
   #seen = new IdSet();
   #skipsLarge = true;
   readonly #found: UntrackedWrite[] = [];
-  readonly #foreign = new WeakSet<object>();
+  /** Objects whose content could not be logged at their last check. */
+  readonly #unstorable = new WeakSet<object>();
 
   /** `remembersFields`: keeps a shallow copy of each object, to say which field was written. For tests. */
   constructor(
-    heap: ImagedHeap,
+    heap: AuditedHeap,
     root: () => object,
     childrenOf: (object: object) => Iterable<[string, unknown]>,
     remembersFields: boolean,
@@ -146,10 +154,12 @@ export class HeapAudit extends ImageWriter {
     const isRemembered = before === checksum && !isForeign && this.#fields?.has(object);
     const field =
       this.#fields === undefined || isRemembered ? undefined : this.#compareFields(object, this.#fields, differs);
-    if (!differs || (isForeign && this.#foreign.has(object))) return;
+    const wasUnstorable = this.#unstorable.delete(object);
+    if (!differs && !wasUnstorable) return;
+    const canPersist = this.heap.logAgain(object);
+    if (!canPersist) this.#unstorable.add(object);
     // Content that cannot be logged is reported only once.
-    if (isForeign) this.#foreign.add(object);
-    this.#found.push({ object, field, canPersist: !isForeign });
+    if (differs && (canPersist || !wasUnstorable)) this.#found.push({ object, field, canPersist });
   }
 
   #parts: { readonly shape: Shape; readonly object: object; hash: number; isForeign: boolean } | undefined;
@@ -199,11 +209,19 @@ export class HeapAudit extends ImageWriter {
     if (changed) return;
     this.writer.reset();
     if (!looksLike(object, shape)) this.writer.u8(1);
-    else if (!isFixed(shape)) this.writeOwn(object as Record<string, unknown>, shape);
+    else if (!isFixed(shape)) {
+      try {
+        this.writeOwn(object as Record<string, unknown>, shape);
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error;
+        parts.isForeign = true;
+      }
+    }
     this.#conclude(object, finished(hashOn(parts.hash, this.writer.view())), parts.isForeign);
   }
 
   #checksumOf(object: object, shape: Shape): number {
+    refuseDetached(object, shape.kind);
     this.writer.reset();
     if (!looksLike(object, shape)) this.writer.u8(1);
     else this.writeContent(object, shape);

@@ -7,26 +7,31 @@
  * Large objects come in parts (large-image.ts). Unreachable objects are not written: this is also the garbage
  * collection of the log.
  *
+ * An untracked write may have put an object into the state that has no ID yet. The snapshot then has `undefined` in its
+ * place, and is only complete when a later patch has logged the whole container. If no patch can, the snapshot fails.
+ *
  * Layout: the first chunk begins with the id of the root and a count of shapes, which is 0 now. Then entries of (id,
  * turn, shape, flags, announcement, content or part of it); id 0 ends a chunk. The first entries have only a shape:
  * they define all shapes known at the beginning, because later patches use these without a definition.
  */
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
+import { refAddress } from "../../codec/ref-value.ts";
 import { Writer } from "../../codec/writer.ts";
 import { IdSet } from "../objects/id-set.ts";
 import { idOf, shapeIn } from "../objects/mark.ts";
 import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
-import type { HeapAudit, UntrackedWrite } from "./heap-audit.ts";
-import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
+import type { AuditedHeap, HeapAudit, UntrackedWrite } from "./heap-audit.ts";
+import { ImageWriter, Refused } from "./image-writer.ts";
 import { isLarge, LargeImage } from "./large-image.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
+import { refuseDetached } from "./storable-shape.ts";
 
 /** Flags of an entry: it announces the object; it has only a part of the content; it has only a shape. */
 export const entryFlag = { announced: 1, part: 2, shape: 4 } as const;
 
 /** What a snapshot needs to know about a heap. */
-export interface SnapshottedHeap extends ImagedHeap {
+export interface SnapshottedHeap extends AuditedHeap {
   readonly root: object;
   readonly nextId: number;
   readonly audit: HeapAudit | undefined;
@@ -47,9 +52,20 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
   #begun = false;
   /** The object that is being written in parts. */
   #large: LargeImage | undefined;
+  readonly #awaitsPatches: boolean;
+  /** Whether the current entry has `undefined` in place of an object without ID. */
+  #hasGap = false;
+  /** The objects whose images have such gaps, and one of them that no patch can log. */
+  readonly #withGaps = new Set<object>();
+  #unstorable: object | undefined;
 
-  constructor(heap: SnapshottedHeap) {
+  /**
+   * `awaitsPatches`: the caller runs a turn whenever `needsPatch` is true at the end. Without it, `slice` fails for
+   * every object without ID.
+   */
+  constructor(heap: SnapshottedHeap, awaitsPatches = false) {
     super(new Writer(4 * 1024), heap);
+    this.#awaitsPatches = awaitsPatches;
     this.#firstNewId = heap.nextId;
     this.#shapeCount = heap.shapes.size;
     heap.logged.beginSnapshot(this);
@@ -57,7 +73,14 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
   }
 
   get done(): boolean {
+    // The next slice reports it.
+    if (this.#unstorable !== undefined) return false;
     return this.#queue.length === 0 && this.#large === undefined && this.#shapesWritten === this.#shapeCount;
+  }
+
+  /** Whether untracked writes are waiting to be logged. The snapshot must not be used before a turn has committed. */
+  get needsPatch(): boolean {
+    return this.heap.logged.stale.size > 0;
   }
 
   /** Queues an object, unless this snapshot has seen it or a patch that will be replayed over the snapshot makes it. */
@@ -71,8 +94,16 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     if (this.#large?.object === object) this.#large.afterUndo(before);
   }
 
-  /** Writes about `maxBytes` of images as of `turn`; the chunk is a view that is valid until the next slice. */
+  seeUnstorable(object: object): void {
+    if (this.#withGaps.has(object)) this.#unstorable = object;
+  }
+
+  /**
+   * Writes about `maxBytes` of images as of `turn`; the chunk is a view that is valid until the next slice. Errors:
+   * MK_HEAP_UNTRACKED_WRITE if the state holds something that cannot persist. The snapshot must then be given up.
+   */
   slice(turn: number, maxBytes: number): Uint8Array {
+    if (this.#unstorable !== undefined) throw this.#failure(this.#unstorable);
     const { writer } = this;
     writer.reset();
     if (!this.#begun) this.#begin();
@@ -98,8 +129,7 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
         this.#large = new LargeImage(object, shape, turn, this.heap.audit?.checkParts(object, shape));
         continue;
       }
-      this.#beginEntry(object, idOf(object), shape, turn, 0);
-      this.#writeWhole(object, shape);
+      this.#writeWhole(object, shape, turn);
     }
     writer.uint(0);
     return writer.view();
@@ -129,28 +159,39 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
 
   #writePart(large: LargeImage, maxBytes: number): void {
     const { object, shape, turn } = large;
-    this.#beginEntry(object, idOf(object), shape, turn, entryFlag.part);
-    this.#refusing(object, () => {
+    this.#writeEntry(object, shape, () => {
+      this.#beginEntry(object, idOf(object), shape, turn, entryFlag.part);
       if (!large.write(this, maxBytes)) return;
       this.#large = undefined;
       this.heap.audit?.endParts(large.hasChanged);
     });
   }
 
-  #writeWhole(object: object, shape: Shape): void {
+  #writeWhole(object: object, shape: Shape, turn: number): void {
     // A snapshot visits every object, so this is the one place where a complete audit needs no walk of its own.
     this.heap.audit?.check(object, shape);
-    this.#refusing(object, () => this.writeContent(object, shape));
+    this.#writeEntry(object, shape, () => {
+      this.#beginEntry(object, idOf(object), shape, turn, 0);
+      this.writeContent(object, shape);
+    });
   }
 
-  #refusing(object: object, write: () => void): void {
+  /** Runs `write`, and deals with what untracked writes have left in the object. */
+  #writeEntry(object: object, shape: Shape, write: () => void): void {
     try {
+      refuseDetached(object, shape.kind);
       write();
     } catch (error) {
-      throw error instanceof Refused
-        ? this.heap.untrackedWriteError({ object, field: undefined, canPersist: false })
-        : error;
+      throw error instanceof Refused ? this.#failure(object) : error;
     }
+    if (!this.#hasGap) return;
+    this.#hasGap = false;
+    this.#withGaps.add(object);
+    if (!this.heap.logged.stale.has(object) && !this.heap.logAgain(object)) throw this.#failure(object);
+  }
+
+  #failure(object: object): Error {
+    return this.heap.untrackedWriteError({ object, field: undefined, canPersist: false });
   }
 
   #begin(): void {
@@ -191,14 +232,18 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
 
   protected override writeNew(object: object): void {
     const constant = this.heap.constants.get(object);
-    if (constant === undefined) super.writeNew(object);
-    else this.#refer(object, constant.id, constant.shape);
+    if (constant !== undefined) return this.#refer(object, constant.id, constant.shape);
+    if (!this.#awaitsPatches || refAddress(object) !== undefined || this.storedContentOf(object) !== undefined)
+      return super.writeNew(object);
+    this.#hasGap = true;
+    this.writeSlot(undefined);
   }
 
   #refer(object: object, id: number, shape: Shape): void {
     this.see(object, id, undefined);
     if (this.#announced.has(id)) return this.writeId(id);
     this.#announced.add(id);
+    refuseDetached(object, shape.kind);
     this.announceNew(object, id, shape);
   }
 }

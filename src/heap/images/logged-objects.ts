@@ -12,6 +12,8 @@ export interface OpenSnapshot {
   see(object: object, id: number, before: object | undefined): void;
   /** Call it when a turn that changed the object was undone. */
   seeUndone(object: object, before: object): void;
+  /** Call it when an untracked write has left something in the object that no patch can log. */
+  seeUnstorable(object: object): void;
 }
 
 export class LoggedObjects {

@@ -61,8 +61,8 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   }
 
   /**
-   * Appends one patch to `writer`. If this throws Refused, the caller must call `takeBack`. The same if it returns false: then the patch lacks
-   * objects that are now dirty, and must be written again. `redefined`: the turn may have changed attributes of properties, or a prototype.
+   * Appends one patch to `writer`. The caller then calls `end` or `takeBack`: the latter if this throws Refused, or if it returns false because the
+   * patch lacks objects that are now dirty, and must be written again. `redefined`: the turn may have changed attributes of properties, or a prototype.
    */
   write(writer: Writer, nextId: number, root: object | undefined, redefined: boolean): boolean {
     const { dirty, logged } = this.heap;
@@ -79,9 +79,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     const written = dirty.count;
     writer.uint(0);
     for (let i = 0; i < this.#madeCount; i++) this.writeContent(this.#made[i]!, this.#madeShapes[i]!);
-    if (dirty.count > written) return false;
-    this.#end();
-    return true;
+    return dirty.count === written;
   }
 
   /** Call it when the patch is thrown away: the objects that it made persistent no longer are. */
@@ -90,10 +88,11 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       const made = this.#made[i]!;
       if (!this.heap.constants.takeBack(made) && this.heap.logged.parts?.takeBack(idOf(made)) !== true) unmark(made);
     }
-    this.#end();
+    this.end();
   }
 
-  #end(): void {
+  /** Call it when the patch is kept. */
+  end(): void {
     this.writer = noWriter;
     this.#snapshot = undefined;
     for (let i = 0; i < this.#madeCount; i++) this.#made[i] = nothing;
@@ -177,8 +176,6 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       }
       case "arrayBuffer": {
         if (shapeOf(this.heap, object, false) !== shape || !isFixed(shape)) return false;
-        if ((object as ArrayBuffer).byteLength === 0 && (before as ByteChanges).pages.size > 0)
-          throw new Refused(object, "an ArrayBuffer that was transferred away");
         this.#begin(id, "byteChanges");
         writeByteChanges(this, before as ByteChanges);
         return true;
