@@ -117,7 +117,7 @@ export interface KeptCall {
  * };
  */
 export interface BrowserOptions {
-  /** Headers, such as a token. A function is called for each request. Cookies of the page's own origin are sent anyway. */
+  /** Headers, such as a token. A function is called for each request, but until the node has named the user, a repeated call first tries its original headers. Cookies of the page's own origin are sent anyway. */
   readonly headers?:
     | Readonly<Record<string, string>>
     | (() => Record<string, string> | Promise<Record<string, string>>)
@@ -125,12 +125,20 @@ export interface BrowserOptions {
   /** How long a call is repeated, in ms; then it throws MK_CLIENT_UNREACHABLE. Default 30,000, and with `keep` 20 hours, which is also the limit. */
   readonly deadlineMs?: number | undefined;
   /**
-   * Stores calls in `localStorage` under this name until they are answered. The next page that uses the name sends them again. Put the user into
-   * the name, or one user's calls are sent with the login of the next.
+   * Stores calls in `localStorage` under this name until they have resolved or thrown. The next page that uses the name and the URL sends them
+   * again, before its own calls. Put the user into the name: if a page has never reached the node, only the name says whose calls it has stored.
+   * A function is called at the start and by `loginChanged`; while it returns undefined, nothing is stored. With a fixed name,
+   * `loginChanged` asks the node who the user is, and no call is stored until it has said so. `authenticate` sees that as the message `live` of `-`.
+   *
+   * New calls stop waiting for a kept one when that has waited at the node for 10 seconds. A kept call that was refused for its login is given up
+   * if a newer call that may be of the same user runs first.
    *
    * Calls older than 20 hours are given up, because the node forgets their keys after a day: do not shorten `keepAnswers`.
    */
-  readonly keep?: string | undefined;
-  /** Gets the outcome of each call that an earlier page has stored. `error` is undefined if it has succeeded. */
+  readonly keep?: string | (() => string | undefined) | undefined;
+  /**
+   * Gets the outcome of each call that another page has stored. `error` is undefined if it has succeeded; otherwise the call is given up. A call
+   * whose user is not logged in has no outcome yet, and stays stored.
+   */
   readonly onKept?: ((call: KeptCall, error: CallError | undefined) => void) | undefined;
 }

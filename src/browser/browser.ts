@@ -22,7 +22,8 @@ const onLogin = new WeakMap<object, () => void>();
  * resolves, the page's live answers show what it has done. `api.orders.list.live()` listens to a message with `readOnly: true`.
  *
  * `A` is the type of the app: import it with `import type`. `C` may name classes of services, as `typeof Orders | typeof Stock`. If their `messages` are
- * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError.
+ * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError; its code is
+ * MK_ARGUMENTS_INVALID if JSON would change an argument, such as a Map, NaN, or undefined before another argument.
  *
  * Without `C`, `live` on another message fails only when it runs. `client("/api/orders")` of `maceken` can be bundled for a page too: it
  * carries every value, adds 18 KB, and has no live answers.
@@ -33,7 +34,7 @@ const onLogin = new WeakMap<object, () => void>();
  * - HTTP/1.1 has six connections for all windows. Four visible windows keep one open, and others ask about once a second. Without HTTPS,
  *   except on localhost, only the window with the focus keeps one. Hidden windows pause. Each `EventSource` takes a connection too.
  * - If a proxy holds events back, the page notices after 4 seconds and then asks about once a second. For another origin, the proxy must allow
- *   the header `idempotency-key` and expose `maceken-turn`.
+ *   the header `idempotency-key` and expose `maceken-turn`, `maceken-user` and `maceken-certainly-did-not-run`.
  * - Standbys answer with `--standby-reads`, while their state is less than 10 seconds old.
  * @example
  * const shop = app({ version: 1 }).service("bank", () => new Bank());
@@ -46,21 +47,24 @@ export function browserClient<A, C = never>(url: string, options: BrowserOptions
   const calls = pageCalls(requests, options, listening.shown);
   const api = byName((service) =>
     byName((method) =>
-      Object.assign((...args: unknown[]) => calls.call(service, method, given(args)), {
-        live: (...args: unknown[]) => listening.question(service, method, given(args)),
+      Object.assign((...args: unknown[]) => calls.call(service, method, args), {
+        live: (...args: unknown[]) => listening.question(service, method, args),
       }),
     ),
   );
   onLogin.set(api, () => {
-    calls.giveUp();
+    calls.loginChanged();
     listening.forget();
   });
   return api as BrowserClient<A, C>;
 }
 
 /**
- * Call it when a user has logged in or out without a new page being loaded. The client drops its live answers and asks again, and does not repeat
- * the calls of the user before.
+ * Call it when a user has logged in or out without a new page being loaded. The client drops its live answers and asks again. In all windows, a call
+ * that is under way goes on only if the node confirms that its user is still the same; otherwise it throws MK_CLIENT_UNREACHABLE.
+ *
+ * Without this function, a page that has had no answer yet also gives up a call that has not run if a cookie that scripts can see has changed,
+ * or if the call's original headers are refused.
  * @example
  * const shop = app({ version: 1 }).service("bank", () => new Bank());
  * const api = browserClient<typeof shop>("/api");
@@ -76,9 +80,4 @@ function byName(make: (name: string) => object): object {
     get: (made, name) =>
       typeof name === "symbol" || name === "then" || name === "toJSON" ? undefined : (made[name] ??= make(name)),
   });
-}
-
-/** JSON would turn an undefined at the end into null, and the parameter's default would not apply. */
-function given(args: unknown[]): unknown[] {
-  return args.slice(0, args.findLastIndex((each) => each !== undefined) + 1);
 }

@@ -1,7 +1,7 @@
 /** The error that a page gets. MaceKenError would bring the texts of all codes into the page. */
 
 /**
- * A call or a live question has failed. After the code MK_CLIENT_UNREACHABLE, a call may or may not have run.
+ * A call or a live question has failed. Unless `certainlyDidNotRun` is true, a call may have run.
  * @example
  * const isRejection = (error: unknown) =>
  *   error instanceof CallError && error.code === "REJECTED";
@@ -17,10 +17,16 @@ export class CallError extends Error {
   declare readonly details: unknown;
   /** What to do about it, if the node has said so. */
   declare readonly remedy: string | undefined;
+  /** True if the call has changed nothing and never will. False if any of its tries may have run, and for a Rejection. */
+  declare readonly certainlyDidNotRun: boolean;
 
-  constructor(status: number, told: { readonly code?: string; readonly message?: string } | null) {
+  constructor(
+    status: number,
+    told: { readonly code?: string; readonly message?: string; readonly remedy?: string } | null,
+    certainlyDidNotRun = false,
+  ) {
     super(`HTTP status ${status}`);
     const code = status === 401 || status === 403 ? "MK_UNAUTHENTICATED" : "MK_CLIENT_UNREACHABLE";
-    Object.assign(this, { code }, told, { status });
+    Object.assign(this, { code }, told, { status, certainlyDidNotRun });
   }
 }

@@ -1,84 +1,91 @@
 /** The calls of a page. Each has an Idempotency-Key, so it can be sent again until it is answered, also by the next page, and runs once (K10). */
-import type { BrowserOptions, KeptCall } from "./browser-types.ts";
+import { copiedArguments } from "./arguments.ts";
+import type { BrowserOptions } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
+import { deliver, forProgram, maxAgeMs } from "./delivery.ts";
+import { keptCalls, type KeptCalls, type StoredCall } from "./kept-calls.ts";
+import { shareLoginChanges, visibleCookies } from "./login.ts";
 import { page } from "./page.ts";
-import { isFinal, messagePath, pauseMs, type Requests } from "./requests.ts";
-
-/** The node forgets a key after a day. A call that is sent later could run twice. */
-const longestMs = 20 * 3_600_000;
+import { ticketHeaders, type Requests } from "./requests.ts";
 
 export interface PageCalls {
   call(service: string, method: string, args: readonly unknown[]): Promise<unknown>;
-  /** Calls that are under way are not sent again: keys belong to a user. */
-  giveUp(): void;
+  /** Notifies all clients in all windows. */
+  loginChanged(): void;
 }
 
 /** `shown` resolves when live answers have seen the turn. */
 export function pageCalls(requests: Requests, options: BrowserOptions, shown: (turn: number) => unknown): PageCalls {
-  const { keep, onKept, deadlineMs = keep ? longestMs : 30_000 } = options;
-  // An item for each call, because other windows write at the same time.
-  const storage = keep && page.document ? page.localStorage : {};
-  const prefix = `maceken ${JSON.stringify(keep)} `;
-  let logins = 0;
+  const { keep, onKept, deadlineMs = keep ? maxAgeMs : 30_000 } = options;
+  const keptByName = new Map<string, KeptCalls>();
+  let currentKept: KeptCalls | undefined;
   let made = 0;
 
-  const send = async ({ key, service, method, args, at }: KeptCall, sinceMs: number, login = logins) => {
-    let failure: unknown = "too old";
-    let isKept = false;
-    try {
-      // By the wall clock, which goes on while the machine sleeps.
-      for (let tries = 0; Math.abs(Date.now() - at) < longestMs; await requests.pause(pauseMs(tries++))) {
-        const leftMs = sinceMs + deadlineMs - Date.now();
-        isKept = login !== logins;
-        if (isKept || leftMs <= 0) break;
-        try {
-          // A connection may be dead without anybody noticing.
-          const signal = AbortSignal.timeout(Math.min(leftMs, 10_000 * (tries + 1)));
-          const response = await requests.send(messagePath(service, method), { "idempotency-key": key }, signal, args);
-          const answer = await response.json();
-          delete storage[prefix + key];
-          await shown(Number(response.headers.get("maceken-turn")));
-          return answer;
-        } catch (error) {
-          failure = error;
-          if (!isFinal(error)) continue;
-          // It can be sent after the next login.
-          isKept = error.code === "MK_UNAUTHENTICATED";
-          throw error;
-        }
-      }
-      throw new CallError(0, { message: `${service}.${method} may or may not have run: ${failure}` });
-    } finally {
-      if (!isKept) delete storage[prefix + key];
-    }
+  const openKept = (): void => {
+    const name = page.document && (typeof keep === "function" ? keep() : keep);
+    if (name && !keptByName.has(name)) keptByName.set(name, keptCalls(name, requests, deadlineMs, onKept, shown));
+    currentKept = name ? keptByName.get(name) : undefined;
+    currentKept?.open();
   };
+  openKept();
 
-  // In their order: one may need what the one before has done.
-  const sendKept = async (login = logins): Promise<void> => {
-    const kept = Object.keys(storage).flatMap((name) =>
-      name.startsWith(prefix) ? [JSON.parse(storage[name]!) as KeptCall & { number: number }] : [],
-    );
-    for (const call of kept.sort((a, b) => a.at - b.at || a.number - b.number)) {
-      const error = await send(call, Date.now(), login).then(
-        () => undefined,
-        (thrown: CallError) => thrown,
-      );
-      queueMicrotask(() => onKept?.(call, error));
-    }
-  };
-  void sendKept();
+  const announce = shareLoginChanges(() => {
+    requests.login = {};
+    // The name may be that of the user before, so calls are kept again only when the node has said whose they are.
+    if (currentKept) requests.send("-/live", ticketHeaders, AbortSignal.timeout(10_000)).catch(() => {});
+    void currentKept?.send();
+  });
 
   return {
-    async call(service, method, args) {
-      const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
-      // A copy, because the caller may change the arguments between two tries.
-      return send(
-        JSON.parse(
-          (storage[prefix + key] = JSON.stringify({ key, service, method, args, at: Date.now(), number: made++ })),
-        ),
-        Date.now(),
-      );
+    async call(service, method, given) {
+      const args = copiedArguments(service, method, given);
+      const { login, url } = requests;
+      const kept = currentKept;
+      // The node recognises a page's key by its four long numbers (kernel/requests/page-keys.ts).
+      const numbers = crypto.getRandomValues(new Uint32Array(4)).map((number) => number | (1 << 31));
+      const at = Date.now();
+      const call: StoredCall = { sharers: 0, key: numbers.join("-"), service, method, args, at, number: made++, url };
+      let isPending = true;
+      call.user = login.user;
+      try {
+        kept?.store(call, login);
+      } catch (error) {
+        throw new CallError(
+          0,
+          { code: "MK_TOO_LARGE", message: `${service}.${method} cannot be kept: ${error}` },
+          true,
+        );
+      }
+      // A request that is already under way has the same login as this call.
+      login.nextUser
+        ?.then((user) => {
+          if (!user || call.user || !isPending) return;
+          call.user = user;
+          kept?.store(call, login);
+        })
+        .catch(() => {});
+      const earlier = kept?.send();
+      const after =
+        earlier &&
+        new Promise((resolve) => {
+          const timer = setTimeout(resolve, Math.min(deadlineMs, maxAgeMs), true);
+          void earlier.then(() => resolve(clearTimeout(timer)));
+        });
+      const delivery = { untilMs: at + deadlineMs, login, cookies: visibleCookies(), after };
+      const [answer, turn] = await deliver(requests, call, delivery).catch((error: CallError) => {
+        isPending = false;
+        if (kept?.remove(call)) Object.assign(error, { certainlyDidNotRun: false });
+        throw forProgram(error);
+      });
+      isPending = false;
+      kept?.remove(call);
+      kept?.giveUpRefused();
+      await shown(turn);
+      return answer;
     },
-    giveUp: () => void logins++,
+    loginChanged() {
+      announce();
+      if (typeof keep === "function") openKept();
+    },
   };
 }

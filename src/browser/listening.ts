@@ -2,10 +2,11 @@
  * The one request in which a page listens to all its live questions (node/http/http-live.ts). It is made again when the node
  * ends it, when it fails or falls silent, and when the questions change. A page that cannot keep a request open polls.
  */
+import { copiedArguments } from "./arguments.ts";
 import { CallError } from "./call-error.ts";
 import { page } from "./page.ts";
 import { questionOf, type HeardQuestion } from "./question.ts";
-import { isFinal, messagePath, pauseMs, type Requests } from "./requests.ts";
+import { isFinal, messagePath, pauseMs, ticketHeaders, type Requests } from "./requests.ts";
 
 /** The node sends something every 10 s. */
 const silentMs = 25_000;
@@ -63,7 +64,7 @@ export function listeningOf(requests: Requests): PageListening {
       try {
         if (Math.abs(Date.now() - question.ticketMs) > 30_000) {
           const path = `${messagePath(service, method)}?args=${encodeURIComponent(JSON.stringify(args))}`;
-          const response = await requests.send(path, { accept: "application/vnd.maceken.ticket+json" }, signal);
+          const response = await requests.send(path, ticketHeaders, signal);
           question.ticket = (await response.json()) as string;
           question.ticketMs = Date.now();
         }
@@ -180,11 +181,18 @@ export function listeningOf(requests: Requests): PageListening {
   };
 
   return {
-    question(...asked) {
-      const key = JSON.stringify(asked);
+    question(service, method, args) {
+      let refusal: CallError | undefined;
+      try {
+        args = copiedArguments(service, method, args);
+      } catch (error) {
+        // It is not thrown, because pages ask while they render.
+        refusal = error as CallError;
+      }
+      const key = refusal?.message ?? JSON.stringify([service, method, args]);
       if (known.size > 1_000 + active.size)
         for (const [each, question] of known) if (!active.has(question)) known.delete(each);
-      if (!known.has(key)) known.set(key, questionOf(JSON.parse(key), listened));
+      if (!known.has(key)) known.set(key, questionOf([service, method, args], listened, refusal));
       return known.get(key)!;
     },
     shown: (turn) =>

@@ -1,6 +1,7 @@
 /** What this room uses of a browser. All of it is missing while a server renders the page, and in tests. */
 interface Page {
-  readonly document?: { readonly hidden: boolean; hasFocus(): boolean };
+  readonly document?: { readonly hidden: boolean; readonly cookie: string; hasFocus(): boolean };
+  readonly BroadcastChannel?: new (name: string) => WindowChannel;
   readonly localStorage: Record<string, string>;
   readonly navigator: {
     /** Only with HTTPS, and on localhost. */
@@ -9,6 +10,11 @@ interface Page {
     };
   };
   addEventListener?(event: string, heard: () => void): void;
+}
+
+export interface WindowChannel {
+  onmessage: () => void;
+  postMessage(message: unknown): void;
 }
 
 export const page = globalThis as unknown as Page;

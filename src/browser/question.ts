@@ -1,5 +1,6 @@
 /** A live question as the page's code sees it: its state, and who listens. */
 import type { Live, LiveState } from "./browser-types.ts";
+import type { CallError } from "./call-error.ts";
 
 export interface HeardQuestion extends Live<unknown> {
   readonly asked: readonly [service: string, method: string, args: readonly unknown[]];
@@ -11,13 +12,14 @@ export interface HeardQuestion extends Live<unknown> {
   set(changes: Partial<LiveState<unknown>>): void;
 }
 
-/** `listened` is told when the first listener comes, and when the last one goes. */
+/** `listened` is told when the first listener comes, and when the last one goes. A question with a `refusal` is never asked, and keeps that error. */
 export function questionOf(
   asked: HeardQuestion["asked"],
   listened: (question: HeardQuestion, isOn: boolean) => void,
+  refusal?: CallError,
 ): HeardQuestion {
   const listeners = new Set<() => void>();
-  let state: LiveState<unknown> = { value: undefined, error: undefined, isFresh: false };
+  let state: LiveState<unknown> = { value: undefined, error: refusal, isFresh: !!refusal };
   const question: HeardQuestion = {
     asked,
     ticketMs: 0,
@@ -25,11 +27,12 @@ export function questionOf(
     subscribe(changed) {
       // Later, so that an error in one listener harms neither the others nor the connection.
       const listener = (): void => queueMicrotask(() => listeners.has(listener) && changed());
-      if (listeners.add(listener).size === 1) listened(question, true);
+      if (listeners.add(listener).size === 1 && !refusal) listened(question, true);
+      if (refusal) listener();
       return () => void (listeners.delete(listener) && listeners.size === 0 && listened(question, false));
     },
     set(changes) {
-      if (Object.entries(changes).every(([name, value]) => state[name as "value"] === value)) return;
+      if (refusal || Object.entries(changes).every(([name, value]) => state[name as "value"] === value)) return;
       state = { ...state, ...changes };
       for (const listener of listeners) listener();
     },

@@ -1,32 +1,65 @@
 /** The requests of one client, and the pauses between their tries. */
 import type { BrowserOptions } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
+import type { Login } from "./login.ts";
+
+type GivenHeaders = Readonly<Record<string, string>>;
 
 export interface Requests {
-  /** A POST if there is a body. Throws a CallError for any status but success, and what `fetch` throws. */
-  send(path: string, headers: object, signal: AbortSignal, body?: unknown): Promise<Response>;
+  readonly url: string;
+  /** It is replaced when the program says that the login has changed, and when an answer names another user. */
+  login: Login;
+  /** Calls the program's function for headers. Undefined if it has none. */
+  readonly askHeaders: (() => Promise<GivenHeaders>) | undefined;
+  /**
+   * A POST if there is a body. `given` takes the place of the program's headers. Throws a CallError for any status but
+   * success, and what `fetch` throws.
+   */
+  send(path: string, headers: object, signal: AbortSignal, body?: unknown, given?: GivenHeaders): Promise<Response>;
   /** Resolves after about this time, or with the next `wake`. */
   pause(ms: number): Promise<void>;
   wake(): void;
 }
 
-export function requestsTo(url: string, { headers: given }: BrowserOptions): Requests {
+export const ticketHeaders = { accept: "application/vnd.maceken.ticket+json" };
+
+export function requestsTo(base: string, options: BrowserOptions): Requests {
+  const url = base.replace(/\/$/, "");
   const paused = new Set<() => void>();
-  return {
-    async send(path, headers, signal, body) {
-      const response = await fetch(`${url.replace(/\/$/, "")}/${path}`, {
-        signal,
-        // The page of a login is no answer.
-        redirect: "manual",
-        headers: {
-          ...(typeof given === "function" ? await given() : given),
-          ...headers,
-          "content-type": "application/json",
-        },
-        ...(body ? { method: "POST", body: JSON.stringify(body) } : {}),
-      });
+  const ofProgram = options.headers;
+  const fetchFrom: Requests["send"] = async (path, headers, signal, body, given) =>
+    fetch(`${url}/${path}`, {
+      signal,
+      // The page of a login is no answer.
+      redirect: "manual",
+      headers: {
+        ...(given ?? (typeof ofProgram === "function" ? await ofProgram() : ofProgram)),
+        ...headers,
+        "content-type": "application/json",
+      },
+      ...(body ? { method: "POST", body: JSON.stringify(body) } : {}),
+    });
+  const userIn = (response: Response): string | null => response.headers.get("maceken-user");
+  const requests: Requests = {
+    url,
+    login: {},
+    askHeaders: typeof ofProgram === "function" ? async () => ofProgram() : undefined,
+    async send(path, ...rest) {
+      const { login } = requests;
+      const answered = fetchFrom(path, ...rest);
+      login.nextUser = answered.then(userIn, () => undefined);
+      const response = await answered;
+      const user = userIn(response);
+      if (user) login.user ||= user;
+      // The request that listens to live questions never gets a tag.
+      else if (response.ok && !path.startsWith("-/live?")) login.user ??= "";
+      if (user && user !== login.user && login === requests.login) requests.login = { user };
       if (response.ok) return response;
-      throw new CallError(response.status || 401, (await response.json().catch(() => null)) as null);
+      const status = response.status || 401;
+      const told = (await response.json().catch(() => null)) as { code?: string; remedy?: string } | null;
+      const isSaid = response.headers.get("maceken-certainly-did-not-run") === "true";
+      const isRefused = told?.remedy ? refusalOfNode.test(`${status}${told.code}`) : refusalOfProxy.test(`${status}`);
+      throw new CallError(status, told, isSaid || isRefused);
     },
     pause: (ms) =>
       new Promise((resolve) => {
@@ -43,7 +76,15 @@ export function requestsTo(url: string, { headers: given }: BrowserOptions): Req
       for (const end of paused) end();
     },
   };
+  return requests;
 }
+
+/**
+ * After these, this one try has not run. The node's header says "false" for them, because the node does not know whether
+ * there were earlier tries.
+ */
+const refusalOfNode = /^(40[0145]MK_(UNAUTH|HTTP)|41[35]MK_|422MK_KEY)/;
+const refusalOfProxy = /^4(0[01345]|1[35]|29)/;
 
 /** A browser would take the keys "." and ".." for steps between folders. The node knows no such keys. */
 export const messagePath = (service: string, method: string): string =>

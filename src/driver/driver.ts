@@ -167,6 +167,7 @@ export class Driver {
       args,
       via,
       key,
+      repetition: request.repetition,
       session,
       caller,
       accepts,

@@ -37,6 +37,7 @@ test("a message: service, method and arguments arrive, the bare value comes back
       args: [1, 2],
       via: "http",
       key: undefined,
+      repetition: undefined,
       session: undefined,
       caller: undefined,
       accepts: undefined,

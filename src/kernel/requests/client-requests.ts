@@ -17,6 +17,7 @@ import type { TurnInput } from "../../turn/running/turn-input.ts";
 import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import type { Caller, ExternalRequest } from "../contract/kernel-input.ts";
+import { isPageKey, PageKeys } from "./page-keys.ts";
 
 export interface RequestLimits {
   readonly maxWaitingRequests: number;
@@ -46,6 +47,7 @@ export class ClientRequests {
   /** Why there is no memory for more requests; undefined while there is. */
   memoryShortage: string | undefined;
   readonly #waiters = new Map<string, number[]>();
+  readonly #pageKeys = new PageKeys();
   readonly #limits: RequestLimits;
   readonly #answers: AnswerPlaces;
   readonly #app: Pick<AppDefinition, "nameOf">;
@@ -94,6 +96,7 @@ export class ClientRequests {
     }
     const known = state.keys.get(key);
     if (known === undefined) {
+      if (this.#isOfOtherUser(request, key, state)) return refuseOtherUser();
       const why = forgetsOne(request, state) ? undefined : this.#answers.refusal(state);
       return why === undefined ? { kind: "run", input } : refuse("MK_KEYS_FULL", why);
     }
@@ -105,9 +108,17 @@ export class ClientRequests {
       return { kind: "join" };
     }
     if (answer !== undefined) return { kind: "answer", outcome: decodeAnswer(answer) };
+    if (request.repetition?.reportWaiting === true && isUnfinished(known.outcome))
+      return refuse("MK_CLIENT_WAITING", "the request has arrived before, and has no answer yet", false);
     if (known.outcome !== null) return { kind: "answer", outcome: known.outcome };
     this.#join(key, request.request);
     return { kind: "join" };
+  }
+
+  /** Whether a request whose key its caller does not have may be the call of another user. `stored`: its `keyOf`. */
+  #isOfOtherUser({ key, caller, repetition }: ExternalRequest, stored: string, state: NodeState): boolean {
+    if (repetition?.mustBeKnown === true) return true;
+    return caller !== undefined && key !== undefined && isPageKey(key) && !this.#pageKeys.claim(key, stored, state);
   }
 
   #join(key: string, request: number): void {
@@ -144,8 +155,21 @@ function forgetsOne({ session }: ExternalRequest, { keys, sessions }: NodeState)
   );
 }
 
+/** Whether the call with this stored outcome is still running, or is held for an operator. */
+function isUnfinished(outcome: Outcome<unknown> | null): boolean {
+  return outcome === null || (outcome.error instanceof MaceKenError && outcome.error.code === "MK_HELD_BACK");
+}
+
+function refuseOtherUser(): Admission {
+  const error = new MaceKenError("MK_KEY_REUSED", "the login has changed since this call was made", {
+    remedy: "Log in as the user who made the call, and check whether it has run.",
+    certainlyDidNotRun: false,
+  });
+  return { kind: "answer", outcome: { ok: false, error } };
+}
+
 function refuse(
-  code: "MK_ADDRESS_INVALID" | "MK_KEY_REUSED" | "MK_KEYS_FULL",
+  code: "MK_ADDRESS_INVALID" | "MK_CLIENT_WAITING" | "MK_KEY_REUSED" | "MK_KEYS_FULL",
   message: string,
   certainlyDidNotRun = true,
 ): Admission {

@@ -9,6 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
+import { mayHaveRun } from "../../turn/state/outcome-bytes.ts";
 import type { ClientSettings } from "./client.ts";
 import { decodeOutcome, statusHeader, valueMediaType } from "../http/http-protocol.ts";
 
@@ -26,7 +27,8 @@ const connectMs = 5_000;
 const probeMs = 1_000;
 
 type Try =
-  | { readonly kind: "outcome"; readonly outcome: Outcome<unknown> }
+  /** `isForeign`: a proxy or `authenticate` has made the answer, and knows nothing of earlier tries. */
+  | { readonly kind: "outcome"; readonly outcome: Outcome<unknown>; readonly isForeign?: boolean }
   /** The failure may pass: the node is away or not ready. `afterMs`: the server asks not to come back earlier. */
   | {
       readonly kind: "again";
@@ -77,17 +79,20 @@ export class Exchange {
     const until = begunMs + deadlineMs;
     let last = "";
     let cause: unknown;
+    let mayHaveArrived = false;
     for (;;) {
       const result = await this.#try(path, body, head(), until - performance.now());
       const isNameMissing = result.kind === "again" && result.isNameMissing === true;
       this.#wasNameFound ||= !isNameMissing;
-      if (result.kind === "outcome") return result.outcome;
+      if (result.kind === "outcome")
+        return mayHaveArrived && result.isForeign === true ? mayHaveRun(result.outcome) : result.outcome;
       if (result.kind === "waiting") throw this.#stillWaiting(path);
       // The deadline may end an attempt that has only just begun. The reason why the previous one failed then says
       // more.
       last = result.reason === this.#noAnswer && last !== "" ? `${result.reason}; before that: ${last}` : result.reason;
       cause = result.error ?? cause;
       if (result.kind === "never") break;
+      mayHaveArrived ||= !isNameMissing && (result.error as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED";
       const pauseMs = Math.max(retryDelayMs, result.afterMs ?? 0);
       if (performance.now() + pauseMs >= until) break;
       if (!this.#wasNameFound && performance.now() - begunMs > unknownNameMs) break;
@@ -213,7 +218,7 @@ function judge(response: IncomingMessage, body: Buffer): Try {
   }
   if (!isOurs && (status === 401 || status === 403)) {
     const error = new MaceKenError("MK_UNAUTHENTICATED", `HTTP status ${status}: ${beginningOf(body)}`);
-    return { kind: "outcome", outcome: { ok: false, error } };
+    return { kind: "outcome", outcome: { ok: false, error }, isForeign: true };
   }
   if (!isOurs)
     return {

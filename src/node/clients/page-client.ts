@@ -10,7 +10,7 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { ClientOptions } from "./client.ts";
 import { methodProxy } from "./method-proxy.ts";
-import { valueMediaType } from "../http/http-protocol.ts";
+import { userHeader, valueMediaType } from "../http/http-protocol.ts";
 import { demandKey, keyHeader } from "../http/idempotency-key.ts";
 import { outcomeFrom } from "../../turn/state/outcome-bytes.ts";
 
@@ -21,26 +21,36 @@ export { Rejection } from "../../base/rejection.ts";
 export function client(url: string, options: ClientOptions = {}): object {
   const { deadlineMs = 30_000, retryDelayMs = 50, headers, idempotencyKey } = options;
   if (idempotencyKey !== undefined) demandKey(idempotencyKey);
+  /** The tag of the user in the latest answer that has named one. */
+  let user: string | null = null;
   return methodProxy(async (method, args) => {
     const address = `${url.replace(/\/$/, "")}/${encodeURIComponent(method)}`;
     const writer = new Writer();
     writeMessageValue(writer, args, `${address}: arguments`);
-    const request: RequestInit = {
-      method: "POST",
-      body: writer.view().slice(),
-      headers: {
-        ...(typeof headers === "function" ? await headers() : headers),
-        "content-type": valueMediaType,
-        accept: valueMediaType,
-        "idempotency-key": keyHeader(idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")),
-      },
+    const body = writer.view().slice();
+    const userOfCall = user;
+    const firstHeaders = {
+      ...(typeof headers === "function" ? await headers() : headers),
+      "content-type": valueMediaType,
+      accept: valueMediaType,
+      "idempotency-key": keyHeader(idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")),
     };
+    // The cookies may be those of another user by then (http/page-users.ts).
+    const laterHeaders =
+      userOfCall === null
+        ? firstHeaders
+        : { ...firstHeaders, accept: `${valueMediaType}; ${userHeader}=${userOfCall}` };
     let reason = "no time was left";
+    let isRepeated = false;
     // By the wall clock, which goes on while the machine sleeps: the node forgets keys.
-    for (const untilMs = Date.now() + deadlineMs; Date.now() < untilMs; ) {
+    for (const untilMs = Date.now() + deadlineMs; Date.now() < untilMs; isRepeated = true) {
       const signal = AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(untilMs - Date.now(), 60_000))));
-      const result = await fetch(address, { ...request, signal })
-        .then(judged)
+      const request = { method: "POST", body, headers: isRepeated ? laterHeaders : firstHeaders, signal };
+      const result = await fetch(address, request)
+        .then((response) => {
+          user = response.headers.get(userHeader) ?? user;
+          return judged(response, isRepeated);
+        })
         .catch(messageOf);
       if (typeof result !== "string") {
         if (result.ok) return result.value;
@@ -54,7 +64,7 @@ export function client(url: string, options: ClientOptions = {}): object {
 }
 
 /** The outcome, or why the call is sent again. */
-async function judged(response: Response): Promise<Outcome<unknown> | string> {
+async function judged(response: Response, isRepeated: boolean): Promise<Outcome<unknown> | string> {
   const { status } = response;
   if (response.headers.get("content-type") === valueMediaType) {
     const reader = new Reader(new Uint8Array(await response.arrayBuffer()));
@@ -65,7 +75,7 @@ async function judged(response: Response): Promise<Outcome<unknown> | string> {
   if (status >= 500 || status === 408 || status === 429) return what;
   const error =
     status === 401 || status === 403
-      ? new MaceKenError("MK_UNAUTHENTICATED", what)
+      ? new MaceKenError("MK_UNAUTHENTICATED", what, { certainlyDidNotRun: !isRepeated })
       : new MaceKenError("MK_CLIENT_UNREACHABLE", `${response.url}: this is no answer of a MaceKen node: ${what}`);
   return { ok: false, error };
 }

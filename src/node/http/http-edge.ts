@@ -9,7 +9,8 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { nameOfKey } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { Caller, ExternalRequest } from "../../kernel/contract/kernel-input.ts";
+import type { Caller, ExternalRequest, Repetition } from "../../kernel/contract/kernel-input.ts";
+import { isPageKey } from "../../kernel/requests/page-keys.ts";
 import type { AnswerCounts, LiveFigures } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
@@ -55,6 +56,7 @@ import {
   type Target,
   noKey,
 } from "./http-request.ts";
+import { asksForUser, repetitionOf, userAnswer, withUserTag } from "./page-users.ts";
 import { RouteNames, type ActiveRoute } from "./route-names.ts";
 
 export type SubmittedRequest = Omit<ExternalRequest, "kind" | "request">;
@@ -156,7 +158,8 @@ export class HttpEdge implements HttpHandler {
     if (this.#options.document !== undefined && this.#servesDocument(exchange, mount)) return;
     const format = answerFormat(exchange.headers);
     const isPage = target !== undefined && isLivePage(exchange, target) && this.#options.live !== undefined;
-    if (!isPage && (exchange.method !== "POST" || mount?.pass !== undefined)) {
+    const isForUser = target !== undefined && asksForUser(exchange, target);
+    if (!isPage && !isForUser && (exchange.method !== "POST" || mount?.pass !== undefined)) {
       const kind = target === undefined ? "unknown" : this.#kindOf(target);
       const methods = kind === "reads" ? ["GET", "HEAD", "POST"] : ["POST"];
       const isSupported = methods.includes(exchange.method);
@@ -169,7 +172,7 @@ export class HttpEdge implements HttpHandler {
       }
     }
     if (this.#routes !== undefined && target !== undefined)
-      this.#routes.name(exchange, isPage ? "/-/live" : this.#routeOf(target));
+      this.#routes.name(exchange, isPage || isForUser ? "/-/live" : this.#routeOf(target));
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
     if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));
@@ -315,6 +318,7 @@ export class HttpEdge implements HttpHandler {
 
   #message(exchange: HttpExchange, head: Head): void {
     const { format } = head;
+    if (asksForUser(exchange, head.target)) return exchange.answer(userAnswer(head.caller));
     if (isLiveQuestion(exchange) && this.#options.live !== undefined)
       return this.#withLive(exchange, (live) => live.question(exchange, head.target, head.caller));
     try {
@@ -324,6 +328,7 @@ export class HttpEdge implements HttpHandler {
       const key = requestKeyOf(exchange.headers, head.caller === undefined ? this.#options.knownKeys?.() : undefined);
       // The headers are gone when the body has been read.
       const isRepeated = key.key !== undefined || key.session !== undefined;
+      const repetition = key.key === undefined ? undefined : repetitionOf(exchange.headers, head.caller);
       if (Number(exchange.headers["content-length"]) > this.limits.maxBodyBytes)
         return this.#refuseBody(exchange, "tooLarge", format, isRepeated);
       const missing = exchange.awaitsContinue === true ? this.#options.missing?.(head.target) : undefined;
@@ -337,7 +342,7 @@ export class HttpEdge implements HttpHandler {
           } catch (error) {
             return this.#refuse(exchange, error, format, isRepeated);
           }
-          this.#submit(exchange, head, key, args);
+          this.#submit(exchange, head, key, args, repetition);
         }),
         boundTo(exchange.context, (why) => this.#refuseBody(exchange, why, format, isRepeated)),
       );
@@ -362,6 +367,7 @@ export class HttpEdge implements HttpHandler {
     { target: { service, method }, format, caller, isStrict, isBeside, trace, effects }: Head,
     { key, session }: RequestKey,
     args: readonly unknown[],
+    repetition?: Repetition,
   ): void {
     const via = session === undefined ? "http" : "client";
     const accepts = isStrict ? this.#acceptsJson : undefined;
@@ -373,6 +379,7 @@ export class HttpEdge implements HttpHandler {
       method,
       args,
       key,
+      repetition,
       session,
       accepts,
       mustRead,
@@ -383,7 +390,8 @@ export class HttpEdge implements HttpHandler {
       effects,
     } as const;
     const answered = (outcome: Outcome<unknown>): void => {
-      const answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
+      let answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
+      if (caller !== undefined && key !== undefined && isPageKey(key)) answer = withUserTag(answer, caller);
       if (isBeside) return exchange.answer(withAge(answer, this.#options.ageMs!()));
       exchange.answer(mustRead ? notKept(answer) : key === undefined ? answer : withTurn(answer, this.#options.live));
     };

@@ -19,6 +19,7 @@ const statuses: Partial<Record<ErrorCode, number>> = {
   MK_HTTP_METHOD: 405,
   MK_HTTP_NOT_ACCEPTABLE: 406,
   MK_GUARDED: 409,
+  MK_CLIENT_WAITING: 409,
   MK_HTTP_MEDIA_TYPE: 415,
   MK_KEY_REUSED: 422,
   MK_HELD_BACK: 503,

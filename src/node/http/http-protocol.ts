@@ -27,6 +27,10 @@ export const statusHeader = "maceken-status";
 export const ageHeader = "maceken-age-ms";
 /** In answers to requests with an Idempotency-Key: the request had run by this turn. Live answers name their turn too. */
 export const turnHeader = "maceken-turn";
+/** In answers to pages: the tag of the user. As a parameter of `accept`: the tag of the user who made a repeated call. */
+export const userHeader = "maceken-user";
+/** A parameter of `accept`: a request whose key is known and has no answer yet gets MK_CLIENT_WAITING. */
+export const waitingParameter = "maceken-waiting=report";
 /**
  * The maximum length of a session's id. It is short, because the node keeps the id of every client session, and there
  * may be many.

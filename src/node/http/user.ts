@@ -17,6 +17,6 @@ export function callerOf(user: unknown): Caller {
   return { user: copyValue(user, "the user"), id: id.length <= longestId ? id : `sha256 ${digestOf(id)}` };
 }
 
-function digestOf(text: string): string {
+export function digestOf(text: string): string {
   return process.getBuiltinModule("node:crypto").createHash("sha256").update(text).digest("base64url");
 }

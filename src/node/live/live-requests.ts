@@ -15,6 +15,7 @@ import {
   type LiveHandler,
 } from "../http/http-live.ts";
 import { queriedArguments, type Target } from "../http/http-request.ts";
+import { withUserTag } from "../http/page-users.ts";
 import type { ListenRequest } from "./listener.ts";
 import { Listeners } from "./listeners.ts";
 import { liveAnswer, type LiveAnswer } from "./live-answer.ts";
@@ -55,7 +56,8 @@ export class LiveRequests implements LiveHandler {
       this.#demandReady();
       if (exchange.headers.accept === ticketType) {
         const headers = ["content-type", "application/json", "cache-control", "no-store"];
-        return exchange.answer({ status: 200, headers, body: JSON.stringify(this.#tickets.for(question)) });
+        const body = JSON.stringify(this.#tickets.for(question));
+        return exchange.answer(withUserTag({ status: 200, headers, body }, caller));
       }
       const [turn, version] = (lastEventId(exchange) ?? "").split(" ");
       this.#begin(exchange, "single", [{ asking: { ...question, caller }, version }], Number(turn));

@@ -1,0 +1,30 @@
+/** The arguments of a call or a live question as JSON. Refuses what would arrive as something else. */
+import { CallError } from "./call-error.ts";
+
+/**
+ * A copy, because the caller may change the arguments later. `toJSON` applies, and properties that are undefined are left
+ * out. Errors: a CallError with MK_ARGUMENTS_INVALID.
+ */
+export function copiedArguments(service: string, method: string, args: readonly unknown[]): unknown[] {
+  // Arguments at the end that are undefined are left out, so that the defaults of their parameters apply.
+  const given = args.slice(0, args.findLastIndex((each) => each !== undefined) + 1);
+  try {
+    return JSON.parse(JSON.stringify(given, refuseLoss)) as unknown[];
+  } catch (error) {
+    const message = `arguments of ${service}.${method}: ${(error as Error).message}`;
+    const remedy = "Pass JSON values, such as an array for a Set, and a value for a skipped argument.";
+    throw new CallError(0, { code: "MK_ARGUMENTS_INVALID", message, remedy }, true);
+  }
+}
+
+/** `value` is the result of `toJSON`, if `this[key]` has that method. */
+function refuseLoss(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  const original = this[key];
+  const kind = Object.prototype.toString.call(value).slice(8, -1);
+  const isNumeric = kind === "Number" || (value === null && original instanceof Date);
+  const isCarried = isNumeric
+    ? Number.isFinite(Number(value ?? original))
+    : /^(Object|Array|String|Boolean|Null)$/.test(kind) || (value === undefined && !Array.isArray(this));
+  if (isCarried) return value;
+  throw new Error(`JSON cannot represent the ${isNumeric ? original : kind} at "${key}"`);
+}

@@ -1,0 +1,100 @@
+/**
+ * Sends one call until it is answered, and only as the user who made it (K10). Its first try has the login of the moment.
+ * A later try names the user's tag, and the node runs it for nobody else. Without a tag, a later try has the headers of
+ * the first, and is not sent after the login has changed.
+ */
+import type { KeptCall } from "./browser-types.ts";
+import { CallError } from "./call-error.ts";
+import { visibleCookies, type Login } from "./login.ts";
+import { isFinal, messagePath, pauseMs, type Requests } from "./requests.ts";
+
+/** The node forgets a key after a day. A call that is sent later could run twice. */
+export const maxAgeMs = 20 * 3_600_000;
+/** The time limit of the first try, and the step by which it grows. */
+const tryMs = 10_000;
+
+/** With this code, the node refuses a call that another user has made. */
+export const otherUser = "MK_KEY_REUSED";
+
+export interface Call extends KeptCall {
+  /** The tag of its user: see Login. */
+  user?: string | undefined;
+}
+
+export interface Delivery {
+  /** By the wall clock, which goes on while the machine sleeps. */
+  readonly untilMs: number;
+  /** The login and the cookies with which the call may be sent if it has no tag. */
+  readonly login: Login;
+  readonly cookies: readonly string[];
+  /** The first try waits for this. It resolves with true if the time is over. */
+  readonly after?: Promise<unknown> | undefined;
+  /** Only for a call of another page. */
+  readonly kept?: {
+    /** Whether another window has finished the call, so that it must not be sent again. */
+    isGone(): boolean;
+    /** The call has reached the node, and its handler waits for something. */
+    onWaiting(): void;
+  };
+}
+
+/** Returns the answer and its turn. Throws a CallError, whose `certainlyDidNotRun` is about all tries of this delivery. */
+export async function deliver(requests: Requests, call: Call, delivery: Delivery): Promise<[unknown, number]> {
+  const { key, service, method, args, at } = call;
+  const { untilMs, login, cookies, after, kept } = delivery;
+  let reportsWaitingAtMs = kept ? Date.now() + tryMs : Infinity;
+  let failure: unknown = "too old";
+  let didNotRun = !kept;
+  let hasOtherHeaders = false;
+  const unanswered = (code: string, why: unknown): CallError => {
+    const message = `${service}.${method} ${didNotRun ? "did not run" : "may or may not have run"}: ${why}`;
+    return new CallError(0, { code, message }, didNotRun);
+  };
+
+  // If the program's function fails, each try calls it again.
+  const asking = requests.askHeaders?.().catch(() => undefined);
+  const firstHeaders = asking && (await asking);
+  if (after && (await after)) throw unanswered("MK_CLIENT_UNREACHABLE", "kept calls have no answer yet");
+
+  for (let tries = 0; Math.abs(Date.now() - at) < maxAgeMs; await requests.pause(pauseMs(tries++))) {
+    const leftMs = untilMs - Date.now();
+    if (leftMs <= 0 || kept?.isGone()) break;
+    const isSameLogin = login === requests.login;
+    // An older node would not check the user.
+    if (!call.user && !isSameLogin) throw unanswered(otherUser, "the login has changed");
+    const isFirst = !tries && !kept && !after && isSameLogin;
+    const hasOtherCookies = cookies.some((cookie) => !visibleCookies().includes(cookie));
+    // No user has the tag "unknown": the node gives the answer if the call has run for this user, and does not run it.
+    const user = call.user ?? (hasOtherHeaders || hasOtherCookies ? "unknown" : login.user);
+    const parameters =
+      (user && !isFirst ? `; maceken-user=${user}` : "") +
+      (Date.now() >= reportsWaitingAtMs ? "; maceken-waiting=report" : "");
+    // In `accept`, because another origin may allow no further header.
+    const headers = { "idempotency-key": key, ...(parameters && { accept: `application/json${parameters}, */*` }) };
+    const given = isFirst || !(call.user || hasOtherHeaders) ? firstHeaders : undefined;
+    try {
+      // A connection may be dead without anybody noticing.
+      const signal = AbortSignal.timeout(Math.min(leftMs, tryMs * (tries + 1)));
+      const response = await requests.send(messagePath(service, method), headers, signal, args, given);
+      return [await response.json(), Number(response.headers.get("maceken-turn"))];
+    } catch (error) {
+      failure = error;
+      didNotRun &&= error instanceof CallError && error.certainlyDidNotRun;
+      if (!isFinal(error)) continue;
+      if (error.code === "MK_CLIENT_WAITING" && Date.now() >= reportsWaitingAtMs) {
+        reportsWaitingAtMs = Infinity;
+        kept!.onWaiting();
+      } else if (error.code === "MK_UNAUTHENTICATED" && given && !isFirst) {
+        // The token of the first try may have expired.
+        hasOtherHeaders = true;
+      } else if (error.code === otherUser) throw unanswered(otherUser, "the login has changed");
+      else throw Object.assign(error, { certainlyDidNotRun: didNotRun });
+    }
+  }
+  throw unanswered("MK_CLIENT_UNREACHABLE", failure);
+}
+
+/** The error as the program gets it. Programs know that MK_CLIENT_UNREACHABLE leaves open whether a call has run. */
+export function forProgram(error: CallError): CallError {
+  return error.code === otherUser ? Object.assign(error, { code: "MK_CLIENT_UNREACHABLE" }) : error;
+}

@@ -1,0 +1,42 @@
+/**
+ * Finds out whether another user has the Idempotency-Key of a page's call (K10). Keys belong to users, and a browser sends a
+ * repetition with whichever login it has by then, so the call would run once for each user. Stores nothing: the keys stay
+ * in their users' name spaces, where every version of the node finds them.
+ */
+import type { NodeState } from "../../turn/state/node-state.ts";
+
+const fourNumbers = /^\d{1,10}-\d{1,10}-\d{1,10}-\d{1,10}$/;
+/** Four random numbers of 32 bits are almost never shorter. A key that a program has chosen, such as a date, is. */
+const minPageKeyLength = 35;
+
+/** Whether the key has the form that pages draw at random. Two users cannot have such a key by chance. */
+export function isPageKey(key: string): boolean {
+  return key.length >= minPageKeyLength && fourNumbers.test(key);
+}
+
+export class PageKeys {
+  /** For each key of a page, the key under which it was last stored. That may have been undone or have expired since. */
+  #stored: Map<string, string> | undefined;
+
+  /**
+   * Returns false if another user has the key `given`. Otherwise the key now belongs to the user of `stored`, which must not
+   * be in the state yet.
+   */
+  claim(given: string, stored: string, { keys }: NodeState): boolean {
+    // Building the index again drops what has expired. It happens seldom enough to cost a few steps for each key.
+    if (this.#stored === undefined || this.#stored.size > 1.25 * keys.size + 1_000) this.#stored = indexOf(keys.keys());
+    const earlier = this.#stored.get(given);
+    if (earlier !== undefined && keys.has(earlier)) return false;
+    this.#stored.set(given, stored);
+    return true;
+  }
+}
+
+function indexOf(storedKeys: Iterable<string>): Map<string, string> {
+  const index = new Map<string, string>();
+  for (const stored of storedKeys) {
+    const given = stored.slice(stored.lastIndexOf(" ") + 1);
+    if (isPageKey(given)) index.set(given, stored);
+  }
+  return index;
+}

@@ -1,0 +1,42 @@
+/**
+ * Ties the calls of a page to their user. A page cannot see who is logged in, so answers name the user with a tag, and the
+ * page sends that tag with each repetition of a call. The tag is a digest of the user's id, so all processes of a node agree
+ * on it. It grants nothing: `authenticate` alone says who calls.
+ */
+import type { Caller, Repetition } from "../../kernel/contract/kernel-input.ts";
+import type { HttpAnswer, HttpExchange, MessageHeaders } from "./http-exchange.ts";
+import { ticketType } from "./http-live.ts";
+import { userHeader, waitingParameter } from "./http-protocol.ts";
+import type { Target } from "./http-request.ts";
+import { digestOf } from "./user.ts";
+
+const tagLength = 22;
+const sentTag = new RegExp(`; *${userHeader}=([\\w-]+)`);
+
+function tagOf({ id }: Caller): string {
+  return digestOf(`user of a page ${id}`).slice(0, tagLength);
+}
+
+export function withUserTag(answer: HttpAnswer, caller: Caller | undefined): HttpAnswer {
+  return caller === undefined ? answer : { ...answer, headers: [...answer.headers, userHeader, tagOf(caller)] };
+}
+
+/** What the parameters of `accept` say about a request with a key; undefined if they say nothing. */
+export function repetitionOf({ accept }: MessageHeaders, caller: Caller | undefined): Repetition | undefined {
+  if (accept === undefined || !accept.includes(";")) return undefined;
+  const tag = sentTag.exec(accept)?.[1];
+  const mustBeKnown = tag !== undefined && caller !== undefined && tag !== tagOf(caller);
+  const reportWaiting = accept.includes(waitingParameter);
+  return mustBeKnown || reportWaiting ? { mustBeKnown, reportWaiting } : undefined;
+}
+
+/** Whether a page asks only for its user's tag. A request for the ticket of a live question always has a query. */
+export function asksForUser({ method, url, headers }: HttpExchange, target: Target): boolean {
+  const isLivePath = target.service === "-" && target.method === "live";
+  return isLivePath && method === "GET" && headers.accept === ticketType && !url.includes("?");
+}
+
+export function userAnswer(caller: Caller | undefined): HttpAnswer {
+  const headers = ["content-type", "application/json", "cache-control", "no-store"];
+  return withUserTag({ status: 200, headers, body: "null" }, caller);
+}
