@@ -42,7 +42,9 @@ function run(folder: string, ...args: string[]): string {
 
 const loader = {
   "package.json": '{ "name": "shop", "type": "module" }',
-  "other.mjs": 'import { register } from "node:module";\nregister("./other-hooks.mjs", import.meta.url);\n',
+  // Node 26 warns that `register` is deprecated.
+  "other.mjs":
+    'import { register } from "node:module";\nprocess.noDeprecation = true;\nregister("./other-hooks.mjs", import.meta.url);\n',
   // It writes, has classes and async functions: whatever the barrier changes.
   "other-hooks.mjs": `class Seen { #count = 0; urls = []; add(url) { this.#count++; this.urls.push(url); return this.#count; } }
 const seen = new Seen();
@@ -187,7 +189,7 @@ const entries: Readonly<Record<string, string>> = {
   "a TypeScript package of the workspace": 'import { Item } from "items"; console.log(new Item().add(2));',
   "a name that is known at run time":
     'const { Item } = await import("./" + "item.js"); console.log(new Item().add(3));',
-  "a loader that the program registers": `import { register } from "node:module"; register("./other-hooks.mjs", import.meta.url);
+  "a loader that the program registers": `import { register } from "node:module"; process.noDeprecation = true; register("./other-hooks.mjs", import.meta.url);
     const { Loud } = await import("./loud.shout"); const { Item } = await import("./item.ts"); console.log(new Loud().say("x"), new Item().add(4));`,
   "a package without type, JSON, CommonJS, and files that are read by URL": `import plain from "plain"; import "typeless"; import { readFile } from "node:fs/promises"; import fs from "node:fs";
     import data from "./package.json" with { type: "json" };

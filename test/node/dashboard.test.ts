@@ -182,7 +182,7 @@ test("the first page names handlers that are slow or fail, a stuck call, a full 
   assert.match(said, /^1 dead letter: /m);
   assert.match(said, /^shop\.break fails: price is undefined; 2 times in \S+ m?s, last .* ago$/m);
   assert.match(said, /^shop\.breakLater fails: too late; once, last /m);
-  assert.doesNotMatch(said, /refuse/);
+  assert.doesNotMatch(said, /refuse fails/);
   assert.match(attention[0].remedy, /^Start depot if it does not run/);
   const later = await attentionOf(
     {

@@ -195,11 +195,14 @@ function describe(
     const descriptor = Object.getOwnPropertyDescriptor(object, key)!;
     // The heap's own mutators on Map, Set, Date and RegExp: no property of the program's.
     if (skipsFunctions && !descriptor.enumerable && typeof descriptor.value === "function") continue;
+    const isStack = key === "stack" && types.isNativeError(object);
+    // From Node 22 on, the engine makes a stack as an accessor. A stored one comes back as a value.
+    const isWritable = isStack && descriptor.set !== undefined ? !Object.isFrozen(object) : descriptor.writable;
     tokens.push(
       typeof key === "symbol" ? refusedValue : key,
-      (descriptor.writable ? 1 : 0) + (descriptor.enumerable ? 2 : 0) + (descriptor.configurable ? 4 : 0),
+      (isWritable ? 1 : 0) + (descriptor.enumerable ? 2 : 0) + (descriptor.configurable ? 4 : 0),
     );
-    if (key === "stack" && types.isNativeError(object)) continue; // Lines and columns of two texts.
+    if (isStack) continue; // Lines and columns of two texts.
     if (typeof key === "symbol" || descriptor.get !== undefined || descriptor.set !== undefined) isRefused = true;
     else slot(descriptor.value);
   }
