@@ -23,8 +23,8 @@ export const ownPackage = /^maceken(?:\/|$)/;
 
 export type BundlerOptions = Pick<CompileInput, "typesGone" | "runtimeModule" | "layerModule"> & {
   /**
-   * The module may run in a development server, which looks whether its file still exists. Otherwise the output does not
-   * say where it was built.
+   * The module runs in a development server. Nodes then follow its edits, and check whether its file still exists. Otherwise the
+   * output does not say where it was built.
    */
   readonly isServed?: boolean;
 };

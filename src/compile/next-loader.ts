@@ -43,7 +43,8 @@ export default function load(this: LoaderContext, source: string, map?: unknown)
   try {
     // Next.js does more with JSX than our compiler would leave it to do.
     const isLeftOut = !isForMaceken && (filename.endsWith("x") || isForReact(filename));
-    const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule, isServed: true });
+    const isServed = process.env["NODE_ENV"] !== "production";
+    const compiled = isLeftOut ? undefined : compileForBundler(filename, source, { layerModule, isServed });
     if (compiled !== undefined)
       return this.callback(
         null,

@@ -31,7 +31,7 @@ const nodes = new Map<string, KeptNode<unknown>>();
 
 /**
  * Returns this process's node of this name, however often the module that calls it is loaded: for Next.js, Vite and other servers with hot
- * reloading. Unless `NODE_ENV` is "production", each further call starts the node again with its app and options, on the same state.
+ * reloading. Unless `NODE_ENV` is "production" or `followEdits` is false, each further call starts the node again with its app and options, on the same state.
  *
  * The node starts when it is first used, and never during `next build`. Call `started` as the server starts, so that timers do not wait for a request.
  * Without `onFatal`, a node that cannot continue ends the process, also where a framework catches all errors. Throws MK_APP_INVALID.
@@ -52,7 +52,7 @@ export function sharedNode<S>(options: NodeOptions<S>): SharedNode<S> {
     kept = new KeptNode(given);
     nodes.set(options.name, kept as KeptNode<unknown>);
     warnOfLoss(options);
-  } else if (process.env["NODE_ENV"] !== "production") kept.replace(given);
+  } else if (options.followEdits ?? process.env["NODE_ENV"] !== "production") kept.replace(given);
   return { ...kept.calls, started: kept.started.bind(kept) };
 }
 

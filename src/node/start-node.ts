@@ -2,17 +2,16 @@
 import { MaceKenError } from "../base/error.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { KeptNode } from "./kept-node.ts";
-import { isDevelopment } from "./running/edited-apps.ts";
+import { isInDevelopment } from "./running/edited-apps.ts";
 import type { NodeOptions } from "./running/node-options.ts";
-import { startOnce } from "./start-once.ts";
+import { appOf, startOnce } from "./start-once.ts";
 
 /**
  * Starts a node in this process: with the state in its data directory, or a new one if the directory is empty. Resolves when the node accepts
  * messages and requests. Throws MaceKenError if the directory is in use or damaged, an address is taken, or the app does not fit the stored
  * data; then nothing has changed. MK_START_FAILED and MK_UPGRADE_FAILED have the error of the program as `cause`.
  *
- * If a development server loads the app's module again, the node starts again with the new code, and the returned object stays valid. It does not
- * if `NODE_ENV` is "production", or under a test runner. If the new app lacks effects or `authenticate`, the node keeps those that it has.
+ * In development, the node starts again with the new code when the app's module is edited and loaded again: see `followEdits` in `NodeOptions`.
  * @example
  * await using node = await startNode({
  *   app,
@@ -23,7 +22,8 @@ import { startOnce } from "./start-once.ts";
  */
 export async function startNode<S>(options: NodeOptions<S>): Promise<MaceNode<S>> {
   try {
-    return await (isDevelopment() ? KeptNode.following(options) : startOnce(options));
+    const follows = options.followEdits ?? isInDevelopment(appOf(options));
+    return await (follows === true ? KeptNode.following(options) : startOnce(options));
   } catch (error) {
     // The program's own line helps its author; where MaceKen noticed the mistake does not.
     if (error instanceof MaceKenError) Error.captureStackTrace(error, startNode);

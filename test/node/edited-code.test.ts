@@ -49,7 +49,7 @@ async function run(main: string, files: Readonly<Record<string, string>> = {}, m
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(repository, join(cwd, "node_modules/maceken"));
   const { NODE_TEST_CONTEXT: _, NODE_ENV: __, ...env } = process.env;
-  const settings = { cwd, env: { ...env, MACEKEN_CACHE: join(root, "cache"), ...more } };
+  const settings = { cwd, env: { ...env, NODE_ENV: "development", MACEKEN_CACHE: join(root, "cache"), ...more } };
   await promisify(execFile)(process.execPath, ["--import", "maceken/register", "main.js"], settings);
 }
 
@@ -71,6 +71,7 @@ describe("an edited service", { concurrency: 2 }, () => {
       const orders = node.client("orders");
       for (let i = 1; i <= 12; i++) {
         assert.equal(await orders.place(), i + ",true,true");
+        edit("export default", " export default");
         await load();
       }
       edit("+= 1", "+= this.step");
@@ -101,6 +102,7 @@ describe("an edited service", { concurrency: 2 }, () => {
       await load();
       const never = assert.rejects(orders.later(), { code: "MK_CLIENT_STOPPED" });
       await orders.place();
+      edit("+= 1", "+= 10");
       await load();
       await node.stop();
       await never;`));
@@ -140,6 +142,7 @@ describe("an edited service", { concurrency: 2 }, () => {
         assert.equal((await post(node)).status, 401);
         return () => "ann";
       };
+      edit("+= 1", "+= 10");
       await load();
       assert.equal((await post(node)).status, 200);
       await node.stop();`));
@@ -167,7 +170,9 @@ describe("an edited service", { concurrency: 2 }, () => {
         export default base.http({ authenticate: () => undefined });
         export const internal = base.http({ authenticate: () => "root" });\`);
       const node = await start();
+      edit("+= 1", "+= 10");
       await load();
+      assert.equal(await node.client("orders").place(), "10,true,true");
       assert.equal((await post(node)).status, 401);
       await node.stop();`));
 
@@ -247,15 +252,20 @@ describe("an edited service", { concurrency: 2 }, () => {
       edit("1", "10", "step.ts");
       vite.environments.ssr.moduleGraph.onFileChange(process.cwd() + "/step.ts");
       assert.equal(await place(), "11,true,true");
+      edit("1", "10", "factor.json");
+      vite.environments.ssr.moduleGraph.onFileChange(process.cwd() + "/factor.json");
+      assert.equal(await place(), "111,true,true");
       await (await globalThis.kept).stop();
       await vite.close();`,
       {
-        "shop.ts": `import { step } from "./step";\n${shop.replace("+= 1", "+= step")}`,
+        "shop.ts": `import { step } from "./step";\nimport factor from "./factor.json";\n${shop.replace("+= 1", "+= step * factor")}`,
+        "factor.json": "1",
         "step.ts": "export const step = 1;",
         "kept.ts": `import { startNode } from "maceken";
         import app from "./shop";
         export const node = (globalThis.kept ??= startNode({ app, name: "shop", data: "data" }));`,
       },
+      { NODE_ENV: "staging" },
     ));
 
   test("runs if it is CommonJS, and its file is taken out of the cache of require", () =>
@@ -275,6 +285,100 @@ describe("an edited service", { concurrency: 2 }, () => {
         class Orders extends Service { static messages = { place: true }; n = 0; place() { return (this.n += step); } }
         module.exports = app({ version: 1 }).service("orders", () => new Orders());`,
       },
+    ));
+});
+
+describe("a node follows edits only on a positive sign", { concurrency: 2 }, () => {
+  const countAfterEdit = (count: number, more: object): string =>
+    `const node = await start(${JSON.stringify(more)});
+    edit("+= 1", "+= 10");
+    await load();
+    assert.equal(await node.client("orders").place(), "${count},true,true");
+    await node.stop();`;
+  for (const [mode, followEdits, follows] of [
+    [undefined, undefined, false],
+    ["test", undefined, false],
+    ["development", false, false],
+    [undefined, true, true],
+  ] as const)
+    test(`NODE_ENV ${mode}, followEdits ${followEdits}: ${follows ? "it does" : "it does not"}`, () =>
+      run(countAfterEdit(follows ? 10 : 1, { followEdits }), {}, { NODE_ENV: mode }));
+});
+
+describe("in development, a node never takes another customer's app", { concurrency: 2 }, () => {
+  /** Each node refuses all requests with the name of its app's customer, and the edition of its code. */
+  const login = '{ authenticate: () => new Response(tenant + " old", { status: 401 }) }';
+  const made = `app({ version: 1 }).service("orders", () => new Orders()).http(${login})`;
+  const tenantModule = (body: string): Record<string, string> => ({
+    "tenant.js": `import { app } from "maceken";\nimport { Orders } from "./orders.js";\n${body}`,
+    "orders.js": `import { Service } from "maceken";
+      export class Orders extends Service { static messages = { place: true }; place() {} }`,
+  });
+  const helpers = `const open = (app, data) => startNode({ ...options, app, data });
+    const whose = async (node) => (await post(node)).text();`;
+
+  test("whose module has the same text", () =>
+    run(
+      `${helpers}
+      globalThis.tenant = "ann";
+      const ann = await open((await load("tenant.js")).default, "ann");
+      globalThis.tenant = "bob";
+      await load("tenant.js");
+      assert.equal(await whose(ann), "ann old");
+      await ann.stop();`,
+      tenantModule(`const { tenant } = globalThis; export default ${made};`),
+    ));
+
+  for (const [how, body] of [
+    ["makes", `export default ${made};`],
+    ["completes", `import base from "./base.js"; export default base.http(${login});`],
+  ])
+    test(`whose module ${how} it with other parameters, but follows its own`, () =>
+      run(
+        `${helpers}
+        const ann = await open((await import("./tenant.js?tenant=1")).default, "ann");
+        edit(" old", " new", "tenant.js");
+        const bob = (await import("./tenant.js?tenant=2")).default;
+        assert.equal(await whose(ann), "1 old");
+        const other = await open(bob, "bob");
+        await import("./tenant.js?tenant=1&" + Date.now());
+        assert.deepEqual([await whose(ann), await whose(other)], ["1 new", "2 new"]);
+        await import("./tenant.js?tenant=3");
+        assert.equal(await whose(ann), "1 new");
+        edit('" new"', '" newer"', "tenant.js");
+        for (const tenant of [2, 1]) await import("./tenant.js?v=3&tenant=" + tenant);
+        assert.deepEqual([await whose(ann), await whose(other)], ["1 newer", "2 newer"]);
+        for (const node of [ann, other]) await node.stop();`,
+        {
+          ...tenantModule(`const tenant = new URL(import.meta.url).searchParams.get("tenant"); ${body}`),
+          "base.js": `import { app } from "maceken";
+            import { Orders } from "./orders.js";
+            export default app({ version: 1 }).service("orders", () => new Orders());`,
+        },
+      ));
+
+  test("that a function of the edited module makes later", () =>
+    run(
+      `${helpers}
+      const ann = await open((await load("tenant.js")).appFor("ann"), "ann");
+      edit(" old", " new", "tenant.js");
+      (await load("tenant.js")).appFor("bob");
+      assert.equal(await whose(ann), "ann old");
+      await ann.stop();`,
+      tenantModule(`export const appFor = (tenant) => ${made};`),
+    ));
+
+  test("that the edited module makes in its place, and says why it keeps its code", () =>
+    run(
+      `${helpers}
+      const { apps } = await load("tenant.js");
+      const nodes = [await open(apps[0], "ann"), await open(apps[1], "bob")];
+      edit('"ann", "bob"', '"bob", "ann"', "tenant.js");
+      await load("tenant.js");
+      assert.deepEqual(await Promise.all(nodes.map(whose)), ["ann old", "bob old"]);
+      assert.match(notes[0].message, /sharedNode/);
+      for (const node of nodes) await node.stop();`,
+      tenantModule(`export const apps = ["ann", "bob"].map((tenant) => ${made});`),
     ));
 });
 

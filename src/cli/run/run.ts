@@ -122,7 +122,7 @@ export const command: CommandSpec = {
       least: 0,
       most: mostMegabytes,
       value: "MB",
-      help: "disk space for older turns that `maceken log` shows; default what the log leaves unused",
+      help: "disk space for older turns that `maceken log` shows; default what the log leaves unused, or 0 for data from version 0.1 or 0.2",
     },
     "keep-answers": {
       type: "string",
@@ -253,6 +253,7 @@ export async function runNode(
     ...hidden,
     app: app as never,
     signal: ending.signal,
+    followEdits: false,
     name,
     ...(data === undefined ? {} : { data }),
     ...(log === undefined ? {} : { log }),

@@ -31,6 +31,8 @@ interface ClassContents {
 
 /** The module whose classes are registered. */
 export interface RegisteredModule {
+  /** An expression that describes this load of the module (module/module-load.ts). */
+  readonly load?: string | undefined;
   readonly program: Node;
   /** Classes are registered as `classPath#ClassName`. */
   readonly classPath: string;
@@ -42,6 +44,7 @@ export interface RegisteredModule {
 export class ClassRegistration {
   readonly #state: ModuleState;
   readonly #classPath: string;
+  readonly #load: string | undefined;
   readonly #volatile: MacekenImports;
   readonly #module: LoweredModule;
   readonly #flatText: FlatText;
@@ -51,9 +54,10 @@ export class ClassRegistration {
   readonly #judged = new Set<Node>();
   #names: ReadonlyMap<Node, ClassName> | undefined;
 
-  constructor(state: ModuleState, { program, classPath, comments, owner }: RegisteredModule) {
+  constructor(state: ModuleState, { program, classPath, comments, owner, load }: RegisteredModule) {
     this.#state = state;
     this.#classPath = classPath;
+    this.#load = load;
     this.#volatile = importsOf(program, "volatile");
     this.#module = new LoweredModule(program, state.code);
     this.#flatText = new FlatText(state.code, comments);
@@ -86,7 +90,8 @@ export class ClassRegistration {
     const [path, source] = [name.slice(0, name.lastIndexOf("#")), `bundled:${note.source}`].map((text) =>
       JSON.stringify(text),
     );
-    const begin = note.source === undefined ? "" : `${state.use("n")}(${path},()=>({}),${source});`;
+    const begin =
+      note.source === undefined ? "" : `${state.use("n")}(${path},()=>({}),{file:${source},load:${this.#load}});`;
     block.text = `static{${begin}${state.use("r")}(this,${JSON.stringify(name)}${info === undefined ? "" : `,${info}`});${staticText}}`;
   }
 

@@ -20,6 +20,7 @@ import { type SourceMapV3, type StrippedModule, stripTypes } from "../text/strip
 import { warningText } from "../text/warnings.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
+import { moduleLoad } from "./module-load.ts";
 import { fromFirstColumn } from "../text/map-gaps.ts";
 
 export interface CompileInput {
@@ -57,6 +58,8 @@ export interface CompileInput {
    * begins, so that it can be loaded again (heap/classes/module-instances.ts). Default none.
    */
   readonly file?: string;
+  /** A development server runs the module, and loads it again only after an edit. Default false. */
+  readonly isServed?: boolean;
   /**
    * For a bundler that makes several instances of each module: a CommonJS module that it bundles with each set of them.
    * It loads the runtime, and exports an object. Default none.
@@ -96,6 +99,7 @@ export function compileModule({
   runtimeModule,
   requiresRuntime = false,
   file,
+  isServed = false,
   layerModule,
 }: CompileInput): CompiledModule {
   const text = code.charCodeAt(0) === 0xfeff ? code.slice(1) : code;
@@ -133,8 +137,11 @@ export function compileModule({
   const placeInScript = (offset: number): number =>
     place(durableMap === undefined ? offset : originalOffset(typeless, script, offset, durableMap));
   const owner = isRetired || isRestored ? "unknown" : isOwnModule(filename, typeless) ? "program" : "library";
+  const load =
+    file !== undefined && (owner === "program" || isRestored) ? moduleLoad(text, format, isServed) : undefined;
+  const announced = { load: load?.value, file: load && `{file:${file},load:${load.value}}` };
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, placeInScript, () =>
-    writeBarrier({ code: script, format, classPath, owner, file, layerModule, ...parsed }, edits),
+    writeBarrier({ code: script, format, classPath, owner, ...announced, layerModule, ...parsed }, edits),
   );
   const loadRuntime =
     barrier.prelude === "" || runtimeModule === undefined
@@ -156,6 +163,7 @@ export function compileModule({
   const output = new MagicString(script);
   edits.applyTo(output);
   if (prelude !== "") output.prependRight(barrier.preludeAt, prelude);
+  if (load !== undefined) output.appendRight(endOfStatements(parsed.program, barrier.preludeAt), load.end);
   // The steps of async functions are added at the end of their class and move the lines below, so they always need a
   // map.
   if (!sourceMap && durable === undefined) return { code: output.toString(), map: null };
@@ -163,6 +171,12 @@ export function compileModule({
   let map: SourceMapV3 = { version: 3, sources: [filename], names, mappings };
   for (const inner of [durableMap, stripped?.map]) if (inner !== undefined) map = combine(map, inner, filename);
   return { code: output.toString(), map, ...(isRestored ? { usesMap: true } : {}) };
+}
+
+/** Comments may follow, such as the one that names a source map. */
+function endOfStatements(program: Node, preludeAt: number): number {
+  const body: readonly Node[] = program["body"];
+  return Math.max(body.at(-1)?.end ?? 0, preludeAt);
 }
 
 /** Whether the parser calls the text binary. It does so if characters were lost in places where it cannot continue. */

@@ -19,7 +19,13 @@ import { Writer } from "../../codec/writer.ts";
 import { ClassRecord } from "./class-record.ts";
 import { classOfInstance, isInUse, resolveClass } from "./class-registry.ts";
 import { isGenuine } from "./genuine.ts";
-import { beginInstance, changesOfUse, type ModuleVariables, usedVariables } from "./module-instances.ts";
+import {
+  beginInstance,
+  changesOfUse,
+  type ModuleSource,
+  type ModuleVariables,
+  usedVariables,
+} from "./module-instances.ts";
 import { unusualness } from "./unusual-objects.ts";
 
 type Properties = Record<string, unknown>;
@@ -44,9 +50,15 @@ const statics = new Map<string, StaticField & { readonly value: object }>();
 const instances = new WeakMap<object, Instance>();
 const classesWithInstances = new WeakSet<ClassRecord>();
 
-/** Called by compiled modules as they begin. `file` and `layer`: see ModuleInstance. */
-export function registerModule(path: string, variables: ModuleVariables, file?: string, layer?: object): void {
-  if (file !== undefined) beginInstance(path, variables, file, layer);
+/** Called by compiled modules as they begin. `source` is only the file in libraries, and in what earlier versions have compiled. */
+export function registerModule(
+  path: string,
+  variables: ModuleVariables,
+  source?: string | ModuleSource,
+  layer?: object,
+): void {
+  if (source !== undefined)
+    beginInstance(path, variables, typeof source === "string" ? { file: source } : source, layer);
   modules.set(path, variables);
   newModules.push(path);
   frozen = undefined;

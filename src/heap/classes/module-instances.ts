@@ -7,11 +7,32 @@
 /** The objects that the variables of a module hold, by name. Reading one throws before the module has reached it. */
 export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
 
+/** What the compiler says about one load of a module. */
+export interface ModuleLoad {
+  /** Of the module's text. */
+  readonly hash: string;
+  /** A development server runs the module. */
+  readonly isServed?: true;
+  /** With its query. Only given if the module can read it. */
+  readonly url?: string;
+  /** Set by the module when its last statement has run. */
+  readonly hasEnded?: true;
+}
+
+export interface ModuleSource {
+  readonly file: string;
+  readonly load?: ModuleLoad | undefined;
+}
+
 export interface ModuleInstance {
   /** The same for all instances of one file. Empty for a library, which nobody edits. */
   readonly file: string;
   /** How many instances began before. */
   readonly number: number;
+  /** Undefined in a library, and if an earlier version has compiled the module. */
+  readonly load: ModuleLoad | undefined;
+  /** The number of the instance with which the file's text last changed; 0 if it never has. */
+  readonly changedAt: number;
   /** Stands for a set of modules that import only each other. Undefined if the process has only one. */
   readonly layer: object | undefined;
   readonly variables: ModuleVariables;
@@ -26,8 +47,8 @@ export interface CodeMoment {
   readonly last: ModuleInstance | undefined;
   /** How many apps were made since it began. */
   readonly appsBefore: number;
-  /** The files that were loaded for this app: since the app before it. */
-  readonly files: ReadonlySet<string>;
+  /** The modules that were loaded for this app, since the app before it, by file. */
+  readonly files: ReadonlyMap<string, ModuleInstance>;
 }
 
 /** Older instances of a file are forgotten when a node starts, so that a day of edits does not fill the memory. */
@@ -37,19 +58,31 @@ const byPath = new Map<string, ModuleInstance[]>();
 let count = 0;
 let last: ModuleInstance | undefined;
 let appsSinceLast = 0;
-let files = new Set<string>();
+let files = new Map<string, ModuleInstance>();
+const latestByFile = new Map<string, ModuleInstance>();
 let hasRepeated = false;
 /** Of the nodes that run. The last one counts. */
 const moments: CodeMoment[] = [];
 let changes = 0;
 
 /** `path`: that of the module's classes. */
-export function beginInstance(path: string, variables: ModuleVariables, file: string, layer: object | undefined): void {
+export function beginInstance(
+  path: string,
+  variables: ModuleVariables,
+  source: ModuleSource,
+  layer: object | undefined,
+): void {
   // An import with a query is how Node loads a module again.
-  last = { file: file.replace(/^(file:[^?#]*).*/, "$1"), number: count++, layer, variables, isForgotten: false };
-  if (appsSinceLast > 0) files = new Set();
+  const file = source.file.replace(/^(file:[^?#]*).*/, "$1");
+  const { load } = source;
+  const number = count++;
+  const before = latestByFile.get(file);
+  const changedAt = before !== undefined && before.load?.hash !== load?.hash ? number : (before?.changedAt ?? 0);
+  last = { file, number, load, changedAt, layer, variables, isForgotten: false };
+  latestByFile.set(file, last);
+  if (appsSinceLast > 0) files = new Map();
   appsSinceLast = 0;
-  files.add(last.file);
+  files.set(file, last);
   const known = byPath.get(path);
   if (known === undefined) byPath.set(path, [last]);
   else known.push(last);
@@ -59,6 +92,10 @@ export function beginInstance(path: string, variables: ModuleVariables, file: st
 /** The instance to which a class of this path belongs that is being defined. */
 export function latestInstance(path: string): ModuleInstance | undefined {
   return byPath.get(path)?.at(-1);
+}
+
+export function latestInstanceOfFile(file: string): ModuleInstance | undefined {
+  return latestByFile.get(file);
 }
 
 /** Call it for each app. `before`: the moment of the app from which it is derived. */

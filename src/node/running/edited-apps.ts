@@ -1,17 +1,28 @@
 /**
  * Notices when a development server has loaded an app's module again, and says which of the apps that were made then is
- * the new version of a node's. Starts nothing.
+ * the new version of a node's. A program may also load one module for each customer, and a node that took another customer's app
+ * would let that customer in, so an app counts only if its code was edited and nothing says that it is for somebody else. Starts nothing.
  */
 import { existsSync } from "node:fs";
 import { isAbsolute } from "node:path";
-import { forgetFiles } from "../../heap/classes/module-instances.ts";
+import { forgetFiles, latestInstanceOfFile, type ModuleInstance } from "../../heap/classes/module-instances.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { AppDefinition, appWatchers } from "../../service/app.ts";
 import { isUnderTest } from "./checked-options.ts";
 
-/** Whether nodes follow edits. A test that imports two versions of a module wants a node with each. */
-export function isDevelopment(): boolean {
-  return process.env["NODE_ENV"] !== "production" && !isUnderTest();
+/** Whether a node follows edits of this app unless its options say. A test that imports two versions of a module wants a node with each. */
+export function isInDevelopment({ madeAt }: AppDefinition): boolean {
+  const mode = process.env["NODE_ENV"];
+  if (mode === "production" || isUnderTest()) return false;
+  return mode === "development" || [...madeAt.files.values()].some(isServed);
+}
+
+function isServed({ load }: ModuleInstance): boolean {
+  return load?.isServed === true;
+}
+
+function isRunning({ load }: ModuleInstance): boolean {
+  return load !== undefined && load.hasEnded !== true;
 }
 
 /** Lets the classes of files that were renamed or deleted go. A bundle does not say where its files are. */
@@ -30,10 +41,12 @@ export class EditedApps {
   /** Where and when the program has made it. */
   #madeAt: AppDefinition["madeAt"];
   readonly #variant: string;
-  /** Of the version that was taken last. If its module awaits something, more may be added to it. */
-  #taken: AppDefinition["servicesAt"] | undefined;
-  /** The files whose next instance may make the app again. */
-  readonly #files: Set<string>;
+  /** The version that was taken last, and its modules that were awaiting something then. These may add more to it. */
+  #taken: { readonly servicesAt: AppDefinition["servicesAt"]; readonly running: readonly ModuleInstance[] } | undefined;
+  /** The files whose next instance may make the app again, each with its parameters. */
+  readonly #files = new Map<string, string>();
+  /** Instances from this number on were loaded after the node's first app. */
+  readonly #firstReload: number;
   /** A module may make several apps, and each step of `app().service()` is one. */
   #made: AppDefinition[] = [];
   readonly #watcher: (app: AppDefinition) => void;
@@ -43,15 +56,52 @@ export class EditedApps {
     this.#app = app;
     this.#madeAt = app.madeAt;
     this.#variant = app.variant;
-    this.#files = new Set(app.madeAt.files);
+    this.#firstReload = app.madeAt.count;
+    this.#addFilesOf(app);
     this.#watcher = (made) => {
-      const { last } = made.madeAt;
-      const isNew = last !== undefined && last.number >= this.#madeAt.count && this.#files.has(last.file);
-      if (isCompleting || !(isNew || made.servicesAt === this.#taken)) return;
+      if (isCompleting || !(this.#isEdit(made) || this.#continuesTaken(made))) return;
       if (this.#made.push(made) === 1) onMade();
     };
     appWatchers.add(this.#watcher);
     all.add(this);
+  }
+
+  #addFilesOf({ madeAt }: AppDefinition): void {
+    for (const [file, instance] of madeAt.files) this.#files.set(file, parametersOf(instance));
+  }
+
+  /** Whether the app comes from this node's files, loaded again with other code and the same parameters. */
+  #isEdit({ madeAt: { last, files }, servicesAt }: AppDefinition): boolean {
+    const { count } = this.#madeAt;
+    if (last === undefined || last.number < count || !this.#files.has(last.file)) return false;
+    // An app that a function makes later is for whoever has called that function.
+    if (this.#reloading().length === 0) return false;
+    const loaded = [...servicesAt.files.values(), ...files.values()].filter(({ number }) => number >= count);
+    if (loaded.some((each) => this.#files.has(each.file) && this.#files.get(each.file) !== parametersOf(each)))
+      return false;
+    // A development server also reloads a module after an edit of a file that we do not compile, such as JSON.
+    return loaded.some((each) => isServed(each) || each.changedAt >= count);
+  }
+
+  #continuesTaken({ servicesAt }: AppDefinition): boolean {
+    return servicesAt === this.#taken?.servicesAt && this.#taken.running.some(isRunning);
+  }
+
+  /** Those of the node's modules that are running again just now. */
+  #reloading(): ModuleInstance[] {
+    const latest = Array.from(this.#files.keys(), (file) => latestInstanceOfFile(file)!);
+    return latest.filter((each) => each.number >= this.#firstReload && isRunning(each));
+  }
+
+  /** Whether the same module has made a twin of the app for another node. Nothing tells which of its new apps is for which node. */
+  #hasTwin(): boolean {
+    const { last } = this.#madeAt;
+    return [...all].some((other) => {
+      const file = other.#madeAt.last?.file;
+      const isSameModule =
+        file !== undefined && file === last?.file && other.#files.get(file) === this.#files.get(file);
+      return isSameModule && areTwins(this.#app, other.#app);
+    });
   }
 
   /** This app gets a node of its own, so it is no edit of another: a program may load one module for each customer. */
@@ -62,22 +112,23 @@ export class EditedApps {
   /** The new version of the app. Undefined if only other apps were made. */
   take(onNote: (note: Note) => void): AppDefinition | undefined {
     const made = this.#made.splice(0);
-    const { factories, perKey } = this.#app;
     const madeAt = this.#madeAt;
     const isAtSamePlace = ({ madeAt: { last, appsBefore } }: AppDefinition): boolean =>
       last?.file === madeAt.last?.file && appsBefore === madeAt.appsBefore;
-    const alike = made.filter((each) =>
-      perKey === undefined ? [...factories.keys()].some((name) => each.factories.has(name)) : each.perKey !== undefined,
-    );
+    const alike = made.filter((each) => areAlike(this.#app, each));
     const found =
       alike.findLast((each) => isAtSamePlace(each) && each.variant === this.#variant) ??
       alike.findLast(isAtSamePlace) ??
       alike.at(-1) ??
       made.findLast(isAtSamePlace);
     if (found === undefined) return undefined;
-    for (const file of found.madeAt.files) this.#files.add(file);
+    if (this.#hasTwin()) {
+      onNote({ level: "warn", message: twinWarning });
+      return undefined;
+    }
+    this.#addFilesOf(found);
     this.#madeAt = found.madeAt;
-    this.#taken = found.servicesAt;
+    this.#taken = { servicesAt: found.servicesAt, running: this.#reloading() };
     return (this.#app = completed(found, this.#app, onNote));
   }
 
@@ -86,6 +137,34 @@ export class EditedApps {
     all.delete(this);
     this.#made = [];
   }
+}
+
+const twinWarning =
+  "the node keeps its code, because the edited module makes apps for several nodes with the same functions; restart the process, or use `sharedNode`, which knows each node by its name";
+
+/** Parameters that only get around Node's cache of modules: `v=2`, `t=2`, and the values of `Date.now()` and `Math.random()`. */
+const cacheBuster = /^(?:[tv]|version)=[\d.]+$|(?:^|=)(?:\d{13}(?:\.\d+)?|0\.\d+)$/;
+
+/** What a module can read from its URL to make another app, as in `./tenant.ts?tenant=bob`. */
+function parametersOf({ load }: ModuleInstance): string {
+  const [, ...parameters] = load?.url?.split(/[?&#]/) ?? [];
+  return parameters.filter((each) => !cacheBuster.test(each)).join("&");
+}
+
+/** Whether two apps have the same services, and an `authenticate` or an effect that differs only in the variables that it has captured. */
+function areTwins(one: AppDefinition, other: AppDefinition): boolean {
+  const differInClosure = (a: unknown, b: unknown): boolean => a !== b && String(a) === String(b);
+  return (
+    areAlike(one, other) &&
+    (differInClosure(one.httpOptions?.authenticate, other.httpOptions?.authenticate) ||
+      Object.entries(one.effects).some(([name, effect]) => differInClosure(effect, other.effects[name])))
+  );
+}
+
+function areAlike({ factories, perKey }: AppDefinition, other: AppDefinition): boolean {
+  return perKey === undefined
+    ? [...factories.keys()].some((name) => other.factories.has(name))
+    : other.perKey !== undefined;
 }
 
 /** Code that has not run again, or not yet, may have added effects and `authenticate`. An edit must not open the node to everybody. */

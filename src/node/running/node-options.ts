@@ -87,7 +87,7 @@ export interface NodeOptions<S> extends ArchiveOptions {
   readonly answersQuotaBytes?: number | undefined;
   /**
    * Space for turns that a snapshot has replaced, which `maceken log` and the dashboard still show; 0 keeps none. By default they get what the
-   * log leaves unused of its own space.
+   * log leaves unused of its own space, or nothing if the node's data come from version 0.1 or 0.2.
    * @example await startNode({ app, name: "shop", data: "./data", historyQuotaBytes: 2 ** 30 });
    */
   readonly historyQuotaBytes?: number | undefined;
@@ -143,6 +143,13 @@ export interface NodeOptions<S> extends ArchiveOptions {
    * });
    */
   readonly signal?: { readonly aborted: boolean } | undefined;
+  /**
+   * True: when the app's module is edited and loaded again in this process, the node starts again with the new app, and the object that `startNode`
+   * returned stays valid. If the new app lacks effects or `authenticate`, the node keeps those that it has. By default this is true only if `NODE_ENV`
+   * is "development" or a development server of Vite or Next.js runs the module, and never under a test runner or if `NODE_ENV` is "production".
+   * @example await startNode({ app, name: "shop", data: "./data", followEdits: false });
+   */
+  readonly followEdits?: boolean | undefined;
   /** True lets waiting async calls finish and accepts no new ones: before an upgrade that changes their code. */
   readonly drainFrames?: boolean | undefined;
   /**
