@@ -58,7 +58,7 @@ const calls = {
   chosen: [() => local.refuse("gone"), 410, /gone/],
   remote: [() => remote.refuse("gone"), 410, /gone/],
   wrong: [() => local.refuse(7), 400, /not a text/],
-  unknown: [() => remote.nothing(), 404, /nothing/],
+  unknown: [() => remote.nothing(), 500, /./],
   bug: [() => local.fail(), 500, /./],
 };
 const call = async (name) => await calls[name][0]();
@@ -192,6 +192,7 @@ for (const [name, port] of Object.entries(servers)) {
     assert.equal(response.status, status, `${name}, ${what}`);
     assert.match(body, words, `${name}, ${what}`);
     assert.doesNotMatch(body, /maceken.dist/, `${name}, ${what}`);
+    if (what === "unknown" && name === "Fastify with JSON") assert.doesNotMatch(body, /nothing/);
     if (what === "rejection" && name.endsWith("JSON"))
       assert.deepEqual(JSON.parse(body).details, { code: "NO", left: 0 });
   }

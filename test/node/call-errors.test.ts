@@ -32,11 +32,13 @@ class Orders extends Service {
     refuse: { args: [z.string()] },
     closed: { guard: () => false },
     fail: true,
+    forPeers: { from: "peers" },
   };
   refuse(why: string): void {
     throw new Rejection(why, { left: 0 });
   }
   closed(): void {}
+  forPeers(): void {}
   fail(): void {
     throw new Error("a bug");
   }
@@ -75,7 +77,6 @@ const cases: readonly [call: (orders: any) => Promise<unknown>, status: number, 
   [(orders) => orders.refuse("later"), 503, "REJECTED"],
   [(orders) => orders.refuse(7), 400, "MK_ARGUMENTS_INVALID"],
   [(orders) => orders.closed(), 409, "MK_GUARDED"],
-  [(orders) => orders.nothing(), 404, "MK_METHOD_UNKNOWN"],
 ];
 
 for (const [name, orders] of Object.entries(clients)) {
@@ -102,6 +103,48 @@ for (const [name, orders] of Object.entries(clients)) {
     );
   });
 }
+
+/** Frameworks answer an error without these properties with 500. */
+async function assertHidden(call: () => Promise<unknown>, code: string): Promise<void> {
+  const error = await route(call);
+  assert.equal(error.code, code);
+  for (const name of ["status", "statusCode", "expose", "getResponse"]) assert.ok(!(name in error), `${code}: ${name}`);
+  assert.throws(
+    () => errorResponse(error),
+    (thrown) => thrown === error,
+  );
+  const fastifyReply = { hijack() {} };
+  assert.throws(() => errorResponse(error, {}, fastifyReply), { message: "Internal Server Error", cause: error });
+  const passed: unknown[] = [];
+  errorMiddleware(error, {}, { headersSent: false } as never, (each) => passed.push(each));
+  assert.deepEqual(passed, [error]);
+}
+
+test("a mistake in the server's own call has no status, and shows nothing", async () => {
+  for (const orders of Object.values(clients) as (() => any)[]) {
+    await assertHidden(() => orders().nothing(), "MK_METHOD_UNKNOWN");
+    await assertHidden(() => orders().forPeers(), "MK_ORIGIN_REFUSED");
+    await assertHidden(() => orders().refuse(() => {}), "MK_VALUE_NOT_SENDABLE");
+  }
+  const closedAt = async (url: string): Promise<void> => client<Orders>(url).closed();
+  const origin = `http://127.0.0.1:${node.address.http!.port}`;
+  await assertHidden(() => (node.client("order" as never) as Client<Orders>).closed(), "MK_SERVICE_UNKNOWN");
+  await assertHidden(() => closedAt(`${origin}/order`), "MK_SERVICE_UNKNOWN");
+  await assertHidden(() => closedAt(`${origin}/api/orders`), "MK_HTTP_NOT_FOUND");
+  await assertHidden(() => closedAt(origin), "MK_ADDRESS_INVALID");
+});
+
+test("what a route passes on from its caller is the caller's mistake: a login, or a key", async () => {
+  const carts = app({ version: 1 })
+    .keyed(() => new Orders())
+    .http({ authenticate: () => undefined });
+  await using keyed = await startNode({ app: carts, name: "carts", data: join(data, "carts"), http: "127.0.0.1:0" });
+  const url = `http://127.0.0.1:${keyed.address.http!.port}/ann`;
+  const headers = { authorization: "Bearer expired" };
+  assert.equal((await route(() => client<Orders>(url, { headers }).closed())).status, 401);
+  await assertHidden(() => client<Orders>(url).closed(), "MK_UNAUTHENTICATED");
+  assert.equal((await route(() => keyed.client("a".repeat(1000)).closed())).status, 400);
+});
 
 test("a client of a system under test has the app's status too", async () => {
   await using system = await startSystem({ shop });

@@ -4,6 +4,7 @@
  * are only on the caller's own copy of an error.
  */
 import type { ServerResponse } from "node:http";
+import type { ErrorCode } from "../../base/error-codes.ts";
 import { callsIn, MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { programFrames } from "../../observe/words/program-frames.ts";
@@ -15,6 +16,36 @@ type CallError = Rejection | MaceKenError;
 
 /** Errors of `client()` itself. Their messages name the node's address, which is not for the program's own callers. */
 const unanswered: Readonly<Record<string, number>> = { MK_CLIENT_UNREACHABLE: 503, MK_CLIENT_WAITING: 504 };
+
+/**
+ * Mistakes in the code that makes a call. The node's port answers most of them with 4xx, but a client's caller is the program, so for
+ * the program's own callers they are failures of the server.
+ */
+const mistakes: ReadonlySet<string> = new Set<ErrorCode>([
+  "MK_SERVICE_UNKNOWN",
+  "MK_METHOD_UNKNOWN",
+  "MK_ORIGIN_REFUSED",
+  "MK_HTTP_NOT_FOUND",
+  "MK_HTTP_METHOD",
+  "MK_HTTP_BAD_REQUEST",
+  "MK_HTTP_NOT_ACCEPTABLE",
+  "MK_HTTP_MEDIA_TYPE",
+  "MK_VALUE_NOT_SENDABLE",
+  "MK_USAGE",
+]);
+
+/** Errors whose code does not say that they are such a mistake. */
+const markedMistakes = new WeakSet<MaceKenError>();
+
+/** Returns `error`, which frameworks then answer with 500, whatever its code. */
+export function asMistake(error: MaceKenError): MaceKenError {
+  markedMistakes.add(error);
+  return error;
+}
+
+function isMistake(error: unknown): boolean {
+  return error instanceof MaceKenError && (mistakes.has(error.code) || markedMistakes.has(error));
+}
 
 function isCallError(error: unknown): error is CallError {
   return error instanceof Rejection || error instanceof MaceKenError;
@@ -28,6 +59,7 @@ function isUnanswered(error: CallError): error is MaceKenError {
 function statusFor(error: CallError): number | undefined {
   const { status } = error as { readonly status?: unknown };
   if (typeof status === "number" && status >= 400 && status <= 599) return status;
+  if (isMistake(error)) return undefined;
   const usual = isUnanswered(error) ? unanswered[error.code] : statusOf(error);
   return usual === 500 ? undefined : usual;
 }
@@ -81,6 +113,9 @@ function answerTo(error: unknown): ErrorAnswer | undefined {
  * 503 for overload. Throws all other errors again, and those that mean 500, so that the framework logs them. For route handlers of Next.js, and
  * for Fastify's `setErrorHandler`.
  *
+ * A mistake in the call itself, such as a misspelt method, means 500. Fastify would send its message, so there it is thrown as the `cause` of an
+ * error that says nothing.
+ *
  * Without it, Fastify and Nest send the status and only the `message`; for Nest on Express, call `errorMiddleware` in a filter. Hono, and
  * Next.js with `withMaceKen`, send all of the JSON by themselves.
  * @example
@@ -90,10 +125,11 @@ function answerTo(error: unknown): ErrorAnswer | undefined {
  *     .balance("ann")
  *     .then((balance) => Response.json({ balance }), errorResponse);
  */
-export function errorResponse(error: unknown): PlatformResponse {
+export function errorResponse(error: unknown, _request?: unknown, reply?: unknown): PlatformResponse {
   const answer = answerTo(error);
-  if (answer === undefined) throw error;
-  return new Response(answer.body, { status: answer.status, headers: answer.headers });
+  if (answer !== undefined) return new Response(answer.body, { status: answer.status, headers: answer.headers });
+  const isInFastify = typeof reply === "object" && reply !== null && "hijack" in reply;
+  throw isInFastify && isMistake(error) ? new Error("Internal Server Error", { cause: error }) : error;
 }
 
 /**

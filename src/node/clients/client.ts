@@ -8,7 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Client } from "../../service/messages.ts";
 import { askingEffects, effectsHeader } from "../effects/asking-effects.ts";
-import { forCaller } from "./call-errors.ts";
+import { asMistake, forCaller } from "./call-errors.ts";
 import { CallNumbers } from "./call-numbers.ts";
 import type { Exchange } from "./client-exchange.ts";
 import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
@@ -101,7 +101,10 @@ export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
           ? await inSession(origin.origin, ask)
           : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
       if (outcome.ok) return outcome.value;
-      throw outcome.error;
+      const { error } = outcome;
+      // Headers may carry the login of the program's own caller. Without any, the program has forgotten to log in.
+      const lacksLogin = headers === undefined && error instanceof MaceKenError && error.code === "MK_UNAUTHENTICATED";
+      throw lacksLogin ? asMistake(error) : error;
     } catch (error) {
       throw forCaller(error, call);
     }
@@ -113,9 +116,9 @@ function parseTarget(url: string): { readonly origin: URL; readonly path: string
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   const path = parsed?.pathname.replace(/\/$/, "") ?? "";
   if (parsed === undefined || (parsed.protocol !== "http:" && parsed.protocol !== "https:") || path === "") {
-    throw new MaceKenError("MK_ADDRESS_INVALID", `${JSON.stringify(url)} is not the address of a service`, {
-      remedy: 'Write it as client("http://HOST:PORT/SERVICE").',
-    });
+    const remedy = 'Write it as client("http://HOST:PORT/SERVICE").';
+    const message = `${JSON.stringify(url)} is not the address of a service`;
+    throw asMistake(new MaceKenError("MK_ADDRESS_INVALID", message, { remedy }));
   }
   return { origin: parsed, path };
 }
