@@ -10,9 +10,8 @@ import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { openDataDirectory, type DataDirectory, type DataDirectoryOptions } from "../log/disk/data-directory.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { demandAnswerFiles } from "../log/writing/answer-files.ts";
-import { examineTurnLog, type OpenLogOptions } from "../log/reading/recover.ts";
+import { examineTurnLog, type ExaminedLog, type OpenLogOptions } from "../log/reading/recover.ts";
 import { alwaysAsynchronous } from "../log/writing/sync-policy.ts";
-import type { TurnLog } from "../log/writing/turn-log.ts";
 
 export interface FoundLog {
   /** There are no durable data yet: the node still has to be born. */
@@ -23,7 +22,7 @@ export interface FoundLog {
   /** Checks that the files of answers exist to which the state refers. Errors: MK_LOG_DAMAGED when one is missing. */
   demandAnswers(numbers: Iterable<number>): void;
   /** The writing half of recovery. Call it once. */
-  begin(): TurnLog;
+  readonly begin: ExaminedLog["begin"];
 }
 
 /** Opens the directory, making its manifest if it has none, and reads the log without changing it. */

@@ -183,7 +183,7 @@ export async function start<S>(
   // Bind addresses before a new node is created: a start that fails because a port is taken must not create one.
   const bound = listen && (await transport.listen(listen));
   bound?.refused.forEach((error) => node.noteRefused(error));
-  const log = found === undefined ? null : lockedLog.begin(found);
+  const log = found === undefined ? null : lockedLog.begin(found, kernel);
   if (log !== null) opened.closeWith(() => lockedLog.close());
   const memory = new MemoryWatch((lack) => driver.step({ kind: "memory", lack }), onNote);
   opened.closeWith(() => memory.stop());

@@ -66,6 +66,8 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   const types = new Set(Array.from(allServices(state), ([, service]) => classOfService(service)));
   for (const type of types) checkExclusive(type as unknown as ServiceClass, app.failure);
   work.bringUpToDate();
+  // Every release that keeps a history notes constructed fields. Operators of the others rely on a snapshot to erase deleted data.
+  if (state.constructed === undefined) touch(state).keepsNoHistory = true;
   noteConstructed(state, work.unset);
   const { incarnation } = state;
   work.adoptIncarnation();

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { startNode } from "#maceken/index.js";
+import { app, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Past } from "#maceken/node/operators/past.js";
 import { appOf, Echo, Store } from "../lib/services.ts";
@@ -28,8 +28,8 @@ const filesWith = (directory: string, text: string): string[] =>
 
 const start = (name: string) =>
   startNode({ app: customers, name: "shop", data: join(folder, name), keepAnswers: "100 ms" });
-const backup = (name: string, to: string) =>
-  promisify(execFile)(process.execPath, ["dist/cli/main.js", "backup", join(folder, name), join(folder, to)]);
+const backup = (name: string, to: string, ...more: string[]) =>
+  promisify(execFile)(process.execPath, ["dist/cli/main.js", "backup", join(folder, name), join(folder, to), ...more]);
 
 test("deleted data are in the log until a snapshot after a restart, and not in later backups", async () => {
   let node = await start("data");
@@ -70,7 +70,7 @@ test("older turns outlive backups and restarts, are in no backup, and go with a 
   await node.client("customers").put("1", "Zebediah");
   await node.client("customers").remove("1");
   for (const name of ["monday", "tuesday"]) {
-    await backup("history", name);
+    assert.match((await backup("history", name)).stdout, /history still has older turns.*--history-quota 0/);
     await node.stop();
     node = await start("history");
   }
@@ -86,4 +86,25 @@ test("older turns outlive backups and restarts, are in no backup, and go with a 
   await (await startNode({ app: customers, name: "shop", data, historyQuotaBytes: 0 })).stop();
   assert.match(await log(), /^turns up to \d+ were replaced/);
   assert.deepEqual(filesWith("history", "Zebediah"), []);
+  assert.doesNotMatch((await backup("history", "wednesday")).stdout, /history/);
 });
+
+for (const [name, more] of [
+  ["in parts", { parts: 2 }],
+  ["with an archive", { archive: join(folder, "archive") }],
+] as const)
+  test(`the backup of a node ${name} says whether there is a history`, async () => {
+    const stores = app({ version: 1 }).keyed(() => new Store());
+    for (const historyQuotaBytes of [undefined, 0]) {
+      await using node = await startNode({
+        ...more,
+        app: stores,
+        name: "shop",
+        data: join(folder, name),
+        historyQuotaBytes,
+      });
+      await node.client("customers").put("1", "Zebediah");
+      const { stdout } = await backup(name, `${name} ${historyQuotaBytes}`, "--json");
+      assert.equal(JSON.parse(stdout).history, historyQuotaBytes !== 0);
+    }
+  });

@@ -9,6 +9,7 @@ import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/c
 import { lockDirectory, type DirectoryLock } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
+import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
@@ -54,12 +55,30 @@ export async function lockUnlessRunning(directory: string): Promise<DirectoryLoc
  * acknowledgements), and it keeps the log that follows short. Without it, the backup is just as valid but larger, and a
  * restore gives up more messages.
  */
-export async function takeSnapshot(directory: string): Promise<void> {
+export async function takeSnapshot(directory: string): Promise<SnapshotAnswer | undefined> {
   for (;;) {
-    const answer = (await callControl(directory, { command: "snapshot" })) as { readonly done: boolean } | undefined;
-    if (answer?.done !== false) return;
+    const answer = (await callControl(directory, { command: "snapshot" })) as SnapshotAnswer | undefined;
+    if (answer?.done !== false) return answer;
   }
 }
+
+export interface SnapshotAnswer {
+  readonly done: boolean;
+  /** Earlier versions do not say. */
+  readonly keepsHistory?: boolean;
+}
+
+/**
+ * Whether the node keeps turns that a snapshot has replaced. `answer`: that of the snapshot for this backup, if it took one. The files do not
+ * always show it, because a segment becomes history only when it is closed and an archive has read it.
+ */
+export function hasHistory(disk: Disk, directory: string, answer: SnapshotAnswer | undefined): boolean {
+  return answer?.keepsHistory === true || withLogErrors(() => listPastFiles(disk, directory)).length > 0;
+}
+
+/** Operators take a backup to get deleted data out of the log, and must learn that this was not enough. */
+export const historyNotice =
+  "The node's history still has older turns, with any data that were deleted since. To purge them, restart the node with --history-quota 0 and back it up again.";
 
 /** The directory that `fill` gets becomes `target` afterwards. It may have files that an interrupted backup has left. */
 export async function withPartial<T>(disk: Disk, target: string, fill: (partial: string) => Promise<T>): Promise<T> {

@@ -18,7 +18,16 @@ import { inPart, type NodeInParts } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { withDirectory } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
-import { copyLog, demandNew, demandOriginal, lockUnlessRunning, takeSnapshot, withPartial } from "./backup-copy.ts";
+import {
+  copyLog,
+  demandNew,
+  demandOriginal,
+  hasHistory,
+  historyNotice,
+  lockUnlessRunning,
+  takeSnapshot,
+  withPartial,
+} from "./backup-copy.ts";
 import { findCut } from "./parts-cut.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
 
@@ -28,6 +37,7 @@ const tries = 3;
 interface CopiedPart extends Copied {
   readonly name: string;
   readonly running: boolean;
+  readonly history: boolean;
 }
 
 export async function backUpParts(command: CommandSpec, input: CommandInput, node: NodeInParts): Promise<number> {
@@ -53,12 +63,15 @@ export async function backUpParts(command: CommandSpec, input: CommandInput, nod
   const turn = parts.reduce((sum, part) => sum + part.turn, 0);
   const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
   const running = parts.some((part) => part.running);
-  if (input.flags["json"] === true) await printJson({ name, turn, bytes, backup: target, running, fits, parts });
+  const history = parts.some((part) => part.history);
+  if (input.flags["json"] === true)
+    await printJson({ name, turn, bytes, backup: target, running, history, fits, parts });
   else {
     const lines = [
       `${name} in ${parts.length} parts, up to their turns ${parts.map((part) => part.turn).join(", ")}, ${readableBytes(bytes)}, in ${target}`,
       "The backup includes the node's private key: keep it as private as the data directory.",
     ];
+    if (history) lines.push(historyNotice);
     if (!fits)
       lines.push(
         "WARNING: the parts do not fit together. `maceken restore BACKUP --dry-run` counts the messages between them that would be lost or repeated.",
@@ -83,7 +96,8 @@ async function eachPart<T>(
 }
 
 async function copyAll(command: CommandSpec, disk: Disk, node: NodeInParts, partial: string): Promise<CopiedPart[]> {
-  await Promise.all((await directoriesHere(node)).map(takeSnapshot));
+  const here = await directoriesHere(node);
+  const snapshots = await Promise.all(here.map(takeSnapshot));
   const locks: (DirectoryLock | undefined)[] = [];
   try {
     return await eachPart(node, async (directory, index) => {
@@ -94,7 +108,9 @@ async function copyAll(command: CommandSpec, disk: Disk, node: NodeInParts, part
       const to = partDirectory(partial, index);
       ensureDirectory(disk, to);
       const running = lock === undefined;
-      return { name: original.manifest.name, ...(await copyLog(disk, original, to, running)), running };
+      const copied = await copyLog(disk, original, to, running);
+      const history = hasHistory(disk, original.directory, snapshots[here.indexOf(original.directory)]);
+      return { name: original.manifest.name, ...copied, running, history };
     });
   } finally {
     for (const lock of locks) await lock?.release();

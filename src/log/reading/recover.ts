@@ -23,6 +23,8 @@ import { TurnLog } from "../writing/turn-log.ts";
 import type { TurnLogOptions } from "../writing/turn-log-options.ts";
 import type { BegunSegment } from "../writing/segments.ts";
 
+type LateOptions = Pick<TurnLogOptions, "history">;
+
 export interface OpenLogOptions extends TurnLogOptions {
   /**
    * True if the data directory says that durable turns exist: an empty log is then damaged, and not the log of a new
@@ -44,8 +46,8 @@ export interface ExaminedLog {
   readonly lastTurn: number;
   /** Nothing was ever made durable here: this is a new node. */
   readonly empty: boolean;
-  /** The writing half of recovery; call it once. The callbacks in `options` may be called from now on. */
-  begin(): TurnLog;
+  /** The writing half of recovery; call it once. The callbacks in `options` may be called from now on. `late`: options that depend on the recovered state. */
+  begin(late?: LateOptions): TurnLog;
 }
 
 /** Reads the log and checks it for damage. Changes nothing. */
@@ -68,7 +70,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
 
   const blocks = blockSizes(disk, directory, new Set([...(snapshot?.blocks ?? []), ...(options.blocks ?? [])]));
 
-  const begin = (): TurnLog => {
+  const begin = (late?: LateOptions): TurnLog => {
     const letGo = disk.claimDirectory(directory);
     let begun: BegunSegment;
     try {
@@ -80,16 +82,20 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
       letGo();
       throw error;
     }
-    const log = new TurnLog(disk, options, {
-      ...begun,
-      letGo,
-      lastGroup: chain.lastGroup,
-      lastTurn,
-      snapshots: files.snapshots.map((file) => file.name),
-      snapshotSequence: lastSequence(files),
-      snapshotBytes: snapshot?.end.totalBytes ?? 0,
-      blocks,
-    });
+    const log = new TurnLog(
+      disk,
+      { ...options, ...late },
+      {
+        ...begun,
+        letGo,
+        lastGroup: chain.lastGroup,
+        lastTurn,
+        snapshots: files.snapshots.map((file) => file.name),
+        snapshotSequence: lastSequence(files),
+        snapshotBytes: snapshot?.end.totalBytes ?? 0,
+        blocks,
+      },
+    );
     log.markDurable();
     if (log.failure !== null) throw log.failure;
     return log;
@@ -98,7 +104,7 @@ function examine(disk: Disk, options: OpenLogOptions): ExaminedLog {
   const records: Iterable<LogEntry> = {
     [Symbol.iterator]: () => replay(disk, directory, salt, segments, anchor, last, snapshot?.position.skip ?? 0),
   };
-  return { snapshot, records, lastTurn, empty, begin: () => withLogErrors(begin) };
+  return { snapshot, records, lastTurn, empty, begin: (late) => withLogErrors(() => begin(late)) };
 }
 
 export function anchorOf(snapshot: SnapshotReader | null): ChainAnchor {

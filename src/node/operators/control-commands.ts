@@ -48,6 +48,8 @@ export interface ControlTarget extends PartTarget {
   operate(operation: Operation): Promise<Outcome<unknown>>;
   /** Resolves when a snapshot has been taken, or could not be. */
   snapshot(): Promise<void>;
+  /** Whether turns that a snapshot replaces are kept. */
+  readonly keepsHistory?: boolean;
   /** More fields for the answer to `status`, such as the node's addresses. */
   status(): object;
 }
@@ -96,7 +98,7 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
         snapshot ??= target.snapshot().then(() => "done");
         const done = (await Promise.race([snapshot, delay(snapshotAnswerMs, "not yet", { ref: false })])) === "done";
         if (done) snapshot = undefined;
-        return { done };
+        return { done, keepsHistory: target.keepsHistory === true };
       }
       case "of part":
       case "own metrics":

@@ -181,9 +181,8 @@ function durationOf(given: number | undefined, what: string): number | undefined
   );
 }
 
-function historyOf({ historyQuotaBytes: bytes }: NodeOptions<unknown>): number | "spare" {
-  if (bytes === undefined) return "spare";
-  if (Number.isSafeInteger(bytes) && bytes >= 0) return bytes;
+function historyOf({ historyQuotaBytes: bytes }: NodeOptions<unknown>): number | undefined {
+  if (bytes === undefined || (Number.isSafeInteger(bytes) && bytes >= 0)) return bytes;
   throw new MaceKenError("MK_USAGE", `historyQuotaBytes is a whole number, 0 at least, not ${bytes}`);
 }
 

@@ -9,6 +9,7 @@ import { SpaceWatch } from "../../driver/space-watch.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
+import type { HistoryQuota } from "../../log/writing/history.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import { controlFileName } from "../process/renewable-lock.ts";
@@ -27,6 +28,7 @@ export class LockedLog {
   readonly #onNote: (note: Note) => void;
   readonly #space: SpaceWatch;
   #log!: TurnLog;
+  #history: HistoryQuota = 0;
 
   constructor(name: string, storage: NodeStorage, driver: Driver, onNote: (note: Note) => void) {
     this.#name = name;
@@ -38,7 +40,7 @@ export class LockedLog {
 
   /** Reads it, and changes nothing. `known`: what earlier calls have found. `blocks`: those with messages that a running kernel needs. */
   find(known?: KnownSegments, blocks: Iterable<number> = []): FoundLog {
-    const { disk, directory, archive, history } = this.#storage;
+    const { disk, directory, archive } = this.#storage;
     const alsoOurs = [controlFileName, crashNoteName, identityName, `${identityName}.tmp`];
     return findLog(
       disk,
@@ -50,15 +52,21 @@ export class LockedLog {
         onFailed: (error) => this.#driver.fail(error),
         onReserved: (reserved) => this.#space.reserved(reserved),
         archive: archive?.kept,
-        history,
       },
     );
   }
 
-  /** From now on it is written. */
-  begin(found: FoundLog): TurnLog {
+  /** From now on it is written. `kernel` has the state that was found, if there was any. */
+  begin(found: FoundLog, kernel: Kernel): TurnLog {
     this.#storage.lock.announce();
-    return (this.#space.log = this.#log = found.begin());
+    const usual = kernel.hasState && kernel.state.keepsNoHistory === true ? 0 : "spare";
+    this.#history = this.#storage.history ?? usual;
+    return (this.#space.log = this.#log = found.begin({ history: this.#history }));
+  }
+
+  /** Whether turns that a snapshot replaces are kept. */
+  get keepsHistory(): boolean {
+    return this.#history !== 0;
   }
 
   async close(): Promise<void> {
@@ -83,7 +91,7 @@ export class LockedLog {
     if (log === undefined) await lock.take(lockAgainMs, this.#onNote);
     else await log.takeBack(() => find().lastTurn === kernel.executed);
     const found = find();
-    if (found.lastTurn === kernel.executed) return this.begin(found);
+    if (found.lastTurn === kernel.executed) return this.begin(found, kernel);
     throw new MaceKenError(
       "MK_TAKE_OVER_FAILED",
       "the process that took over the node has ended after its first turn",

@@ -162,6 +162,11 @@ export class RunningNode {
     ));
   }
 
+  /** For the answer to the command "snapshot". */
+  get keepsHistory(): boolean {
+    return this.#parts.lockedLog.keepsHistory;
+  }
+
   /** For the answer to the command "status". */
   status(): object {
     const heldBack = this.driver.heldBack ?? null;

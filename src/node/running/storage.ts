@@ -12,7 +12,6 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { ensureDirectory, partsName } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import type { HistoryQuota } from "../../log/writing/history.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import { collectGarbage } from "../watching/memory-watch.ts";
 import type { Predecessor } from "../moving/new-process.ts";
@@ -29,7 +28,8 @@ export interface NodeStorage {
   readonly log: OwnedLog | undefined;
   /** Undefined if the node has none. */
   readonly archive: Archiving | undefined;
-  readonly history: HistoryQuota;
+  /** In bytes. Undefined if no quota was given. */
+  readonly history: number | undefined;
   /** Call it when the log is closed. */
   release(): Promise<void>;
 }
@@ -40,7 +40,8 @@ export interface StorageOptions extends ArchiveOptions {
   readonly part?: NodePart | undefined;
   readonly data?: string | undefined;
   readonly log?: string | undefined;
-  readonly history: HistoryQuota;
+  /** In bytes. Undefined if no quota was given. */
+  readonly history: number | undefined;
   /** How long to wait for another process that has the node; undefined if nobody has said. */
   readonly waitMs: number | undefined;
   /** Whether to take the node over if another process runs it. */

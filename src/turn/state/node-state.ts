@@ -78,6 +78,8 @@ export class NodeState {
   declare grown?: readonly StoredGrowth[];
   /** What the constructors of the program made at the last start, by class. Absent in data of older releases. */
   declare constructed?: ConstructedFields;
+  /** The data come from a release that kept no replaced turns, so the node keeps none unless it is given a quota. Absent otherwise. */
+  declare keepsNoHistory?: true;
 
   constructor(version: number, incarnation: string) {
     this.version = version;
