@@ -25,12 +25,13 @@ export class StandbyReads {
   }
 
   /**
-   * `wallMs`: the machine's time. Undefined if the message may write, or waits for something: only the node itself can answer that.
+   * `wallMs`: the machine's time. Undefined if the message may write, waits for something, or may be the call of another user: only the
+   * node itself can answer that.
    */
   answer(request: Omit<ExternalRequest, "kind" | "request">, wallMs: number): Outcome<unknown> | undefined {
     const { executor, options } = this.#kernel;
     const service = options.app.nameOf(request.service);
-    if (service === undefined) return undefined;
+    if (service === undefined || request.repetition?.mustBeKnown === true) return undefined;
     const now = this.#loader.nowAt(wallMs);
     const failure = this.renew(wallMs);
     if (failure !== undefined) return failure;

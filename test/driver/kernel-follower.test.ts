@@ -117,6 +117,9 @@ test("reads see each turn, with volatile fields, and change nothing", async () =
   const spoilt = ask("spoil", "apples");
   assert.equal(spoilt?.ok === false && (spoilt.error as { code?: string }).code, "MK_READ_ONLY");
   assert.equal(ask("put", "plums"), undefined, "that is for the node alone");
+  const repetition = { mustBeKnown: true, reportWaiting: false };
+  const ofOtherUser = { service: "shop", method: "names", args: [], via: "http", key: "a", repetition } as const;
+  assert.equal(reads.answer(ofOtherUser, Date.now()), undefined);
   assert.deepEqual(ask("names"), { ok: true, value: ["apples 2 2", "pears 1 1"] });
 
   await client.put("plums");
