@@ -109,6 +109,34 @@ describe("the audit", () => {
     assert.deepEqual(harness.recovered().root, { list: [], kept: 1 });
   });
 
+  it("need not come first: a turn that changes an array logs it whole if its length was changed unseen", () => {
+    const changes: ((list: unknown[]) => unknown)[] = [
+      (list) => list.push(9),
+      (list) => list.shift(),
+      (list) => void (list[0] = 9),
+    ];
+    const heaps: ((harness: HeapHarness) => HeapHarness)[] = [
+      (harness) => harness,
+      (harness) => harness.recovered(),
+      (harness) => harness.follower().finish(),
+    ];
+    for (const write of ["root.list.push(1, {})", "root.list.splice(1, 2)"])
+      for (const change of changes)
+        for (const heapOf of heaps) {
+          const first = HeapHarness.planted({ list: Array.from({ length: 1_000 }, (_, i) => i) });
+          first.turn((root: any) => root.list.push(0));
+          const harness = heapOf(first);
+          const run = (root: any): unknown => change(root.list);
+          assert.ok(harness.turn(run) < 50, "a tracked change is logged alone");
+          harness.heap.openAudit(false).everything();
+          unseen(write)(harness.root);
+          harness.undone(run);
+          harness.turn(run);
+          assert.deepEqual(harness.recovered().root, harness.root);
+          assert.ok(harness.turn(run) < 50, "and so is the next one");
+        }
+  });
+
   it("says nothing of undone turns, equal rewrites, matching, lazy stacks, volatile fields and private ones", () => {
     const harness = HeapHarness.planted(makeRoot());
     const audit = harness.heap.openAudit(true);

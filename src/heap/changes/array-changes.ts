@@ -35,6 +35,8 @@ export class ArrayChanges {
   whole: unknown[] | undefined = undefined;
   /** Whether the array may have got holes or named properties. */
   mayBeSparse = false;
+  /** Whether an untracked write had changed the length before the turn, so that the log needs the whole array. */
+  hasUnloggedLength = false;
   #places: Map<number, number> | undefined = undefined;
 
   constructor(array: unknown[]) {

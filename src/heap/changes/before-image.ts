@@ -5,6 +5,7 @@
  * announces: Map, Set and dictionary (keyed-changes.ts), dense arrays (array-changes.ts), buffers (byte-changes.ts).
  */
 import { assert } from "../../base/assert.ts";
+import { hasLoggedLength } from "../objects/mark.ts";
 import { OwnBefore, restoreUsual, usualBefore } from "../objects/own-before.ts";
 import { attributesOf, nativeSetPrototypeOf, ownNames } from "../objects/own-properties.ts";
 import { isFixed, type Shape } from "../objects/shapes.ts";
@@ -60,9 +61,7 @@ export function captureBefore(object: object, shape: Shape): object {
     case "instance":
       return (shape.isUsual && !shape.hasPrivates ? usualBefore(object, shape) : undefined) ?? ownBefore(object, shape);
     case "denseArray":
-      return isFixed(shape)
-        ? new ArrayChanges(object as unknown[])
-        : new SparseBefore(object as unknown[], shape.record);
+      return isFixed(shape) ? arrayChanges(object as unknown[]) : new SparseBefore(object as unknown[], shape.record);
     case "array":
       return new SparseBefore(object as unknown[], shape.record);
     case "map":
@@ -84,6 +83,12 @@ export function captureBefore(object: object, shape: Shape): object {
     default:
       assert(false, "no object is of a kind that only patches have");
   }
+}
+
+function arrayChanges(array: unknown[]): ArrayChanges {
+  const changes = new ArrayChanges(array);
+  changes.hasUnloggedLength = !hasLoggedLength(array);
+  return changes;
 }
 
 /** For an error that has the fixed shape of older logs. */

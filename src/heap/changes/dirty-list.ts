@@ -3,8 +3,9 @@
  * its changes, and with its old shape. The arrays are emptied and used again for the next turn. barrier.ts decides
  * which objects are dirty. K1.
  */
-import { knownIdOf, setShape, setState, unmark } from "../objects/mark.ts";
+import { knownIdOf, loggedState, setShape, setState, unloggedLengthState, unmark } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
+import { ArrayChanges } from "./array-changes.ts";
 import { restoreBefore } from "./before-image.ts";
 import { KeyedChanges } from "./keyed-changes.ts";
 
@@ -42,6 +43,7 @@ export class DirtyList {
       if (!this.shapes[i]!.isKeyed) continue;
       const before = this.befores[i]!;
       if (before instanceof KeyedChanges) before.settle();
+      else if (before instanceof ArrayChanges) before.hasUnloggedLength = false;
     }
   }
 
@@ -52,7 +54,7 @@ export class DirtyList {
       const object = objects[i]!;
       // The object was unreachable for so long that the log no longer has it (patch-writer.ts).
       if (knownIdOf(object) === 0) unmark(object);
-      else setState(object, 0);
+      else setState(object, stateAfter(object, befores[i]!));
       objects[i] = befores[i] = nothing;
     }
     this.count = 0;
@@ -61,3 +63,9 @@ export class DirtyList {
 }
 
 const nothing = {};
+
+/** If the turn was undone, an array's untracked length is still not in the log. */
+function stateAfter(object: object, before: object): number {
+  if (!Array.isArray(object)) return 0;
+  return before instanceof ArrayChanges && before.hasUnloggedLength ? unloggedLengthState : loggedState(object);
+}

@@ -2,7 +2,7 @@
  * The audit: checks that the log still has the true content of every object. An object that no turn has touched since
  * the last check must have the same content. Otherwise something changed it without the barrier: code that was not
  * compiled, or the engine itself. K1 depends on the barrier, and the audit watches the barrier. It keeps a checksum of
- * 31 bits for each object, and no image. Between turns, it walks the graph from the root in slices of any size, again
+ * up to 31 bits for each object, and no image. Between turns, it walks the graph from the root in slices of any size, again
  * and again. The next commit logs what it finds; the kernel decides when it runs and how findings are reported.
  *
  * Values for which the program called `persistent` should never change. The audit checks this only in tests, because it
@@ -20,7 +20,7 @@ import { operation } from "../changes/keyed-changes.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import type { Content } from "../classes/encoded-values.ts";
 import { IdSet } from "../objects/id-set.ts";
-import { checksumOf, idOf, isPersistent, setState, shapeIn } from "../objects/mark.ts";
+import { checksumOf, idOf, isPersistent, setChecksum, shapeIn } from "../objects/mark.ts";
 import { ownNames } from "../objects/own-properties.ts";
 import { isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
@@ -147,9 +147,10 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     }
   }
 
-  #conclude(object: object, checksum: number, isForeign: boolean): void {
+  #conclude(object: object, hash: number, isForeign: boolean): void {
     const before = checksumOf(object);
-    setState(object, checksum);
+    setChecksum(object, hash);
+    const checksum = checksumOf(object);
     const differs = isForeign || (before !== 0 && before !== checksum);
     const isRemembered = before === checksum && !isForeign && this.#fields?.has(object);
     const field =

@@ -168,7 +168,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         return true;
       }
       case "denseArray": {
-        if (!(before instanceof ArrayChanges)) return false;
+        if (!(before instanceof ArrayChanges) || before.hasUnloggedLength) return false;
         if (before.mayBeSparse ? shapeOf(this.heap, object, false) !== shape : !isStillDense(before)) return false;
         this.#begin(id, "arrayChanges");
         writeArrayChanges(this, before);

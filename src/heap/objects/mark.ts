@@ -1,6 +1,7 @@
 /**
  * The heap's own data about each persistent object: its ID, its last shape, and its state. If the open turn has touched
- * the object, the state is its place in the turn's list of dirty objects, otherwise a checksum for the audit. The data
+ * the object, the state is its place in the turn's list of dirty objects, otherwise a checksum for the audit and, for an array,
+ * a digest of the length that the log has. The data
  * is in three private fields, which are installed by returning the object from a base constructor, and which no program
  * can see. They take 40 bytes, because the engine makes room for three at once. A WeakMap took 3 to 5 times the memory
  * and time at 10^6 objects, and a separate object in one field took 128 bytes (docs/internals/heap.md). barrier.ts
@@ -20,6 +21,7 @@ const Returned = class {
  */
 let nextId = 0;
 let nextShape: Shape | undefined;
+let nextState = 0;
 
 class Mark extends Returned {
   #id: number = nextId;
@@ -28,7 +30,7 @@ class Mark extends Returned {
    * long.
    */
   #shape: Shape | undefined = nextShape;
-  #state = 0;
+  #state: number = nextState;
 
   static has(object: object): boolean {
     return #id in object;
@@ -88,9 +90,38 @@ export const setShape: (object: object, shape: Shape | undefined) => void = Mark
  */
 export const stateOf: (object: object) => number = Mark.state;
 
+/**
+ * The low 13 bits of an array's state are a digest of its length in the log. A patch has only the changed elements, so
+ * after an untracked change of the length, a reader could not apply it.
+ */
+const lengthMask = 0x1fff;
+/** A prime, so that round numbers of untracked elements are noticed. */
+const lengthModulus = 8179;
+
+/** The state of an array whose length differs from the log's. No length has this digest. */
+export const unloggedLengthState = lengthMask;
+
+/** The state of an object whose content has just been logged or loaded. */
+export function loggedState(object: object): number {
+  return Array.isArray(object) ? object.length % lengthModulus : 0;
+}
+
+/** Call it before the open turn has touched the array. */
+export function hasLoggedLength(array: readonly unknown[]): boolean {
+  return (Mark.state(array) & lengthMask) === loggedState(array);
+}
+
 /** The checksum of the content that the audit last saw; 0 if a turn has touched the object since. */
 export function checksumOf(object: object): number {
-  return Math.max(0, Mark.state(object));
+  const state = Math.max(0, Mark.state(object));
+  return Array.isArray(object) ? state & ~lengthMask : state;
+}
+
+/** `checksum` has 31 bits, of which an array keeps 18. 0 means that none is known. */
+export function setChecksum(object: object, checksum: number): void {
+  if (!Array.isArray(object)) return Mark.setState(object, checksum);
+  const kept = checksum === 0 ? 0 : checksum & ~lengthMask || lengthMask + 1;
+  Mark.setState(object, kept | (Mark.state(object) & lengthMask));
 }
 
 export const setState: (object: object, state: number) => void = Mark.setState;
@@ -107,11 +138,12 @@ export function mark(object: object, id: number, shape: Shape): void {
   if (Mark.has(object)) {
     Mark.setId(object, id);
     Mark.setShape(object, shape);
-    Mark.setState(object, 0);
+    Mark.setState(object, loggedState(object));
     return;
   }
   nextId = id;
   nextShape = shape;
+  nextState = loggedState(object);
   new Mark(object);
 }
 
