@@ -130,6 +130,21 @@ for (const bundler of ["--turbopack", "--webpack"]) {
     assert.doesNotMatch(project.said, /MK_|warn/i);
   });
 
+  test(`next dev ${bundler}: a node of startNode follows an edit of a file that its app imports`, {
+    skip,
+  }, async () => {
+    const { project, port, get } = await shop("kept", {
+      "lib/node.ts": `import { startNode } from "maceken";
+import app from "./shop";
+export const node = await ((globalThis as any).node ??= startNode({ app, name: "web", data: "data" }));`,
+    });
+    await using _ = project;
+    await project.serve(port, [project.next, "dev", bundler, "-H", "127.0.0.1"]);
+    assert.equal(await get("/sell"), "sold 1 5 5 true v1");
+    project.edit("lib/till.ts", "return this.#sales", "return 1e6 + this.#sales");
+    await project.until("the new code runs", async () => /^sold 1\d{6} \d+ \d+ true v1$/.test(await get("/sell")));
+  });
+
   test(`next build ${bundler}: start, then standalone in another place, on the same data`, { skip }, async (t) => {
     const { project, port, get, sell } = await shop("build");
     await using _ = project;
