@@ -19,7 +19,7 @@ import { assignmentTarget, deleteTarget, patternTargets, updateTarget } from "..
 export interface BarrierInput extends RegisteredModule {
   readonly code: string;
   readonly format: ModuleFormat;
-  /** An expression for the module's file, if it is to announce its instances. */
+  /** An expression for the module's file and this load of it, if it is to announce its instances. */
   readonly file?: string | undefined;
   /** A module that exports the layer: see CompileInput. */
   readonly layerModule?: string | undefined;

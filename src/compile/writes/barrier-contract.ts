@@ -88,10 +88,15 @@ export interface BarrierRuntime {
 
   /**
    * Called as a module begins: `variables` returns functions that read those of its variables that are never assigned
-   * again. Reading one throws before the module has reached its declaration. With `file`, the module announces a new
+   * again. Reading one throws before the module has reached its declaration. With `source`, the module announces a new
    * instance of itself, to which the classes of this path belong from now on (heap/classes/module-instances.ts).
    */
-  n(path: string, variables: () => Readonly<Record<string, () => unknown>>, file?: string, layer?: object): void;
+  n(
+    path: string,
+    variables: () => Readonly<Record<string, () => unknown>>,
+    source?: string | { readonly file: string; readonly load?: { readonly hash: string } },
+    layer?: object,
+  ): void;
 
   /**
    * Called before a function changes a variable of its module or, if `object` is given, the object that it holds.
