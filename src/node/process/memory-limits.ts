@@ -2,11 +2,9 @@
  * Limits that depend on how much memory the process may use: limits that suit gigabytes would be many times too large
  * for a small heap. Sets nothing.
  */
-import { getHeapStatistics } from "node:v8";
+import { oldGenerationBytes } from "./heap-size.ts";
 
 const mebibyte = 1024 * 1024;
-/** The engine's limit includes its young generation, which long-lived objects never fill. */
-const youngBytes = 48 * mebibyte;
 
 export interface MemoryLimits {
   /** Memory for long-lived objects: `--max-old-space-size`. */
@@ -23,14 +21,13 @@ export interface MemoryLimits {
   readonly bodiesBytes: number;
 }
 
-export function memoryLimits(limitBytes = getHeapStatistics().heap_size_limit): MemoryLimits {
-  const heapBytes = Math.max(limitBytes / 2, limitBytes - youngBytes);
+export function memoryLimits(heapBytes = oldGenerationBytes()): MemoryLimits {
+  // The margin is for work in progress. The engine needs some of it too: in a heap that is nearly full, it spends most
+  // of its time on garbage collection, and then gives up.
+  const marginBytes = Math.max(32 * mebibyte, Math.min(heapBytes / 4, 64 * mebibyte + heapBytes / 8));
   return {
     heapBytes,
-    // The rest is for work in progress; and the next start needs a little more than the state itself. If less than the
-    // size of its young generation is free, the engine spends nearly all its time on garbage collection, and then gives
-    // up.
-    fullBytes: heapBytes - Math.max(32 * mebibyte, Math.min(heapBytes / 4, 64 * mebibyte + heapBytes / 8)),
+    fullBytes: heapBytes - Math.min(marginBytes, heapBytes / 2),
     keyBytes: Math.min(heapBytes / 4, 512 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     parsedBytes: heapBytes / 4,

@@ -1,0 +1,60 @@
+/**
+ * Finds out how much memory the engine allows for long-lived objects. The engine reports only one limit, which includes
+ * its young generation. That has 48 MiB in Node 20 and 192 MiB in Node 24, so it may be most of a small heap.
+ */
+const mebibyte = 1024 * 1024;
+/** The young generation has three spaces of the size that `--max-semi-space-size` sets. */
+const youngSpaces = 3;
+
+/** What is known of how the process was started. */
+export interface EngineStart {
+  /** `heap_size_limit` of `v8.getHeapStatistics()`. */
+  readonly limitBytes: number;
+  /** The words of NODE_OPTIONS, followed by Node's own arguments. */
+  readonly flags: readonly string[];
+  readonly nodeMajor: number;
+  /** The memory of the container, or else of the machine. */
+  machineBytes(): number;
+  /** `resourceLimits.maxOldGenerationSizeMb` in a worker thread. */
+  workerMebibytes(): number | undefined;
+}
+
+export function oldGenerationBytes(start: EngineStart = thisStart()): number {
+  const { limitBytes, flags, nodeMajor } = start;
+  const semiSpace = flagValue(flags, "max-semi-space-size");
+  const usualYoungBytes = (nodeMajor < 23 ? 48 : 192) * mebibyte;
+  const givenYoungBytes = semiSpace && youngSpaces * 2 ** Math.ceil(Math.log2(semiSpace)) * mebibyte;
+  // A program may change NODE_OPTIONS after its start, so a value counts only if it explains the engine's limit.
+  const explainsLimit = (bytes: number): boolean =>
+    bytes < limitBytes && limitBytes - bytes <= (givenYoungBytes ?? usualYoungBytes) + mebibyte;
+
+  const percentage = flagValue(flags, "max-old-space-size-percentage");
+  const ofMachine = percentage && (start.machineBytes() * percentage) / 100;
+  if (ofMachine !== undefined && explainsLimit(ofMachine)) return ofMachine;
+  const given = flagValue(flags, "max-old-space-size") ?? start.workerMebibytes();
+  if (given !== undefined && explainsLimit(given * mebibyte)) return given * mebibyte;
+  if (givenYoungBytes !== undefined && givenYoungBytes < limitBytes) return limitBytes - givenYoungBytes;
+  // Where the engine divides the memory itself, the young generation gets less than an eighth.
+  return limitBytes - Math.min(usualYoungBytes, limitBytes / 8);
+}
+
+/** The last positive value of a flag. The engine reads `_` as `-`, and accepts one dash at the beginning. */
+function flagValue(flags: readonly string[], name: string): number | undefined {
+  let value: number | undefined;
+  for (const [at, flag] of flags.entries()) {
+    const [given, text = flags[at + 1]] = flag.replaceAll('"', "").split("=");
+    if (given!.replaceAll("_", "-").replace(/^--?/, "") === name) value = Number(text) > 0 ? Number(text) : undefined;
+  }
+  return value;
+}
+
+function thisStart(): EngineStart {
+  return {
+    limitBytes: process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
+    flags: [...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/), ...process.execArgv],
+    nodeMajor: Number.parseInt(process.versions.node, 10),
+    machineBytes: () =>
+      Math.min(process.constrainedMemory() || Infinity, process.getBuiltinModule("node:os").totalmem()),
+    workerMebibytes: () => process.getBuiltinModule("node:worker_threads").resourceLimits.maxOldGenerationSizeMb,
+  };
+}

@@ -1,0 +1,50 @@
+/** Goal: the node knows the size of its heap however it was set, on every version of Node. Method: a table, and real processes. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { test } from "node:test";
+import { oldGenerationBytes } from "#maceken/node/process/heap-size.js";
+
+const mebibyte = 1024 * 1024;
+
+test("the young generation never counts as room for the state", () => {
+  for (const [nodeMajor, limit, flags, expected, worker] of [
+    [20, 176, "--max-old-space-size=128", 128],
+    [24, 320, "--max-old-space-size=128", 128],
+    [26, 224, "-max_old_space_size=128", 128],
+    [24, 320, '--max-old-space-size=4096 "--max-old-space-size=128"', 128],
+    [20, 320, "--max-old-space-size=128 --max-semi-space-size=40", 128],
+    [20, 4480, "--max-semi-space-size=128", 4096],
+    [24, 432, "--max-old-space-size=64 --max-old-space-size-percentage 1", 240],
+    [24, 320, "", 128, 128],
+    [20, 4144, "", 4096],
+    [24, 4288, "", 4096],
+    [24, 280, "", 245],
+    // The program has set NODE_OPTIONS for its child processes.
+    [24, 4288, "--max-old-space-size=256", 4096],
+    [20, 4144, "--max-old-space-size=8192", 4096],
+    [20, 4144, "--max-old-space-size=0 --max-semi-space-size=x", 4096],
+  ] as const) {
+    const bytes = oldGenerationBytes({
+      limitBytes: limit * mebibyte,
+      flags: flags.split(" "),
+      nodeMajor,
+      machineBytes: () => 24_000 * mebibyte,
+      workerMebibytes: () => worker,
+    });
+    assert.equal(bytes / mebibyte, expected, `Node ${nodeMajor} ${flags}`);
+  }
+});
+
+test("a process finds the size that its arguments, NODE_OPTIONS or its thread's limits give it", () => {
+  const url = import.meta.resolve("#maceken/node/process/heap-size.js");
+  const print = `import(${JSON.stringify(url)}).then((heap) => process.stdout.write(String(heap.oldGenerationBytes() / ${mebibyte})))`;
+  const inWorker = `new worker_threads.Worker(${JSON.stringify(print)}, { eval: true, resourceLimits: { maxOldGenerationSizeMb: 72 } })`;
+  const sizeOf = (options: string, ...args: string[]): string =>
+    execFileSync(process.execPath, args, { env: { ...process.env, NODE_OPTIONS: options }, encoding: "utf8" });
+  assert.equal(sizeOf("--max-old-space-size=96", "-e", print), "96");
+  assert.equal(
+    sizeOf("--max-old-space-size=96 --max-semi-space-size=64", "--max-old-space-size=80", "-e", print),
+    "80",
+  );
+  assert.equal(sizeOf("", "-e", inWorker), "72");
+});
