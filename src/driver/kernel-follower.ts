@@ -35,11 +35,13 @@ export class KernelFollower {
   }
 
   /**
-   * Call it after `catchUp`. True if many objects are in memory that the state may have lost: then call `sweep`. Errors: MK_LOG_READ_FAILED if the
-   * writer has removed what was not read.
+   * Call it after `catchUp`. True if many objects are in memory that the state may have lost, or any while memory is short:
+   * then call `sweep`. Errors: MK_LOG_READ_FAILED if the writer has removed what was not read.
    */
-  get isBloated(): boolean {
-    return this.#log.seesSnapshot() && this.loader.objectCount > 1.5 * this.#objects;
+  isBloated(isMemoryShort = (): boolean => false): boolean {
+    if (!this.#log.seesSnapshot()) return false;
+    const { objectCount } = this.loader;
+    return objectCount > 1.5 * this.#objects || (objectCount > this.#objects && isMemoryShort());
   }
 
   /** Do not call `catchUp` until this resolves. See HeapLoader.sweep. */

@@ -149,7 +149,10 @@ export class SnapshotTaking {
     snapshot.end();
     const { answers } = snapshot;
     this.#writer!.finish(snapshot.blocks, (error) => {
-      if (error === null) log.answers.keepOnly(answers);
+      if (error === null) {
+        log.answers.keepOnly(answers);
+        snapshot.installed();
+      }
       done(error);
     });
     log.flush(false);

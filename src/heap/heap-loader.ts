@@ -17,7 +17,7 @@ import { type DecodedValues, decodeLoaded, undecodable } from "./loading/decode-
 import type { StoredGrowth } from "./loading/growth.ts";
 import { ImageReader, isProgramConstant } from "./loading/image-reader.ts";
 import { LoadedGrowths } from "./loading/loaded-growths.ts";
-import { LoadedObjects } from "./loading/loaded-objects.ts";
+import type { LoadedObjects } from "./loading/loaded-objects.ts";
 import type { LoaderWatch } from "./loading/loader-watch.ts";
 import { OutdatedObjects } from "./loading/outdated-objects.ts";
 import { mark } from "./objects/mark.ts";
@@ -37,6 +37,8 @@ interface FinishOptions {
   readonly grows?: boolean;
   /** Only objects of this class are passed to `each`. */
   readonly type?: Type;
+  /** Called when all objects are complete, and the loader still holds those that the state has lost. */
+  readonly onComplete?: () => void;
 }
 
 /** Objects that need something when their content is complete, each with its shape. */
@@ -199,7 +201,8 @@ export class HeapLoader {
         freeze();
       });
     }
-    this.#images.loaded = new LoadedObjects();
+    options.onComplete?.();
+    this.#images.release();
     return outdated;
   }
 

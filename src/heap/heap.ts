@@ -91,6 +91,16 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return this.#nextId;
   }
 
+  /** How much memory a loader needs for all patches that this heap has written (load-size.ts). */
+  get patchLoadBytes(): number {
+    return this.#patch.loadBytes;
+  }
+
+  /** How much memory the next growth of a large collection needs at once (largest-growth.ts). */
+  get growthBytes(): number {
+    return this.#patch.largestGrowth.measure();
+  }
+
   /** Sets the root of a new heap. It persists, with everything reachable from it, when the open turn commits. */
   plant(root: object): void {
     assert(this.#open && this.#root === undefined, "a heap is planted once, in the birth turn");

@@ -33,6 +33,8 @@ export function readSnapshotBeginning(reader: Reader): Record<"turn" | "lastId" 
   return { turn: reader.uint(), lastId: reader.uint(), now: reader.uint(), skew: reader.f64() };
 }
 
+const reportEveryBytes = 256 * 1024;
+
 export class KernelLoader {
   /** Known from `finish` on, also when it throws. */
   upgrade: UpgradeFacts | undefined;
@@ -52,6 +54,8 @@ export class KernelLoader {
   /** For each channel in the snapshot: records up to this turn are in it. */
   readonly #channelTurns = new Map<Channel, number>();
   readonly #skipsHeap: boolean;
+  /** How much was read since the memory gauge was last notified. */
+  #unreportedBytes = 0;
 
   /** `skipsHeap`: loads only the channels, and cannot be finished. */
   constructor(kernel: Kernel, { skipsHeap = false } = {}) {
@@ -92,12 +96,20 @@ export class KernelLoader {
 
   /** The chunks of a snapshot, in order. */
   snapshotChunk(bytes: Uint8Array): void {
+    this.#reads(bytes);
     const reader = new Reader(bytes);
     if (this.#next === "beginning") this.#readBeginning(reader);
     else if (this.#next === "channels") this.#readChannels(reader);
     else if (this.#skipsHeap) return;
     else this.#heap.snapshotChunk(reader);
     reader.expectEnd();
+  }
+
+  #reads({ length }: Uint8Array): void {
+    this.#unreportedBytes += length;
+    if (this.#unreportedBytes < reportEveryBytes) return;
+    this.#unreportedBytes = 0;
+    this.#kernel.options.memory?.loading();
   }
 
   #readBeginning(reader: Reader): void {
@@ -146,6 +158,7 @@ export class KernelLoader {
   records(bytes: Uint8Array, upTo = Infinity): void {
     const kernel = this.#kernel;
     this.#grown = (this.#heap.root as NodeState | undefined)?.grown;
+    this.#reads(bytes);
     const reader = new Reader(bytes);
     while (!reader.done) {
       const { head, patch } = readRecord(reader, this.#names);
@@ -203,6 +216,7 @@ export class KernelLoader {
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: ReplyState,
       grows: true,
+      onComplete: () => kernel.options.memory?.loaded(),
       // On the way back, the older program's constructors say nothing about what the newer one has stored.
       constructed: (root) => {
         const { version, constructed } = root as NodeState;

@@ -20,6 +20,7 @@ export class KernelSnapshot {
   readonly #kernel: Kernel;
   readonly #heap: HeapSnapshot;
   readonly atTurn: number;
+  readonly #addedBytes: number;
   /** The blocks of messages to which the snapshot refers. They are part of it. */
   readonly blocks = new Set<number>();
   /** The files of answers that were needed at the snapshot's last turn, out of all files up to number `last`. */
@@ -33,6 +34,7 @@ export class KernelSnapshot {
     this.#kernel = kernel;
     this.#heap = new HeapSnapshot(kernel.heap, awaitsPatches);
     this.atTurn = kernel.executed;
+    this.#addedBytes = kernel.memory.addedBytes;
     kernel.recorder.snapshotBegins();
     this.#channels = channels[Symbol.iterator]();
   }
@@ -96,5 +98,10 @@ export class KernelSnapshot {
 
   end(): void {
     this.#heap.end();
+  }
+
+  /** Call it when the snapshot is durable, so that the next start begins with it. */
+  installed(): void {
+    this.#kernel.memory.snapshot = { loadBytes: this.#heap.loadBytes, addedBytes: this.#addedBytes };
   }
 }

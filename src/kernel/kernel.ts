@@ -48,6 +48,8 @@ import {
   retryOf,
   type Parking,
 } from "./waiting/parking.ts";
+import { MemoryUse } from "./waiting/memory-use.ts";
+import type { MemoryVerdict } from "./contract/memory-gauge.ts";
 import { Peers } from "./peers/peers.ts";
 import { TurnQueue, type NextTurn } from "./waiting/turn-queue.ts";
 import { TurnCommit } from "./records/turn-commit.ts";
@@ -84,6 +86,7 @@ export class Kernel {
   };
   readonly executor: TurnExecutor;
   readonly queue: TurnQueue;
+  readonly memory: MemoryUse;
   readonly ledger = new RunLedger();
   /** Decides which inputs may run after a start, and lets nothing run once the node is stopped; undefined otherwise. */
   filter: InputFilter | undefined;
@@ -109,6 +112,7 @@ export class Kernel {
     this.options = options;
     this.limits = { ...defaultLimits, ...options.limits };
     this.heap = new Heap(labelsOfRoot, (note) => this.note({ level: "warn", ...note }));
+    this.memory = new MemoryUse(this.heap, this.counters, options.memory);
     const { outboxQuotaBytes } = this.limits;
     this.outboxes = new OutboxWatch(outboxLimits(this.limits, options.durable));
     this.channels = new ChannelTable(this.outboxes);
@@ -159,7 +163,7 @@ export class Kernel {
       requests: this.#requests,
       part: options.part,
       watch: options.watch,
-      takesRequests: () => this.#requests.memoryShortage === undefined,
+      memory: this.memory,
       isPutOff: (method) => this.executor.isPutOff(method),
       maxAsideBytes: this.limits.inboxMemoryBytes,
       state: () => this.state,
@@ -330,14 +334,16 @@ export class Kernel {
         this.#answers.haveRead(input.file, input.bytes);
         break;
       case "memory":
-        this.#requests.memoryShortage = input.lack;
-        if (input.lack === undefined) this.queue.wakeChannels();
+        this.#setMemory(input.verdict);
         break;
       case "spillMessages":
         this.hasMessagesToSpill = this.storage.spillMessages(this.channels.outboxes());
         break;
       case "effectDone":
-        if (this.state.effects.has(input.key)) this.queue.addEffectOutcome(input.key, input.outcome);
+        if (!this.state.effects.has(input.key)) break;
+        if (this.memory.verdict.isPaused || this.#waitsForDisk())
+          this.queue.keepEffectOutcome(input.key, input.outcome);
+        else this.queue.addEffectOutcome(input.key, input.outcome);
         break;
       case "operate":
         this.queue.addSystem(operationTurn(this, input.operation), input.request);
@@ -352,6 +358,13 @@ export class Kernel {
       default:
         unreachable(input, "unknown input");
     }
+  }
+
+  #setMemory(verdict: MemoryVerdict | undefined): void {
+    if (verdict === undefined || verdict === this.memory.verdict) return;
+    this.memory.verdict = verdict;
+    this.#requests.memoryShortage = verdict.shortage;
+    this.queue.wakeChannels();
   }
 
   #haveRead(block: number, bytes: Uint8Array): void {
@@ -389,6 +402,8 @@ export class Kernel {
 
   /** Adds a request to the next step, which has to follow at once. That takes less time than a step for each. */
   addRequest(input: ExternalRequest): void {
+    // Requests that wait take memory too.
+    if (this.memory.verdict.isPaused) this.#setMemory(this.memory.check());
     const why = this.heldBack;
     if (why === undefined) this.queue.addRequest(input);
     else this.#effects.push({ kind: "answer", request: input.request, outcome: heldBackOutcome(input, why) });
@@ -436,6 +451,7 @@ export class Kernel {
       this.#runTurn(next);
       this.filter?.ran();
       this.queue.done(next);
+      this.#setMemory(this.memory.check());
       if (this.options.watch?.isStepLong === true) return;
     }
   }

@@ -8,6 +8,7 @@ import { indexOfPart } from "../base/part.ts";
 import { setTimeout } from "../base/timers-node.ts";
 import { Driver } from "../driver/driver.ts";
 import { MachineClock } from "../driver/machine-clock.ts";
+import { MemoryGuard } from "../driver/memory-guard.ts";
 import { recover, type FoundLog } from "../driver/node-log.ts";
 import { isWorthwhile, type CrashNote } from "../kernel/contract/crash-note.ts";
 import { Kernel } from "../kernel/kernel.ts";
@@ -26,7 +27,8 @@ import { LockedLog } from "./running/locked-log.ts";
 import { localClient } from "./clients/local-client.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { statusChooser } from "./http/chosen-status.ts";
-import { MemoryWatch } from "./watching/memory-watch.ts";
+import { engineHeap } from "./process/engine-heap.ts";
+import { memoryLimits } from "./process/memory-limits.ts";
 import type { HttpAddresses, HttpPort } from "./server/node-http.ts";
 import { machineTime, nodeScheduler } from "./process/node-time.ts";
 import type { OpenedParts } from "./running/opened-parts.ts";
@@ -130,7 +132,18 @@ export async function start<S>(
     tracer,
     crashNote: effectWatch,
   };
-  const kernel = new Kernel(kernelOptions);
+  const memory: MemoryGuard = new MemoryGuard({
+    engine: engineHeap,
+    limits: memoryLimits(),
+    scheduler: nodeScheduler,
+    driver,
+    isDurable: durable,
+    kernel: () => kernel,
+    onResume: () => Object.keys(app.effects).forEach((effect) => effects.resume(effect)),
+    onNote,
+  });
+  opened.closeWith(() => memory.stop());
+  const kernel = new Kernel({ ...kernelOptions, memory });
   for (const each of earlier) kernel.joinRequestsOf(each.kernel, (request) => each.driver.awaits(request));
   const notes = new ConnectionNotes(onNote);
   const transport = transportTo(driver, wire, notes);
@@ -145,7 +158,7 @@ export async function start<S>(
       watchdog,
       above: (key) => effectsAbove(kernel.state, key),
       circle: circleNotes(onNote),
-      isPaused: (name) => kernel.state.paused?.has(name) === true,
+      isPaused: (name) => memory.isPaused || kernel.state.paused?.has(name) === true,
     },
   );
   watchdog?.watchEffects({ running: () => effectWatch.running, all: () => effects.underWay });
@@ -185,8 +198,6 @@ export async function start<S>(
   bound?.refused.forEach((error) => node.noteRefused(error));
   const log = found === undefined ? null : lockedLog.begin(found, kernel);
   if (log !== null) opened.closeWith(() => lockedLog.close());
-  const memory = new MemoryWatch((lack) => driver.step({ kind: "memory", lack }), onNote);
-  opened.closeWith(() => memory.stop());
   const http = await listenAt(node, "services");
   if (http !== undefined) opened.closeWith(callsArriveAt(http.port));
   const admin = await listenAt(node, "operators");
@@ -210,6 +221,7 @@ export async function start<S>(
   }
   const addressOf = (connection: number): string | undefined => transport.remoteOf(connection);
   const driven = { kernel, log, transport, effects, onNote: (note: Note) => notes.note(note, addressOf) };
+  memory.begin();
   await new Promise<void>((resolve, reject) =>
     driver.begin(driven, first, (failure) => (failure === undefined ? resolve() : reject(failure.error))),
   );

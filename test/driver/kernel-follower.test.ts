@@ -16,7 +16,7 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { collectGarbage } from "#maceken/node/watching/memory-watch.js";
+import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import { nodeInternals } from "#maceken/node/node.js";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-follower-"));
@@ -137,7 +137,7 @@ test("objects that the state has lost leave the memory, and others keep theirs",
     await client.keep(10);
     if (round % 3 === 2) await snapshot();
     follower.catchUp();
-    if (follower.isBloated) await follower.sweep(() => nextRound(), collectGarbage);
+    if (follower.isBloated()) await follower.sweep(() => nextRound(), collectGarbage);
     follower.prepare();
     most = Math.max(most, follower.loader.objectCount);
   }
@@ -156,7 +156,7 @@ test("a follower that missed a part of the log says so", async () => {
   assert.throws(
     () => {
       follower.catchUp();
-      void follower.isBloated;
+      void follower.isBloated();
     },
     { code: "MK_LOG_READ_FAILED" },
   );

@@ -3,21 +3,17 @@
  * It must live, say no with 503 and the right code, answer the next moment, and after SIGKILL start again with what it had.
  */
 import assert from "node:assert/strict";
-import { spawn, type ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
-import { Agent, request } from "node:http";
-import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "../lib/free-ports.ts";
 import { firstScript } from "../lib/services.ts";
+import { NodeProcess, smallHeapMebibytes } from "./node-process.ts";
 
-const heapMegabytes = 128;
 /** A busy node may take too long to read a request. Its client asks again. */
 const unanswered = "no answer";
 const program = fileURLToPath(new URL("./hoard.ts", import.meta.url));
-const repository = fileURLToPath(new URL("../..", import.meta.url));
 
 export interface Growth {
   readonly name: string;
@@ -141,84 +137,6 @@ export const growths: readonly Growth[] = [
   },
 ];
 
-class Node {
-  readonly process: ChildProcess;
-  errors = "";
-  ended = "";
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 10_000 });
-  readonly #port: number;
-  readonly #deaf: Socket[] = [];
-
-  constructor(name: string, data: string, port: number, more: readonly string[] = []) {
-    this.#port = port;
-    this.process = spawn(
-      process.execPath,
-      [
-        ...(name === "hoard" ? [`--max-old-space-size=${heapMegabytes}`] : []),
-        // The shared services must use the same build as the command.
-        "--conditions=maceken-bundle",
-        "dist/bundle/main.js",
-        // Under a test runner the audit would remember every field.
-        ...["run", program, "--name", name, "--data", data, "--http", `${port}`, "--audit", "rolling", ...more],
-      ],
-      { cwd: repository, stdio: ["ignore", "pipe", "pipe"] },
-    );
-    this.process.stderr!.on("data", (piece) => (this.errors = (this.errors + String(piece)).slice(-20_000)));
-    this.process.on("exit", (code, signal) => (this.ended = `${code ?? signal}`));
-  }
-
-  async ready(): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
-      this.process.stdout!.on("data", () => resolve());
-      this.process.on("exit", () => reject(new Error(`the node did not start: ${this.errors}`)));
-    });
-  }
-
-  /** The status and the code of an error; 0 when there is no answer. */
-  ask(message: string, args: readonly unknown[], headers: object = {}): Promise<{ status: number; body: string }> {
-    const body = JSON.stringify(args);
-    return new Promise((resolve) => {
-      const lost = (): void => resolve({ status: 0, body: "" });
-      const asked = request({
-        host: "127.0.0.1",
-        port: this.#port,
-        agent: this.#agent,
-        method: "POST",
-        path: `/${message}`,
-        headers: { "content-type": "application/json", "content-length": Buffer.byteLength(body), ...headers },
-      });
-      asked.on("error", lost).on("response", (response) => {
-        let answer = "";
-        response.on(
-          "data",
-          (piece) => (answer = answer.length < 2_000 ? (answer + String(piece)).slice(0, 2_000) : answer),
-        );
-        response.on("end", () => resolve({ status: response.statusCode!, body: answer })).on("error", lost);
-      });
-      asked.end(body);
-    });
-  }
-
-  askDeaf(message: string, args: readonly unknown[]): void {
-    const body = JSON.stringify(args);
-    const socket = connect(this.#port, "127.0.0.1");
-    socket.on("error", () => {}).pause();
-    socket.write(
-      `POST /${message} HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`,
-    );
-    this.#deaf.push(socket);
-  }
-
-  async kill(): Promise<void> {
-    this.#agent.destroy();
-    for (const socket of this.#deaf) socket.destroy();
-    if (this.ended !== "") return;
-    const gone = new Promise((resolve) => this.process.once("exit", resolve));
-    this.process.kill("SIGKILL");
-    await gone;
-  }
-}
-
 const atOnce = 16;
 
 /** Answers what became of the requests. */
@@ -231,12 +149,26 @@ export async function grow(growth: Growth): Promise<string> {
   let first = "";
   const told = (): string => [...seen].map(([what, count]) => `${what}: ${count}`).join(", ");
   const address = `127.0.0.1:${listenPort}`;
-  const start = (): Node =>
-    new Node("hoard", join(root, "hoard"), port, byPeer === true ? ["--listen", address, "--accept", "any"] : []);
+  const options = byPeer === true ? ["--listen", address, "--accept", "any"] : [];
+  const start = (): NodeProcess =>
+    new NodeProcess({
+      program,
+      name: "hoard",
+      data: join(root, "hoard"),
+      port,
+      heapMebibytes: smallHeapMebibytes,
+      options,
+    });
   let node = start();
   const peer =
     byPeer === true
-      ? new Node("peer", join(root, "peer"), peerPort, ["--peer", `hoard=${address}`, "--outbox-quota", "64"])
+      ? new NodeProcess({
+          program,
+          name: "peer",
+          data: join(root, "peer"),
+          port: peerPort,
+          options: ["--peer", `hoard=${address}`, "--outbox-quota", "64"],
+        })
       : undefined;
   try {
     await node.ready();
@@ -275,6 +207,7 @@ export async function grow(growth: Growth): Promise<string> {
     if (mustSee !== undefined) assert.ok(seen.has(mustSee), told());
     const { status } = await node.ask("counter/add", []);
     assert.ok(status === 200 || status === 503, `it answers ${status}`);
+    await node.assertTakesCommands("hang");
     await node.kill();
     node = start();
     await node.ready();

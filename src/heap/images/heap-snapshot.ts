@@ -20,10 +20,12 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { Writer } from "../../codec/writer.ts";
 import { IdSet } from "../objects/id-set.ts";
 import { idOf, shapeIn } from "../objects/mark.ts";
+import { RepeatedStrings } from "../objects/repeated-strings.ts";
 import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
 import type { AuditedHeap, HeapAudit, UntrackedWrite } from "./heap-audit.ts";
 import { ImageWriter, Refused } from "./image-writer.ts";
-import { isLarge, LargeImage } from "./large-image.ts";
+import { isLarge, LargeImage, sizeOf } from "./large-image.ts";
+import { addedElementBytes, entriesBytes } from "./load-size.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
 import { refuseDetached } from "./storable-shape.ts";
 
@@ -50,6 +52,8 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
   readonly #shapeCount: number;
   #shapesWritten = 0;
   #begun = false;
+  readonly #strings = new RepeatedStrings();
+  readonly #refs = new Set<object>();
   /** The object that is being written in parts. */
   #large: LargeImage | undefined;
   readonly #awaitsPatches: boolean;
@@ -126,6 +130,7 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
       const shape = shapeIn(object);
       assert(shape !== undefined, "what was persistent when a snapshot began is so when it ends");
       if (isLarge(object, shape)) {
+        this.loadBytes += largeBytes(object, shape);
         this.#large = new LargeImage(object, shape, turn, this.heap.audit?.checkParts(object, shape));
         continue;
       }
@@ -219,6 +224,14 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     this.heap.logged.endSnapshot(this.done ? this.#seen : undefined, this.#firstNewId);
   }
 
+  protected override isShared(value: string | bigint | object): boolean {
+    if (typeof value === "string") return this.#strings.earlier(value) !== undefined;
+    if (typeof value === "bigint") return false;
+    const isKnown = this.#refs.has(value);
+    this.#refs.add(value);
+    return isKnown;
+  }
+
   protected override writeShape(shape: Shape): void {
     const defines = shape.number >= firstPropertyShape && !this.#shapesDefined.has(shape.number);
     if (defines) this.#shapesDefined.add(shape.number);
@@ -246,4 +259,14 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     refuseDetached(object, shape.kind);
     this.announceNew(object, id, shape);
   }
+}
+
+/** The loader adds the elements of a large array one by one, which leaves spare room. A buffer is outside of the engine's heap. */
+function largeBytes(object: object, shape: Shape): number {
+  const { kind } = shape;
+  if (kind === "arrayBuffer") return 0;
+  const size = sizeOf(object, shape);
+  if (kind === "denseArray") return size * addedElementBytes;
+  // While a table is doubled for the last time, the one before still exists. That matters only for very large tables.
+  return entriesBytes(kind, size) * (size > 200_000 ? 1.5 : 1);
 }

@@ -14,11 +14,21 @@ import type { DirtyList } from "../changes/dirty-list.ts";
 import { operation } from "../changes/keyed-changes.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import type { EncodedValues } from "../classes/encoded-values.ts";
+import { setKeyCount } from "../objects/key-counts.ts";
 import { idOf } from "../objects/mark.ts";
 import type { Properties } from "../objects/own-properties.ts";
 import type { ReferencedConstants } from "../objects/referenced-constants.ts";
 import { writeShapeDefinition } from "../objects/shape-format.ts";
 import { isFixed, type Shape, type ShapeTable } from "../objects/shapes.ts";
+import {
+  boxedNumberBytes,
+  definitionBytes,
+  entriesBytes,
+  listedKeyBytes,
+  objectBytes,
+  refBytes,
+  textBytes,
+} from "./load-size.ts";
 import type { LoggedObjects } from "./logged-objects.ts";
 
 /** Thrown with the value that cannot persist. Never leaves the heap: it becomes MK_VALUE_NOT_PERSISTENT with a path. */
@@ -54,10 +64,16 @@ let lastRef: object | undefined;
 /** Its bytes, once it has been written twice in a row. */
 let lastSlot: Uint8Array | undefined;
 
+const maxNamesKept = 256;
+
 export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writer: Writer;
+  /** How much memory a loader needs for what was written (load-size.ts). */
+  loadBytes = 0;
   protected readonly heap: Heap;
   protected readonly shapes: ShapeTable;
+  /** The first names of the dictionary that was written last. */
+  #namesBefore: readonly string[] = [];
 
   constructor(writer: Writer, heap: Heap) {
     this.writer = writer;
@@ -75,12 +91,28 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   protected abstract writeShape(shape: Shape): void;
 
   writeSlot(value: unknown): void {
-    if (writePrimitive(this.writer, value)) return;
+    const { writer } = this;
+    const start = writer.length;
+    if (writePrimitive(writer, value)) {
+      if (writer.length - start > 1) this.#countPrimitive(value, writer.length - start);
+      return;
+    }
     if (typeof value !== "object") throw new Refused(value);
     if (value === lastRef) return this.#writeLastRef();
     const id = idOf(value as object);
     if (id !== 0) this.writeReference(value as object, id);
     else this.writeNew(value as object);
+  }
+
+  #countPrimitive(value: unknown, logBytes: number): void {
+    if (typeof value === "number") {
+      if ((value | 0) !== value) this.loadBytes += boxedNumberBytes;
+    } else if (!this.isShared(value as string | bigint)) this.loadBytes += textBytes(logBytes);
+  }
+
+  /** Whether the loader certainly has this value already, and needs no memory for it. */
+  protected isShared(_value: string | bigint | object): boolean {
+    return false;
   }
 
   /**
@@ -97,6 +129,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
       if (content === undefined) throw new Refused(object);
       return this.writeReference(content, idOf(content));
     }
+    if (!this.isShared(object)) this.loadBytes += refBytes;
     lastRef = object;
     lastSlot = undefined;
     this.#writeRef(address);
@@ -129,12 +162,15 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
 
   protected writeShapeNumber(shape: Shape, defines: boolean): void {
     this.writer.uint(shape.number * 2 + (defines ? 1 : 0));
-    if (defines) writeShapeDefinition(this.writer, shape);
+    if (!defines) return;
+    this.loadBytes += definitionBytes(shape);
+    writeShapeDefinition(this.writer, shape);
   }
 
   /** Writes everything that a reader needs to make the object before its content follows. */
   protected announceNew(object: object, id: number, shape: Shape): void {
     const { writer } = this;
+    this.loadBytes += objectBytes(shape);
     writer.u8(tag.newObject);
     writer.uint(id);
     this.writeShape(shape);
@@ -176,6 +212,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     switch (shape.kind) {
       case "denseArray": {
         const array = object as unknown[];
+        this.loadBytes += entriesBytes("denseArray", array.length);
         writer.uint(array.length);
         for (let i = 0; i < array.length; i++) this.writeSlot(array[i]);
         return;
@@ -197,7 +234,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
         return;
       case "map":
       case "set":
-        this.#writeCollection(object as Collection);
+        this.loadBytes += entriesBytes(shape.kind, this.#writeCollection(object as Collection));
         return;
       case "date":
         writer.f64(Date.prototype.getTime.call(object as Date));
@@ -246,14 +283,23 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   }
 
   #writeKeyed(object: Properties, names: readonly string[]): void {
+    this.loadBytes += entriesBytes("dictionary", names.length);
+    if (names.length > 10_000) this.loadBytes += (names.length * listedKeyBytes) / 2;
+    setKeyCount(object, names.length);
     this.writer.uint(names.length);
-    for (const name of names) {
+    const namesBefore = this.#namesBefore;
+    this.#namesBefore = names.slice(0, maxNamesKept);
+    for (let i = 0; i < names.length; i++) {
+      const name = names[i]!;
+      // The engine keeps one copy of each name, so records of the same form share them.
+      if (name !== namesBefore[i]) this.loadBytes += textBytes(name.length);
       this.writer.string(name);
       this.writeSlot(object[name]);
     }
   }
 
-  #writeCollection(collection: Collection): void {
+  /** Returns how many entries it has. */
+  #writeCollection(collection: Collection): number {
     const { writer } = this;
     const countAt = writer.leaveRoom(4);
     let count = 0;
@@ -276,6 +322,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
       }
     }
     writer.patchU32(countAt, count);
+    return this.replaces ? count - 1 : count;
   }
 }
 

@@ -7,19 +7,25 @@ import type { Writer } from "../../codec/writer.ts";
 import type { ArrayChanges } from "../changes/array-changes.ts";
 import { type ByteChanges, pageBytes } from "../changes/byte-changes.ts";
 import { type KeyedChanges, operation, puts } from "../changes/keyed-changes.ts";
+import { addedElementBytes, addedEntryBytes } from "./load-size.ts";
 
 /** The patch that is being written (patch-writer.ts). */
 export interface ChangeWriter {
   readonly writer: Writer;
+  /** How much memory a loader needs for what was written. */
+  loadBytes: number;
   writeSlot(value: unknown): void;
   /** True for an object that a reader of the log does not know. */
   isUnknown(value: unknown): boolean;
 }
 
-export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): void {
+/** Returns about how many keys the collection has gained. */
+export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): number {
   const { writer } = patch;
   const countAt = writer.leaveRoom(4);
   let count = 0;
+  let inserted = 0;
+  let deleted = 0;
   const { operations, keys } = changes;
   for (let i = 0; i < operations.length; i++) {
     const kind = operations[i]!;
@@ -30,10 +36,14 @@ export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): v
     count++;
     writer.u8(puts(kind) ? operation.set : kind);
     if (kind === operation.clear) continue;
+    if (kind === operation.insert) inserted++;
+    else if (kind === operation.delete) deleted++;
     patch.writeSlot(key);
     if (puts(kind) && changes.hasValues) patch.writeSlot(changes.get(key));
   }
   writer.patchU32(countAt, count);
+  patch.loadBytes += inserted * addedEntryBytes;
+  return inserted - deleted;
 }
 
 /** The two forms of an array's changes: elements in their place, or a piece replaced by another one of any length. */
@@ -41,6 +51,7 @@ export const arrayForm = { elements: 0, piece: 1 } as const;
 
 export function writeArrayChanges(patch: ChangeWriter, changes: ArrayChanges): void {
   const { array, whole, front } = changes;
+  patch.loadBytes += Math.max(0, array.length - changes.length) * addedElementBytes;
   if (whole !== undefined) return writeArrayDifference(patch, array, whole);
   const shift = front.length;
   const changed: number[] = [];

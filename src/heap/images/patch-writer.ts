@@ -15,10 +15,12 @@ import type { DictionaryChanges } from "../changes/dictionary-changes.ts";
 import { forgetOrder } from "../changes/key-order.ts";
 import type { KeyedChanges } from "../changes/keyed-changes.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
+import { addToKeyCount } from "../objects/key-counts.ts";
 import { idOf, knownIdOf, mark, setId, setShape, unmark } from "../objects/mark.ts";
 import { ofOtherHeap, ofOtherHeapRemedy } from "../objects/other-heap.ts";
 import { firstPropertyShape, isFixed, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
+import { LargestGrowth } from "./largest-growth.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
 import {
   type ChangeWriter,
@@ -43,6 +45,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   readonly #made: object[] = [];
   readonly #madeShapes: Shape[] = [];
   #madeCount = 0;
+  readonly largestGrowth = new LargestGrowth();
   nextId = 0;
   /** The first ID that this patch gives. */
   #firstId = 0;
@@ -155,6 +158,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         this.writer.uint(id);
         this.writeShape(now);
         writeKeyedChanges(this, changes);
+        this.largestGrowth.see(object, id, now);
         if (!isFixed(now)) this.writeOwn(object as Record<string, unknown>, now);
         setShape(object, now);
         return true;
@@ -164,7 +168,8 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         const changes = before as DictionaryChanges;
         if (!changes.explainsContent) return false;
         this.#begin(id, "dictionaryChanges");
-        writeKeyedChanges(this, changes);
+        addToKeyCount(object, writeKeyedChanges(this, changes));
+        this.largestGrowth.see(object, id, shape);
         return true;
       }
       case "denseArray": {
@@ -172,6 +177,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         if (before.mayBeSparse ? shapeOf(this.heap, object, false) !== shape : !isStillDense(before)) return false;
         this.#begin(id, "arrayChanges");
         writeArrayChanges(this, before);
+        this.largestGrowth.see(object, id, shape);
         return true;
       }
       case "arrayBuffer": {

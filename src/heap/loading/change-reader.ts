@@ -5,6 +5,7 @@
 import type { Reader } from "../../codec/reader.ts";
 import { operation } from "../changes/keyed-changes.ts";
 import { arrayForm } from "../images/patch-changes.ts";
+import { addToKeyCount } from "../objects/key-counts.ts";
 import { setOwn } from "../objects/own-properties.ts";
 import type { Kind } from "../objects/shapes.ts";
 
@@ -41,8 +42,14 @@ export function keyedTarget(object: object): KeyedTarget {
   const dictionary = object as Record<string, unknown>;
   return {
     hasValues: true,
-    set: (key, value) => setOwn(dictionary, key as string, value),
-    delete: (key) => void delete dictionary[key as string],
+    set(key, value) {
+      if (!Object.hasOwn(dictionary, key as string)) addToKeyCount(dictionary, 1);
+      setOwn(dictionary, key as string, value);
+    },
+    delete(key) {
+      addToKeyCount(dictionary, -1);
+      delete dictionary[key as string];
+    },
     clear: () => {},
   };
 }

@@ -6,7 +6,6 @@
  * instances used.
  */
 import { makeBare } from "../classes/bare-instances.ts";
-import type { ClassRecord } from "../classes/class-record.ts";
 import { mark } from "../objects/mark.ts";
 import { setOwn } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
@@ -17,6 +16,11 @@ type Instances = new (isFull: boolean) => object;
 const worthwhile = 256;
 /** How many filled instances are made for the engine to see. It looks at the first eight. */
 const shownToEngine = 16;
+/**
+ * A `{}` that gets more properties becomes a hash table, so such plain objects are made like instances. With 40 properties
+ * they take 400 bytes instead of 1,650.
+ */
+const maxLiteralKeys = 12;
 
 export class EmptyObjects {
   /** How many objects were made, by number of the shape. */
@@ -26,7 +30,7 @@ export class EmptyObjects {
   make(shape: Shape): object {
     const { kind, record, constant } = shape;
     if (constant?.object !== undefined) return constant.object;
-    if (record !== undefined) return record.isPlain ? this.#instance(shape, record) : makeBare(record);
+    if (record !== undefined) return record.isPlain ? this.#instance(shape, record.type.prototype) : makeBare(record);
     switch (kind) {
       case "denseArray":
       case "array":
@@ -43,28 +47,28 @@ export class EmptyObjects {
       case "nullDictionary":
         return Object.create(null) as object;
       default:
-        return {};
+        return shape.keys.length > maxLiteralKeys ? this.#instance(shape, Object.prototype) : {};
     }
   }
 
-  #instance(shape: Shape, record: ClassRecord): object {
+  #instance(shape: Shape, prototype: object): object {
     const Instance = this.#instances[shape.number];
     if (Instance !== undefined) return new Instance(false);
     const made = (this.#made[shape.number] ?? 0) + 1;
     this.#made[shape.number] = made;
-    if (made === worthwhile) this.#instances[shape.number] = instancesFor(shape, record);
-    return Object.create(record.type.prototype) as object;
+    if (made === worthwhile) this.#instances[shape.number] = instancesFor(shape, prototype);
+    return Object.create(prototype) as object;
   }
 }
 
-function instancesFor(shape: Shape, record: ClassRecord): Instances {
+function instancesFor(shape: Shape, prototype: object): Instances {
   // The engine counts the properties that a constructor could set, and begins with room for so many and eight more.
   const Instance = function (this: Record<string, number>, isFull: boolean) {
     if (!isFull) return;
     this["a"] = this["b"] = this["c"] = this["d"] = this["e"] = this["f"] = this["g"] = this["h"] = 0;
     this["i"] = this["j"] = this["k"] = this["l"] = this["m"] = this["n"] = this["o"] = this["p"] = 0;
   } as unknown as Instances;
-  Instance.prototype = record.type.prototype;
+  Instance.prototype = prototype;
   for (let i = 0; i < shownToEngine; i++) {
     const shown = new Instance(false);
     for (const key of shape.keys) setOwn(shown, key, 0);

@@ -11,7 +11,9 @@ import { tag } from "../../codec/tags.ts";
 import { recompile } from "../changes/before-image.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import { entryFlag } from "../images/heap-snapshot.ts";
+import { setKeyCount } from "../objects/key-counts.ts";
 import { nativeSetPrototypeOf, type Properties, restoreKeys, setOwn } from "../objects/own-properties.ts";
+import { RepeatedStrings } from "../objects/repeated-strings.ts";
 import { readShapeDefinition, shapeNumbersMax } from "../objects/shape-format.ts";
 import { isFixed, type Kind, type Shape, type ShapeTable } from "../objects/shapes.ts";
 import {
@@ -30,6 +32,9 @@ import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-ob
 import { type LoaderWatch, watched } from "./loader-watch.ts";
 import { replaceReferences } from "./replace-references.ts";
 
+/** Patches may overwrite strings, which the table of repeated strings then keeps in memory. It is emptied at this size. */
+const maxKeptStringsLength = 4 * 1024 * 1024;
+
 export class ImageReader {
   watch: LoaderWatch | undefined;
   loaded = new LoadedObjects();
@@ -43,6 +48,7 @@ export class ImageReader {
   hasVolatiles = false;
   readonly #shapes: ShapeTable;
   readonly #empty = new EmptyObjects();
+  readonly #strings = new RepeatedStrings();
   #root: object | undefined;
   #rootId = 0;
   #begun = false;
@@ -75,6 +81,12 @@ export class ImageReader {
     this.#root = this.root;
   }
 
+  /** Lets go of all objects and strings, when the heap has taken them over. */
+  release(): void {
+    this.loaded = new LoadedObjects();
+    this.#strings.clear();
+  }
+
   snapshotChunk(reader: Reader): void {
     if (!this.#begun) {
       this.#begun = true;
@@ -98,6 +110,7 @@ export class ImageReader {
   }
 
   patch(reader: Reader, turn: number): void {
+    if (this.#strings.totalLength > maxKeptStringsLength) this.#strings.clear();
     this.#readsPatches = true;
     this.#turn = turn;
     if (reader.u8() === 1) {
@@ -153,6 +166,7 @@ export class ImageReader {
 
   #readSlot(reader: Reader): unknown {
     const first = reader.u8();
+    if (first === tag.string) return this.#readString(reader);
     const primitive = readPrimitive(reader, first);
     if (primitive !== notPrimitive) return primitive;
     switch (first) {
@@ -165,6 +179,11 @@ export class ImageReader {
       default:
         return reader.fail(`unknown tag ${first}`);
     }
+  }
+
+  #readString(reader: Reader): string {
+    const text = reader.string();
+    return this.#strings.earlier(text) ?? text;
   }
 
   /** The object itself, or the value that is stored as this object. */
@@ -308,6 +327,8 @@ export class ImageReader {
         const values = this.#readValues(reader, reader.count());
         if (!applies) return;
         const array = object as unknown[];
+        // Node 20 gives an array room for at least 16 elements, unless it is cut from a longer one. A pair takes half as much so.
+        if (array.length === 0 && values.length > 0 && values.length < 12) array.length = 40;
         array.length = values.length;
         for (let i = 0; i < values.length; i++) array[i] = values[i];
         return;
@@ -331,7 +352,9 @@ export class ImageReader {
       case "dictionary":
       case "nullDictionary": {
         const [keys, values] = this.#readKeyed(reader);
-        if (applies) restoreKeys(object, shape.kind, undefined, keys, values);
+        if (!applies) return;
+        restoreKeys(object, shape.kind, undefined, keys, values);
+        setKeyCount(object, keys.length);
         return;
       }
       case "map":

@@ -145,6 +145,8 @@ export function mark(object: object, id: number, shape: Shape): void {
   nextShape = shape;
   nextState = loggedState(object);
   new Mark(object);
+  // A shape refers to its heap. The copy on which an upgrade was tried must not stay in memory while the node is loaded.
+  nextShape = undefined;
 }
 
 /** Makes the object no longer persistent. */

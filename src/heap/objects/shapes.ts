@@ -144,6 +144,8 @@ export class Shape {
   readonly needsLook: boolean;
   /** Set if the one object of this shape is a constant of the program (referenced-constants.ts). */
   readonly constant: Constant | undefined;
+  /** How much memory a loader needs for an object of this shape. Computed when it is first needed (images/load-size.ts). */
+  loadBytes: number | undefined;
 
   constructor(heap: ShapeOwner, number: number, definition: ShapeDefinition) {
     const {

@@ -6,6 +6,7 @@ import type { AsyncContext } from "../../base/async-context.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { AcceptsAnswer, MustRead } from "../../turn/running/turn-input.ts";
+import type { MemoryVerdict } from "./memory-gauge.ts";
 
 export type KernelInput =
   /**
@@ -41,8 +42,8 @@ export type KernelInput =
   | ExternalRequest
   /** An effect ended, well or badly. */
   | { readonly kind: "effectDone"; readonly key: string; readonly outcome: Outcome<unknown> }
-  /** Why there is no memory for more requests, including those of peers; undefined when there is memory again. */
-  | { readonly kind: "memory"; readonly lack: string | undefined }
+  /** Memory has become short, or there is enough again. */
+  | { readonly kind: "memory"; readonly verdict: MemoryVerdict }
   /** The alarm rang, or turns were left over from the last step. */
   | { readonly kind: "tick" }
   /** An operator's request about dead letters, peers or suspended calls. */

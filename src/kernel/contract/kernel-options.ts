@@ -6,6 +6,7 @@ import type { NodePart } from "../../base/part.ts";
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
+import type { MemoryGauge } from "./memory-gauge.ts";
 import type { TurnTracer, TurnWatch } from "../../turn/running/turn-ports.ts";
 
 export interface KernelOptions {
@@ -40,6 +41,8 @@ export interface KernelOptions {
   readonly tracer?: TurnTracer | undefined;
   /** Without one, an input that ends the process is tried again and again. */
   readonly crashNote?: CrashNote | undefined;
+  /** Without one, the kernel assumes that there is enough memory. */
+  readonly memory?: MemoryGauge | undefined;
 }
 
 /** A set of names that need not all be in memory: in a system of ten thousand nodes, each may know all the others. */

@@ -14,7 +14,9 @@ import { messageInput, type TurnInput, type SystemInput } from "../../turn/runni
 import { readPayload } from "../../turn/state/payload.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import { DeferredRequests } from "./deferred-requests.ts";
-import type { ClientRequests } from "../requests/client-requests.ts";
+import { OutcomeQueue } from "./outcome-queue.ts";
+import { type ClientRequests, heldBackOutcome } from "../requests/client-requests.ts";
+import type { MemoryVerdict } from "../contract/memory-gauge.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import { Lanes, makeLane, type Lane } from "./lanes.ts";
@@ -39,11 +41,8 @@ export interface TurnQueuePorts {
   readonly requests: ClientRequests;
   readonly part: NodePart | undefined;
   readonly watch: TurnWatch | undefined;
-  /**
-   * False while there is no memory for requests of peers. These then stay in the node's inboxes and, when those are
-   * full, in the peers' outboxes.
-   */
-  takesRequests(): boolean;
+  /** During a shortage, requests of peers stay in the node's inboxes and, when those are full, in the peers' outboxes. */
+  readonly memory: { readonly verdict: MemoryVerdict };
   /** Whether messages for this method have to wait until the node runs without `--drain-calls`. */
   isPutOff(method: string): boolean;
   state(): NodeState;
@@ -62,7 +61,7 @@ export class TurnQueue {
   readonly #localIds = new Queue<number>();
   readonly #deferred: DeferredRequests;
   readonly #aside: RetryLanes;
-  readonly #effectOutcomes = new Queue<Extract<TurnInput, { kind: "effect" }>>();
+  readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   readonly #channelLanes = new Map<Channel, Lane>();
   /** The other kinds come only from peers. What a restart leaves waiting goes back into its lane in `restore`. */
@@ -95,7 +94,7 @@ export class TurnQueue {
     effect: makeLane("effects", true, {
       isEmpty: () => this.#effectOutcomes.length === 0,
       peek: () => this.#effectOutcomes.peek(),
-      take: () => void this.#effectOutcomes.shift(),
+      take: () => this.#effectOutcomes.shift(),
     }),
     request: makeLane("external", false, {
       isEmpty: () => this.#ports.requests.queue.length === 0,
@@ -166,7 +165,14 @@ export class TurnQueue {
   }
 
   addEffectOutcome(key: string, outcome: Outcome<unknown>, isDeadly = false): void {
-    this.#effectOutcomes.push({ kind: "effect", key, outcome, isDeadly });
+    this.#effectOutcomes.add(key, outcome, isDeadly);
+    this.#lanes.wake(this.#laneOf.effect);
+  }
+
+  /** Adds an outcome whose turn cannot run soon. */
+  keepEffectOutcome(key: string, outcome: Outcome<unknown>): void {
+    if (!outcome.ok) return this.addEffectOutcome(key, outcome);
+    this.#effectOutcomes.addAsBytes(key, outcome.value);
     this.#lanes.wake(this.#laneOf.effect);
   }
 
@@ -209,6 +215,9 @@ export class TurnQueue {
   // ---- what goes out
 
   next(): NextTurn | undefined {
+    const { shortage, isPaused } = this.#ports.memory.verdict;
+    if (shortage !== undefined) this.#refuseRequests(shortage);
+    if (isPaused) return this.#nextOfSystem();
     for (let lane = this.#lanes.next(); lane !== undefined; lane = this.#lanes.next()) {
       const input = lane.peek();
       if (input === undefined) continue;
@@ -216,6 +225,19 @@ export class TurnQueue {
       return { lane, input, channel: lane.channel, operation };
     }
     return undefined;
+  }
+
+  /** Refuses the requests from outside that were accepted before memory became short. */
+  #refuseRequests(why: string): void {
+    const { queue } = this.#ports.requests;
+    for (let request = queue.shift(); request !== undefined; request = queue.shift())
+      this.#ports.answer(request.request, heldBackOutcome(request, why));
+  }
+
+  /** The other lanes keep their places among those that are ready. */
+  #nextOfSystem(): NextTurn | undefined {
+    const first = this.#systemTurns.peek();
+    return first && { lane: this.#laneOf.system, input: first.input, channel: undefined, operation: first.operation };
   }
 
   /** Called when the turn has consumed its input. `wrote`: the turn changed state, so guards may hold now. */
@@ -266,11 +288,12 @@ export class TurnQueue {
   }
 
   get hasReady(): boolean {
-    return this.#lanes.hasReady;
+    return this.#ports.memory.verdict.isPaused ? this.#systemTurns.length > 0 : this.#lanes.hasReady;
   }
 
   /** When the next timer or the end of a pause is due, in node time; Infinity when nothing is. */
   get nextDueAt(): number {
+    if (this.#ports.memory.verdict.isPaused) return Infinity;
     return Math.min(this.#timers.dueAt, this.#lanes.nextResumeAt);
   }
 
@@ -285,7 +308,7 @@ export class TurnQueue {
     if (message === undefined || this.#isInherited(this.#localIds.peek())) return undefined;
     try {
       const payload = readPayload(message.bytes, message.start);
-      if (payload.kind === "request" && !this.#ports.takesRequests()) return undefined;
+      if (payload.kind === "request" && this.#ports.memory.verdict.shortage !== undefined) return undefined;
       if (payload.kind === "failure") this.#noteFailure(channel.peer, payload.what, payload.error);
       const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
       const trace = channel.traces.received.of(channel.executed + 1);

@@ -43,7 +43,7 @@ export interface EffectPorts {
   readonly watchdog?: Pick<Watchdog, "effectBegins" | "effectEnds"> | undefined;
   /** The keys of the effects that wait for this one, the latest first (turn/effects-above.ts). */
   above?(key: string): readonly string[];
-  /** An operator has paused the effect of this name. */
+  /** An operator has paused the effect of this name, or there is no memory for its result. */
   isPaused?(name: string): boolean;
   /** All places of an effect are taken by tries that wait for each other, over these effects. */
   circle?(names: readonly string[], concurrency: number): void;

@@ -46,6 +46,8 @@ export interface StandbyOptions {
   /** Answers operators' commands until it is closed. */
   readonly startControl: (answer: (request: unknown) => Promise<unknown>) => Promise<{ close(): unknown }>;
   readonly collectGarbage: () => void;
+  /** Default: never. */
+  readonly isMemoryShort?: () => boolean;
   /** This start has begun again, and had seen an owner before. */
   readonly hasSeenOwner?: boolean | undefined;
   /** To the owner of the log, which can then hand over without a gap. Missing if it is never asked. */
@@ -179,7 +181,7 @@ export class Standby implements Predecessor {
         follower.prepare();
         if (this.#reads !== undefined) this.#pauseAfter(beginMs);
         if (this.#options.reads) this.#openReads(kernel, follower, onNote);
-        if (follower.isBloated) {
+        if (follower.isBloated(this.#options.isMemoryShort)) {
           // Reads go on meanwhile, but cannot go through all objects.
           this.#reads?.renew(this.#ports.wallMs());
           sweeping = follower.sweep(() => this.#ports.delay(0), collectGarbage).then(() => void (sweeping = undefined));

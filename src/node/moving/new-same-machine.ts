@@ -22,7 +22,7 @@ import type { SocketHandle } from "../server/paused-connections.ts";
 import { controlLine, controlPaths, untilReached, errorOfNode } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 import { answerMessage, type FromNew, type FromOld } from "./conversation.ts";
-import { collectGarbage } from "../watching/memory-watch.ts";
+import { collectGarbage } from "../process/engine-heap.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 import type { RenewableLock } from "../process/renewable-lock.ts";
 import { waitUntil } from "../process/node-time.ts";

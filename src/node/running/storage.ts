@@ -13,7 +13,7 @@ import { ensureDirectory, partsName } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import { collectGarbage } from "../watching/memory-watch.ts";
+import { collectGarbage, isHalfFull } from "../process/engine-heap.ts";
 import type { Predecessor } from "../moving/new-process.ts";
 import type { StandbyOptions } from "../moving/new-database-standby.ts";
 import { RenewableLock } from "../process/renewable-lock.ts";
@@ -126,7 +126,16 @@ async function openDatabase(
   try {
     const followed = new FollowedLog(found);
     const how = { asks, reads, signal, hasSeenOwner, waitMs: waitMs ?? Infinity };
-    const standby = new Standby({ found, followed, log, startControl, collectGarbage, line, ...how });
+    const standby = new Standby({
+      found,
+      followed,
+      log,
+      startControl,
+      collectGarbage,
+      isMemoryShort: isHalfFull,
+      line,
+      ...how,
+    });
     const old = (await standby.begin(onNote)) ? standby : undefined;
     if (old !== undefined) onStandby?.(old);
     return {

@@ -283,9 +283,14 @@ export class KernelWorld {
     return number;
   }
 
+  /** Ends an effect for which `perform` has returned no outcome. */
+  finishEffect(node: SimulatedNode, key: string, outcome: Outcome<unknown>): void {
+    this.#push(node, { kind: "effectDone", key, outcome });
+  }
+
   /** Notifies the node that its memory is almost full, or no longer is. */
-  lackMemory(node: SimulatedNode, lack: string | undefined): void {
-    this.#push(node, { kind: "memory", lack });
+  lackMemory(node: SimulatedNode, shortage: string | undefined, isPaused = false): void {
+    this.#push(node, { kind: "memory", verdict: { shortage, isPaused } });
   }
 
   #push(node: SimulatedNode, input: KernelInput, delayMs = 0): void {

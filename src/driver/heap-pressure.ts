@@ -1,0 +1,97 @@
+/**
+ * Judges how full the engine's heap is. Only what is left after a full garbage collection counts, so garbage never causes
+ * a refusal. Such a collection stops the process, so it is asked for only when the heap, with its garbage, has passed the
+ * next limit by some distance. memory-guard.ts acts on the result.
+ */
+
+export interface EngineHeap {
+  /** Includes garbage. Cheap. */
+  usedBytes(): number;
+  /** The same without the young generation, which is mostly garbage. */
+  oldBytes(): number;
+  /**
+   * The engine ends a process whose heap is more than 80 % full after several slow collections in a row, because it
+   * suspects a leak. This switches that off for the whole process; a heap that is really full still ends it.
+   */
+  allowNearlyFull(): void;
+  collectYoung(): void;
+  collectAll(): void;
+}
+
+export interface HeapLimits {
+  /** The memory for long-lived objects. */
+  readonly heapBytes: number;
+  /** Requests are refused from here on. The rest of the heap is the margin. */
+  readonly fullBytes: number;
+}
+
+/** With "full", requests are refused. With "critical", all other work waits too. */
+export type Pressure = "none" | "full" | "critical";
+
+/** The place in the heap at this share of its margin. */
+export function inMargin({ heapBytes, fullBytes }: HeapLimits, share: number): number {
+  return fullBytes + share * (heapBytes - fullBytes);
+}
+
+/** Shares of the margin. What lies above the critical limit and its distance is for one turn, and for the engine. */
+export const criticalShare = 0.4;
+export const distanceShare = 0.15;
+/** A turn or a growing collection that needs up to this share fits without further room. */
+const spareShare = 0.2;
+
+export class HeapPressure {
+  level: Pressure = "none";
+  /** What was in use after the last full collection. */
+  liveBytes = Infinity;
+  readonly #engine: EngineHeap;
+  readonly #limits: HeapLimits;
+  readonly #marginBytes: number;
+
+  constructor(engine: EngineHeap, limits: HeapLimits) {
+    this.#engine = engine;
+    this.#limits = limits;
+    this.#marginBytes = limits.heapBytes - limits.fullBytes;
+  }
+
+  /**
+   * Finds out whether the level has risen. `turnBytes`: what the largest recent turn has added. `growthBytes`: what a large
+   * collection is about to need.
+   */
+  check(turnBytes: number, growthBytes: number): void {
+    if (this.level === "critical") return;
+    const usedBytes = this.watchUsedBytes();
+    const limitBytes = this.#limitOf(this.level === "none" ? "full" : "critical", turnBytes, growthBytes);
+    if (usedBytes < limitBytes + distanceShare * this.#marginBytes) return;
+    this.#engine.collectYoung();
+    if (this.#engine.usedBytes() >= limitBytes) this.measure(turnBytes, growthBytes);
+  }
+
+  /** Returns what is in use, with garbage. Call it often while the heap grows. */
+  watchUsedBytes(): number {
+    const usedBytes = this.#engine.usedBytes();
+    if (usedBytes > 0.7 * this.#limits.heapBytes) this.#engine.allowNearlyFull();
+    return usedBytes;
+  }
+
+  /** Collects all garbage, and sets the level. A level ends a little below its limit, so that it does not flap. */
+  measure(turnBytes: number, growthBytes: number): void {
+    this.#engine.collectAll();
+    this.liveBytes = this.#engine.usedBytes();
+    const criticalBytes = this.#limitOf("critical", turnBytes, growthBytes);
+    const fullBytes = this.#limitOf("full", turnBytes, growthBytes);
+    const staysCritical = this.level === "critical" && this.liveBytes >= criticalBytes - 0.1 * this.#marginBytes;
+    const staysFull = this.level !== "none" && this.liveBytes >= 0.9 * fullBytes;
+    if (this.liveBytes >= criticalBytes || staysCritical) this.level = "critical";
+    else if (this.liveBytes >= fullBytes || staysFull) this.level = "full";
+    else this.level = "none";
+  }
+
+  #limitOf(level: "full" | "critical", turnBytes: number, growthBytes: number): number {
+    const { fullBytes } = this.#limits;
+    const beyondSpare = (bytes: number): number => Math.max(0, bytes - spareShare * this.#marginBytes);
+    if (level === "full") return fullBytes - beyondSpare(growthBytes);
+    // While a turn runs, its input and what it makes of that exist at the same time.
+    const criticalBytes = inMargin(this.#limits, criticalShare) - beyondSpare(2 * turnBytes);
+    return Math.max(fullBytes, criticalBytes) - beyondSpare(growthBytes);
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * Keeps a node from filling its heap, and from writing a log that its next start could not load into the same heap. The
+ * guard has three means: it begins a snapshot, it has requests refused, and it pauses all work but operators' commands.
+ * heap-pressure.ts judges the running heap, and start-size.ts the next start. The guard frees nothing itself.
+ */
+import type { Note } from "../kernel/contract/kernel-effect.ts";
+import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../kernel/contract/memory-gauge.ts";
+import type { Kernel } from "../kernel/kernel.ts";
+import type { Driver } from "./driver.ts";
+import { type EngineHeap, type HeapLimits, HeapPressure } from "./heap-pressure.ts";
+import type { Scheduled, Scheduler } from "./ports.ts";
+import { StartSize } from "./start-size.ts";
+
+/** Memory may also fill without turns, so it is checked at this interval too. */
+const pollMs = 200;
+/**
+ * In a node that refuses requests, nothing causes a garbage collection or a snapshot, which would show that there is room
+ * again. So the guard repeats them after this time, and spends at most a hundredth of the time on collections and a
+ * tenth on snapshots.
+ */
+const repeatMs = 5_000;
+const repeatFactor = 100;
+/** Requests wait this long for a snapshot that cannot be written. Then they are refused. */
+const snapshotTimeoutMs = 10_000;
+const waitNoteIntervalMs = 10 * 60_000;
+const mebibyte = 1024 * 1024;
+const remedy = "start the node with a larger --max-old-space-size";
+
+export interface MemoryGuardPorts {
+  readonly engine: EngineHeap;
+  readonly limits: HeapLimits;
+  readonly scheduler: Scheduler;
+  readonly driver: Pick<Driver, "step" | "snapshot">;
+  /** False for a node without a log, whose start loads nothing. */
+  readonly isDurable: boolean;
+  /** Asked when the kernel exists. */
+  kernel(): Pick<Kernel, "memory" | "heap">;
+  /** Work was paused and goes on, so effects may start again. */
+  onResume(): void;
+  onNote(note: Note): void;
+}
+
+export class MemoryGuard implements MemoryGauge {
+  readonly checkEveryBytes: number;
+  readonly #ports: MemoryGuardPorts;
+  readonly #pressure: HeapPressure;
+  readonly #start: StartSize;
+  #verdict: MemoryVerdict = enoughMemory;
+  #isCritical = false;
+  /** The value of the kernel's `addedBytes` at the last check. */
+  #addedBytes = 0;
+  /** The most that was added between two checks: since the last snapshot, and in the period before. */
+  #largestBytes = 0;
+  #earlierLargestBytes = 0;
+  #lastSnapshot: object | undefined;
+  #isSnapshotting = false;
+  #nextSnapshotMs = 0;
+  /** Since when snapshots have failed or been put off; Infinity if the last one succeeded. */
+  #noSnapshotSinceMs = Infinity;
+  #nextCollectionMs = 0;
+  #nextWaitNoteMs = 0;
+  #poll: Scheduled | undefined;
+
+  /** Make it before the log is loaded: what is in use then counts as the program's own memory. */
+  constructor(ports: MemoryGuardPorts) {
+    const { engine, limits } = ports;
+    this.#ports = ports;
+    this.checkEveryBytes = limits.heapBytes / 64;
+    this.#pressure = new HeapPressure(engine, limits);
+    const use = {
+      get snapshot() {
+        return ports.kernel().memory.snapshot;
+      },
+      get addedBytes() {
+        return ports.kernel().memory.addedBytes;
+      },
+    };
+    this.#start = new StartSize(use, limits, engine.oldBytes());
+  }
+
+  /** Whether effects have to wait. */
+  get isPaused(): boolean {
+    return this.#verdict.isPaused;
+  }
+
+  loading(): void {
+    this.#pressure.watchUsedBytes();
+  }
+
+  loaded(): void {
+    const { engine, limits } = this.#ports;
+    if (this.#pressure.watchUsedBytes() > limits.fullBytes) engine.collectAll();
+    this.#start.loadedBytes = engine.usedBytes();
+  }
+
+  /** Call it before the driver begins, so that the first turn knows the verdict. */
+  begin(): void {
+    // The first turn of a start may be large, but no other turn is like it.
+    this.#addedBytes = this.#ports.kernel().memory.addedBytes;
+    this.#pollNow();
+  }
+
+  stop(): void {
+    this.#ports.scheduler.cancel(this.#poll);
+  }
+
+  #pollNow(): void {
+    const { scheduler } = this.#ports;
+    this.#poll = scheduler.after(pollMs, () => this.#pollNow());
+    const beganMs = scheduler.nowMs();
+    if (this.#pressure.level === "none") this.#nextCollectionMs = beganMs + repeatMs;
+    else if (beganMs >= this.#nextCollectionMs) {
+      this.#pressure.measure(this.#turnBytes, this.#ports.kernel().heap.growthBytes);
+      const endedMs = scheduler.nowMs();
+      this.#nextCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
+    }
+    this.#tellKernel();
+  }
+
+  #tellKernel(): void {
+    const verdict = this.check();
+    if (verdict !== this.#ports.kernel().memory.verdict) this.#ports.driver.step({ kind: "memory", verdict });
+  }
+
+  get #turnBytes(): number {
+    return Math.max(this.#largestBytes, this.#earlierLargestBytes);
+  }
+
+  check(): MemoryVerdict {
+    const { memory, heap } = this.#ports.kernel();
+    if (memory.snapshot !== this.#lastSnapshot) this.#sawSnapshot(memory.snapshot);
+    this.#largestBytes = Math.max(this.#largestBytes, memory.addedBytes - this.#addedBytes);
+    this.#addedBytes = memory.addedBytes;
+    this.#pressure.check(this.#turnBytes, heap.growthBytes);
+    const waitsForSnapshot = this.#ports.isDurable && this.#start.mustWait(this.#turnBytes);
+    if (this.#ports.isDurable) this.#considerSnapshot(waitsForSnapshot);
+    this.#decide(waitsForSnapshot);
+    return this.#verdict;
+  }
+
+  #sawSnapshot(snapshot: object | undefined): void {
+    this.#lastSnapshot = snapshot;
+    this.#earlierLargestBytes = this.#largestBytes;
+    this.#largestBytes = 0;
+    this.#noSnapshotSinceMs = Infinity;
+    if (this.#start.level === "none") return;
+    // The program's own memory was measured with its garbage, which must not be the reason for a refusal.
+    this.#pressure.measure(this.#turnBytes, this.#ports.kernel().heap.growthBytes);
+    this.#start.programBytes = Math.min(this.#start.programBytes, this.#pressure.liveBytes);
+  }
+
+  #considerSnapshot(isUrgent: boolean): void {
+    const { driver, scheduler } = this.#ports;
+    const start = this.#start;
+    const mayHaveShrunk = start.level !== "none" && start.laterBytes > 0;
+    if (this.#isSnapshotting || !(isUrgent || start.isSnapshotDue || mayHaveShrunk)) return;
+    const beganMs = scheduler.nowMs();
+    const isRepetition = this.#noSnapshotSinceMs !== Infinity || !(isUrgent || start.isSnapshotDue);
+    if (isRepetition && beganMs < this.#nextSnapshotMs) return;
+    this.#isSnapshotting = true;
+    // The kernel may be in a step, and the driver may not have begun.
+    scheduler.nextRound(() => driver.snapshot(() => this.#snapshotEnded(beganMs)));
+  }
+
+  #snapshotEnded(beganMs: number): void {
+    const nowMs = this.#ports.scheduler.nowMs();
+    this.#isSnapshotting = false;
+    const hasSucceeded = this.#ports.kernel().memory.snapshot !== this.#lastSnapshot;
+    this.#nextSnapshotMs = nowMs + Math.max(repeatMs, hasSucceeded ? 10 * (nowMs - beganMs) : 0);
+    if (!hasSucceeded) this.#noSnapshotSinceMs = Math.min(this.#noSnapshotSinceMs, nowMs);
+    this.#tellKernel();
+  }
+
+  #decide(waitsForSnapshot: boolean): void {
+    const before = this.#verdict;
+    const isCritical = this.#pressure.level === "critical" || this.#start.level === "critical";
+    const becameCritical = isCritical && !this.#isCritical;
+    this.#isCritical = isCritical;
+    const isPaused = isCritical || waitsForSnapshot;
+    const shortage = this.#shortage(isCritical, waitsForSnapshot);
+    if (shortage === before.shortage && isPaused === before.isPaused) return;
+    this.#verdict = { shortage, isPaused };
+    const { scheduler, onNote, onResume } = this.#ports;
+    const note = this.#noteOf(before, becameCritical);
+    // The kernel may be in a step, and these callbacks may do anything.
+    if (note !== undefined) scheduler.nextRound(() => onNote(note));
+    if (before.isPaused && !isPaused) scheduler.nextRound(onResume);
+  }
+
+  #shortage(isCritical: boolean, waitsForSnapshot: boolean): string | undefined {
+    const cause = this.#cause(waitsForSnapshot);
+    return cause !== undefined && isCritical ? `${cause}; timers, messages and effects wait too` : cause;
+  }
+
+  #cause(waitsForSnapshot: boolean): string | undefined {
+    const { limits, scheduler } = this.#ports;
+    const ofHeap = (bytes: number): string =>
+      `${Math.round(bytes / mebibyte)} of ${Math.round(limits.heapBytes / mebibyte)} MiB of memory`;
+    const { level, liveBytes } = this.#pressure;
+    if (level !== "none") {
+      const inUse = `${ofHeap(liveBytes)} are in use, by the state and by waiting work`;
+      return liveBytes < 0.9 * limits.fullBytes ? `${inUse}, and a large collection needs the rest to grow` : inUse;
+    }
+    if (this.#start.level !== "none") return `a start would need ${ofHeap(this.#start.baseBytes)} to load the state`;
+    if (waitsForSnapshot && scheduler.nowMs() - this.#noSnapshotSinceMs > snapshotTimeoutMs)
+      return "a start could not load a longer log into this heap, and no snapshot can be written at the moment";
+    return undefined;
+  }
+
+  #noteOf(before: MemoryVerdict, becameCritical: boolean): Note | undefined {
+    const { shortage, isPaused } = this.#verdict;
+    if (shortage !== undefined) {
+      if (before.shortage !== undefined && !becameCritical) return undefined;
+      return { level: "error", code: "MK_HELD_BACK", message: `requests are refused (503): ${shortage}; ${remedy}` };
+    }
+    if (before.shortage !== undefined)
+      return { level: "info", message: "there is enough memory again; requests are accepted" };
+    const nowMs = this.#ports.scheduler.nowMs();
+    if (!isPaused || nowMs < this.#nextWaitNoteMs) return undefined;
+    this.#nextWaitNoteMs = nowMs + waitNoteIntervalMs;
+    const why = "a start could not load a longer log into this heap";
+    return { level: "warn", message: `turns wait for a snapshot, because ${why}; if this happens often, ${remedy}` };
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Judges whether the next start would fit into this heap. A start needs memory for the program, for the last snapshot, and
+ * for everything that turns have made since, even if they have dropped it again (heap/images/load-size.ts). A new snapshot
+ * takes the last of these away. memory-guard.ts acts on the result.
+ */
+import type { MemoryUse } from "../kernel/waiting/memory-use.ts";
+import { criticalShare, distanceShare, type HeapLimits, inMargin, type Pressure } from "./heap-pressure.ts";
+
+/** The size is an estimate, so it must be a little above the limit for the running heap before requests are refused. */
+const fullShare = 0.2;
+
+export class StartSize {
+  /** What the process needs without the node's state. */
+  programBytes: number;
+  /** What the process needed when it had loaded the log. Undefined for a new node. */
+  loadedBytes: number | undefined;
+  readonly #use: Pick<MemoryUse, "snapshot" | "addedBytes">;
+  readonly #limits: HeapLimits;
+  readonly #maxBytes: number;
+
+  constructor(use: Pick<MemoryUse, "snapshot" | "addedBytes">, limits: HeapLimits, programBytes: number) {
+    this.#use = use;
+    this.#limits = limits;
+    this.programBytes = programBytes;
+    this.#maxBytes = inMargin(limits, criticalShare + distanceShare);
+  }
+
+  /** What a start needs up to the last snapshot of this process; before the first one, what this start needed. */
+  get baseBytes(): number {
+    const { snapshot } = this.#use;
+    return snapshot === undefined ? (this.loadedBytes ?? this.programBytes) : this.programBytes + snapshot.loadBytes;
+  }
+
+  /** What a start needs for the records after that. */
+  get laterBytes(): number {
+    return this.#use.addedBytes - (this.#use.snapshot?.addedBytes ?? 0);
+  }
+
+  /** How near the state itself is to what a start can load. A snapshot does not change that. */
+  get level(): Pressure {
+    if (this.#use.snapshot === undefined) return "none";
+    const { baseBytes } = this;
+    if (baseBytes >= inMargin(this.#limits, criticalShare)) return "critical";
+    return baseBytes >= inMargin(this.#limits, fullShare) ? "full" : "none";
+  }
+
+  /** A snapshot begins when half of the room is used, so that turns can go on while it is written. */
+  get isSnapshotDue(): boolean {
+    const { laterBytes } = this;
+    return laterBytes > 0 && 2 * laterBytes >= this.#maxBytes - this.baseBytes;
+  }
+
+  /** Whether a turn that adds `turnBytes` has to wait for a snapshot. It never does if a snapshot would change nothing. */
+  mustWait(turnBytes: number): boolean {
+    const { baseBytes, laterBytes } = this;
+    if (laterBytes === 0 && this.#use.snapshot !== undefined) return false;
+    return baseBytes + laterBytes + turnBytes >= this.#maxBytes;
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Estimates how much of the engine's heap the loader needs for the contents of a snapshot or a patch. That can be far
+ * more than their bytes in the log, and more than the same objects take in the running process: a loader keeps every
+ * object until it has read the whole log, and makes a copy of each string that it does not recognise.
+ *
+ * The sizes are those of V8 with pointers of 8 bytes, for objects as loading/ makes them. test/memory/load-size.test.ts
+ * compares them with a real heap.
+ */
+import type { Kind, Shape } from "../objects/shapes.ts";
+
+const wordBytes = 8;
+/** A fraction, or an integer beyond 32 bits, is an object of its own. */
+export const boxedNumberBytes = 16;
+/** An element or entry that is added to a collection, with its share of the spare room. */
+export const addedElementBytes = 12;
+export const addedEntryBytes = 56;
+/** A ref with the entries that find it by its address. */
+export const refBytes = 900;
+/** The engine keeps the properties of an object that has more in a hash table. */
+const maxFastFields = 45;
+/** An entry in the loader's list of objects that it finishes at the end. */
+const listedBytes = 80;
+/** What the engine needs for each key while it lists those of a dictionary, or the loader while it fills one. */
+export const listedKeyBytes = 80;
+/** A guess at the value that the program's `decode` makes. */
+const decodedBytes = 400;
+
+/** Empty objects, with their marks and their place in the loader's table. */
+const emptyBytes: Readonly<Record<Kind, number>> = {
+  object: 72,
+  instance: 64,
+  dictionary: 104,
+  nullObject: 200,
+  nullDictionary: 200,
+  denseArray: 80,
+  array: 104,
+  map: 256,
+  set: 224,
+  date: 930,
+  regexp: 170,
+  error: 1250,
+  arrayBuffer: 130,
+  typedArray: 150,
+  arrayChanges: 0,
+  dictionaryChanges: 0,
+  byteChanges: 0,
+};
+
+/** An object with its fields, but without its elements or entries, and without the values that these hold. */
+export function objectBytes(shape: Shape): number {
+  return (shape.loadBytes ??= bytesOfShape(shape));
+}
+
+function bytesOfShape({ kind, record, keys, classes, integrity }: Shape): number {
+  const fields = classes.reduce((sum, { privates }) => sum + privates.length, keys.length);
+  const isHashed = kind === "nullObject" || fields > maxFastFields;
+  let bytes = emptyBytes[kind] + (isHashed ? entriesBytes("dictionary", fields) : fields * wordBytes);
+  if (integrity !== 0) bytes += listedBytes;
+  if (record === undefined) return bytes;
+  if (!record.isPlain) bytes += 32;
+  if (record.volatiles.size > 0) bytes += listedBytes;
+  if (record.info?.codec !== undefined) bytes += decodedBytes;
+  return bytes;
+}
+
+/** The definition of a shape, with the engine's own description of its objects. */
+export function definitionBytes({ keys }: Shape): number {
+  return 560 + 150 * keys.length;
+}
+
+/** The elements or entries of a whole collection. The engine's tables have room for a power of two. */
+export function entriesBytes(kind: Kind, count: number): number {
+  if (count === 0) return 0;
+  if (kind === "denseArray") return 16 + count * wordBytes;
+  if (kind === "map") return (capacityFor(count) - 4) * 28;
+  if (kind === "set") return (capacityFor(count) - 4) * 20;
+  return capacityFor(count * 1.5) * 24;
+}
+
+/**
+ * The memory that a collection of this size needs soon. A Map or Set doubles its table when that is full. An
+ * array grows by half, at lengths that depend on its past. A dictionary needs as much for its next table as for the list
+ * of its keys, which every snapshot makes.
+ */
+export function growthBytes(kind: Kind, size: number): number {
+  if (kind === "denseArray") return size * addedElementBytes;
+  if (kind !== "map" && kind !== "set") return size * listedKeyBytes;
+  return size >= (15 / 16) * capacityFor(size) ? 2 * entriesBytes(kind, size) : 0;
+}
+
+function capacityFor(count: number): number {
+  return count <= 4 ? 4 : 2 ** (32 - Math.clz32(count - 1));
+}
+
+/** A string or bigint that takes `logBytes` in the log, where characters have one or two bytes as they do in memory. */
+export function textBytes(logBytes: number): number {
+  return logBytes + 18;
+}

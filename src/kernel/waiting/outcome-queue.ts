@@ -1,0 +1,46 @@
+/**
+ * The outcomes of effects that wait for their turns, in order. While no turn can run, the effects that are under way still
+ * end. Their results then wait as bytes, which are outside of the engine's heap.
+ */
+import { Queue } from "../../base/queue.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { writeMessageValue } from "../../codec/message-writer.ts";
+import { Writer } from "../../codec/writer.ts";
+import type { TurnInput } from "../../turn/running/turn-input.ts";
+import { decodeAnswer, encodeAnswer } from "../../turn/state/kept-answers.ts";
+
+type EffectInput = Extract<TurnInput, { kind: "effect" }>;
+
+export class OutcomeQueue {
+  readonly #waiting = new Queue<{
+    input: EffectInput | undefined;
+    readonly key: string;
+    readonly bytes?: Uint8Array;
+  }>();
+
+  get length(): number {
+    return this.#waiting.length;
+  }
+
+  add(key: string, outcome: Outcome<unknown>, isDeadly: boolean): void {
+    this.#waiting.push({ key, input: { kind: "effect", key, outcome, isDeadly } });
+  }
+
+  /** The value must be one that a message can carry. */
+  addAsBytes(key: string, value: unknown): void {
+    const writer = new Writer();
+    writeMessageValue(writer, value, "the result of an effect");
+    this.#waiting.push({ key, input: undefined, bytes: encodeAnswer({ ok: true, value }, writer.view()) });
+  }
+
+  peek(): EffectInput | undefined {
+    const first = this.#waiting.peek();
+    if (first === undefined) return undefined;
+    first.input ??= { kind: "effect", key: first.key, outcome: decodeAnswer(first.bytes!), isDeadly: false };
+    return first.input;
+  }
+
+  shift(): void {
+    this.#waiting.shift();
+  }
+}
