@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
 import { persistent } from "#maceken/heap/classes/persistent.js";
-import { collectGarbage } from "#maceken/node/watching/memory-watch.js";
+import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import { exactText } from "../lib/exact.ts";
 import { generator, type Draw } from "../lib/random.ts";
 import { HeapHarness } from "../lib/heap-harness.ts";
