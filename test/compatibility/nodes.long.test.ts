@@ -14,7 +14,7 @@ import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { plantAddition } from "../lib/addition.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { releases } from "../fixtures/releases.ts";
+import { type Release, releases } from "../fixtures/releases.ts";
 import { generator } from "../lib/random.ts";
 import { eventually, Installation, type RunningNode } from "./installation.ts";
 
@@ -23,6 +23,9 @@ const newest = new Installation("newest", first.version);
 const older = releases().map((release) => ({ release, installed: new Installation(release, first.version) }));
 const data = temporaryDirectory("nodes");
 after(() => removeDirectory(data));
+
+/** Before 0.3.0, an error's code alone decides `certainlyDidNotRun`, even if the handler has failed after an await. */
+const judgesByCode = ({ version }: Release): boolean => version === "0.1.0" || version === "0.2.0";
 
 const sides = ["left", "right"] as const;
 type Side = (typeof sides)[number];
@@ -102,7 +105,7 @@ test("errors with codes that a release does not know reach its callers, and so d
   trace.setGlobalTracerProvider(new BasicTracerProvider());
   t.after(() => trace.disable());
   const codes = errorCodes as Record<string, { remedy: string; retriable: boolean; didNotRun: boolean }>;
-  const expected: object[] = [];
+  const expected: { certainlyDidNotRun: boolean; [field: string]: unknown }[] = [];
   for (const [retriable, didNotRun, code] of [
     [false, true, "MK_HANDLER_FAILED"],
     [true, true, "MK_HELD_BACK"],
@@ -125,8 +128,10 @@ test("errors with codes that a release does not know reach its callers, and so d
       data: join(data, `newer ${release.version}`),
       peers: { older: `127.0.0.1:${port}` },
     });
-    for (const [i, each] of expected.entries())
-      assert.deepEqual((await caller.post("caller/ask", [`MK_NEWER_${i}`])).body, each);
+    for (const [i, each] of expected.entries()) {
+      const certainlyDidNotRun = each.certainlyDidNotRun && judgesByCode(release);
+      assert.deepEqual((await caller.post("caller/ask", [`MK_NEWER_${i}`])).body, { ...each, certainlyDidNotRun });
+    }
     await newer.client("teller").tell("MK_NEWER_0");
     await eventually("the message", async () => (await caller.post("caller/said", [])).body.length > 0);
     assert.deepEqual((await caller.post("caller/said", [])).body, ["MK_HANDLER_FAILED: MK_NEWER_0: what happened"]);
@@ -168,9 +173,7 @@ for (const { release, installed } of older)
     const told = async (node: RunningNode, ...asked: [node: string, method: string]) =>
       (await node.post("till/ask", asked)).body;
     const failed = ["MK_HANDLER_FAILED", "Error: a bug", null];
-    // Releases before 0.3.0 take every failed handler for one that did not run.
-    const isOldRule = ["0.1.0", "0.2.0"].includes(release.version);
-    assert.deepEqual(await told(before, young, "pay"), [...failed, isOldRule]);
+    assert.deepEqual(await told(before, young, "pay"), [...failed, judgesByCode(release)]);
     assert.deepEqual(await told(now, old, "pay"), [...failed, false]);
     assert.deepEqual(await told(now, young, "pay"), [...failed, false]);
     for (const [node, other] of [
