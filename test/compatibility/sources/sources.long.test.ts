@@ -1,0 +1,63 @@
+/**
+ * Goal: each release's own templates, examples and tests of public behaviour run unchanged against the newest package, and compile against its
+ * declarations. Method: the kept sources, laid over the output of `npm pack` (source-tree.ts). Only the expectations in changed-expectations.ts may
+ * fail, and they have to.
+ *
+ * `--name "0.2.0: test/cli/run"` runs one file. `MACEKEN_PACKAGE=FILE.tgz` tries another package.
+ */
+import assert from "node:assert/strict";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { releases } from "../../fixtures/releases.ts";
+import { packInto, removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import { changedExpectations, changedVerdicts, unpromisedExpectations } from "./changed-expectations.ts";
+import { SourceTree } from "./source-tree.ts";
+
+const temporary = temporaryDirectory("sources");
+after(() => removeDirectory(temporary));
+const tarball = process.env["MACEKEN_PACKAGE"] ?? packInto(temporary).file;
+
+for (const release of releases()) {
+  const { version } = release;
+  const tree = new SourceTree(join(temporary, version), release, tarball);
+  const places = [...changedExpectations, ...unpromisedExpectations].flatMap(({ at }) => at[version] ?? []);
+  const placesIn = (file: string): string[] => places.filter((place) => place.startsWith(`${file}:`));
+  const verdicts = changedVerdicts.filter(({ releases }) => releases.includes(version));
+
+  describe(`the sources of ${version}`, { concurrency: availableParallelism() }, () => {
+    test(`${version}: each listed expectation is in a test or a world of this release`, () => {
+      assert.deepEqual(tree.plan.tests.flatMap(placesIn).sort(), places.toSorted());
+      for (const world of verdicts.flatMap(({ worlds }) => worlds)) assert.ok(world in release.worlds(), world);
+    });
+
+    test(`${version}: templates, examples and tests compile`, async () => {
+      assert.deepEqual(await tree.compile(), []);
+    });
+
+    for (const [world, before] of Object.entries(release.worlds()))
+      test(`${version}: maceken check ${world}`, async () => {
+        const changed = verdicts.find(({ worlds }) => worlds.includes(world));
+        assert.notEqual(changed?.exitCode, before.exitCode, "the listed exit code is that of the release");
+        const { exitCode, violated } = await tree.check(world);
+        assert.deepEqual([exitCode, violated], [changed?.exitCode ?? before.exitCode, before.violated]);
+      });
+
+    for (const file of tree.plan.tests) {
+      test(`${version}: ${file}`, async (t) => {
+        const listed = placesIn(file);
+        let run = await tree.runTests(file, listed);
+        // A kept test that depends on timing cannot be repaired. A broken promise fails both times.
+        if (run.failures.length > 0) {
+          t.diagnostic(`it runs again, after: ${run.failures.join("\n")}`);
+          run = await tree.runTests(file, listed);
+        }
+        assert.ok(run.failures.length === 0, run.failures.join("\n\n"));
+        if (run.ran === 0) return t.skip("a program that it needs is not installed");
+        const holding = listed.filter((place) => !run.failedPlaces.has(place));
+        if (run.skipped === 0)
+          assert.deepEqual(holding, [], "these hold again: remove them from changed-expectations.ts");
+      });
+    }
+  });
+}
