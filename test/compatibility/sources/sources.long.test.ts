@@ -53,7 +53,7 @@ for (const release of releases()) {
           run = await tree.runTests(file, listed);
         }
         assert.ok(run.failures.length === 0, run.failures.join("\n\n"));
-        if (run.ran === 0) return t.skip("a program that it needs is not installed");
+        t.diagnostic(`${run.ran} tests ran, and ${run.skipped} were skipped`);
         const holding = listed.filter((place) => !run.failedPlaces.has(place));
         if (run.skipped === 0)
           assert.deepEqual(holding, [], "these hold again: remove them from changed-expectations.ts");
