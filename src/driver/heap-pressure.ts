@@ -9,6 +9,8 @@ export interface EngineHeap {
   usedBytes(): number;
   /** The same without the young generation, which is mostly garbage. */
   oldBytes(): number;
+  /** What is not in use in the pages of the old generation. */
+  freeInPagesBytes(): number;
   /**
    * The engine ends a process whose heap is more than 80 % full after several slow collections in a row, because it
    * suspects a leak. This switches that off for the whole process; a heap that is really full still ends it.
@@ -39,6 +41,16 @@ export const distanceShare = 0.15;
 /** A turn or a growing collection that needs up to this share fits without further room. */
 const spareShare = 0.2;
 
+/** What the node's recent work says about the work to come. */
+export interface RecentWork {
+  /** What the largest recent turn has added. */
+  readonly turnBytes: number;
+  /** What a large collection is about to need. */
+  readonly growthBytes: number;
+  /** How many bytes of gaps in the engine's pages the work leaves for each byte that it uses. */
+  readonly gapRatio: number;
+}
+
 export class HeapPressure {
   level: Pressure = "none";
   /** What was in use after the last full collection. */
@@ -53,17 +65,13 @@ export class HeapPressure {
     this.#marginBytes = limits.heapBytes - limits.fullBytes;
   }
 
-  /**
-   * Finds out whether the level has risen. `turnBytes`: what the largest recent turn has added. `growthBytes`: what a large
-   * collection is about to need.
-   */
-  check(turnBytes: number, growthBytes: number): void {
+  /** Finds out whether the level has risen. */
+  check(work: RecentWork): void {
     if (this.level === "critical") return;
-    const usedBytes = this.watchUsedBytes();
-    const limitBytes = this.#limitOf(this.level === "none" ? "full" : "critical", turnBytes, growthBytes);
-    if (usedBytes < limitBytes + distanceShare * this.#marginBytes) return;
+    const limitBytes = this.#limitOf(this.level === "none" ? "full" : "critical", work);
+    if (!this.#reaches(limitBytes + distanceShare * this.#marginBytes, work)) return;
     this.#engine.collectYoung();
-    if (this.#engine.usedBytes() >= limitBytes) this.measure(turnBytes, growthBytes);
+    if (this.#reaches(limitBytes, work)) this.measure(work);
   }
 
   /** Returns what is in use, with garbage. Call it often while the heap grows. */
@@ -74,11 +82,11 @@ export class HeapPressure {
   }
 
   /** Collects all garbage, and sets the level. A level ends a little below its limit, so that it does not flap. */
-  measure(turnBytes: number, growthBytes: number): void {
+  measure(work: RecentWork): void {
     this.#engine.collectAll();
-    this.liveBytes = this.#engine.usedBytes();
-    const criticalBytes = this.#limitOf("critical", turnBytes, growthBytes);
-    const fullBytes = this.#limitOf("full", turnBytes, growthBytes);
+    this.liveBytes = this.#withGaps(this.#engine.usedBytes(), work);
+    const criticalBytes = this.#limitOf("critical", work);
+    const fullBytes = this.#limitOf("full", work);
     const staysCritical = this.level === "critical" && this.liveBytes >= criticalBytes - 0.1 * this.#marginBytes;
     const staysFull = this.level !== "none" && this.liveBytes >= 0.9 * fullBytes;
     if (this.liveBytes >= criticalBytes || staysCritical) this.level = "critical";
@@ -86,7 +94,18 @@ export class HeapPressure {
     else this.level = "none";
   }
 
-  #limitOf(level: "full" | "critical", turnBytes: number, growthBytes: number): number {
+  #reaches(limitBytes: number, work: RecentWork): boolean {
+    const usedBytes = this.watchUsedBytes();
+    // Measuring the gaps takes longer, so their upper bound is tried first.
+    return usedBytes * (1 + work.gapRatio) >= limitBytes && this.#withGaps(usedBytes, work) >= limitBytes;
+  }
+
+  /** Free memory in the engine's pages counts as used as far as the work makes objects that do not fit there. */
+  #withGaps(usedBytes: number, { gapRatio }: RecentWork): number {
+    return usedBytes + Math.min(usedBytes * gapRatio, this.#engine.freeInPagesBytes());
+  }
+
+  #limitOf(level: "full" | "critical", { turnBytes, growthBytes }: RecentWork): number {
     const { fullBytes } = this.#limits;
     const beyondSpare = (bytes: number): number => Math.max(0, bytes - spareShare * this.#marginBytes);
     if (level === "full") return fullBytes - beyondSpare(growthBytes);

@@ -10,6 +10,7 @@ import type { Driver } from "./driver.ts";
 import { type EngineHeap, type HeapLimits, HeapPressure } from "./heap-pressure.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 import { StartSize } from "./start-size.ts";
+import { WorkHistory } from "./work-history.ts";
 
 /** Memory may also fill without turns, so it is checked at this interval too. */
 const pollMs = 200;
@@ -45,13 +46,9 @@ export class MemoryGuard implements MemoryGauge {
   readonly #ports: MemoryGuardPorts;
   readonly #pressure: HeapPressure;
   readonly #start: StartSize;
+  readonly #work: WorkHistory;
   #verdict: MemoryVerdict = enoughMemory;
   #isCritical = false;
-  /** The value of the kernel's `addedBytes` at the last check. */
-  #addedBytes = 0;
-  /** The most that was added between two checks: since the last snapshot, and in the period before. */
-  #largestBytes = 0;
-  #earlierLargestBytes = 0;
   #lastSnapshot: object | undefined;
   #isSnapshotting = false;
   #nextSnapshotMs = 0;
@@ -67,6 +64,7 @@ export class MemoryGuard implements MemoryGauge {
     this.#ports = ports;
     this.checkEveryBytes = limits.heapBytes / 64;
     this.#pressure = new HeapPressure(engine, limits);
+    this.#work = new WorkHistory(2 * this.checkEveryBytes);
     const use = {
       get snapshot() {
         return ports.kernel().memory.snapshot;
@@ -96,7 +94,8 @@ export class MemoryGuard implements MemoryGauge {
   /** Call it before the driver begins, so that the first turn knows the verdict. */
   begin(): void {
     // The first turn of a start may be large, but no other turn is like it.
-    this.#addedBytes = this.#ports.kernel().memory.addedBytes;
+    this.#work.update(this.#ports.kernel());
+    this.#work.forgetTurns();
     this.#pollNow();
   }
 
@@ -110,7 +109,7 @@ export class MemoryGuard implements MemoryGauge {
     const beganMs = scheduler.nowMs();
     if (this.#pressure.level === "none") this.#nextCollectionMs = beganMs + repeatMs;
     else if (beganMs >= this.#nextCollectionMs) {
-      this.#pressure.measure(this.#turnBytes, this.#ports.kernel().heap.growthBytes);
+      this.#pressure.measure(this.#work);
       const endedMs = scheduler.nowMs();
       this.#nextCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
     }
@@ -122,17 +121,12 @@ export class MemoryGuard implements MemoryGauge {
     if (verdict !== this.#ports.kernel().memory.verdict) this.#ports.driver.step({ kind: "memory", verdict });
   }
 
-  get #turnBytes(): number {
-    return Math.max(this.#largestBytes, this.#earlierLargestBytes);
-  }
-
   check(): MemoryVerdict {
-    const { memory, heap } = this.#ports.kernel();
-    if (memory.snapshot !== this.#lastSnapshot) this.#sawSnapshot(memory.snapshot);
-    this.#largestBytes = Math.max(this.#largestBytes, memory.addedBytes - this.#addedBytes);
-    this.#addedBytes = memory.addedBytes;
-    this.#pressure.check(this.#turnBytes, heap.growthBytes);
-    const waitsForSnapshot = this.#ports.isDurable && this.#start.mustWait(this.#turnBytes);
+    const kernel = this.#ports.kernel();
+    if (kernel.memory.snapshot !== this.#lastSnapshot) this.#sawSnapshot(kernel.memory.snapshot);
+    this.#work.update(kernel);
+    this.#pressure.check(this.#work);
+    const waitsForSnapshot = this.#ports.isDurable && this.#start.mustWait(this.#work.turnBytes);
     if (this.#ports.isDurable) this.#considerSnapshot(waitsForSnapshot);
     this.#decide(waitsForSnapshot);
     return this.#verdict;
@@ -140,12 +134,11 @@ export class MemoryGuard implements MemoryGauge {
 
   #sawSnapshot(snapshot: object | undefined): void {
     this.#lastSnapshot = snapshot;
-    this.#earlierLargestBytes = this.#largestBytes;
-    this.#largestBytes = 0;
+    this.#work.nextPeriod();
     this.#noSnapshotSinceMs = Infinity;
     if (this.#start.level === "none") return;
     // The program's own memory was measured with its garbage, which must not be the reason for a refusal.
-    this.#pressure.measure(this.#turnBytes, this.#ports.kernel().heap.growthBytes);
+    this.#pressure.measure(this.#work);
     this.#start.programBytes = Math.min(this.#start.programBytes, this.#pressure.liveBytes);
   }
 

@@ -96,6 +96,11 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return this.#patch.loadBytes;
   }
 
+  /** The part of `patchLoadBytes` that is gaps in the engine's pages. */
+  get patchGapBytes(): number {
+    return this.#patch.gapBytes;
+  }
+
   /** How much memory the next growth of a large collection needs at once (largest-growth.ts). */
   get growthBytes(): number {
     return this.#patch.largestGrowth.measure();

@@ -5,7 +5,6 @@
  * the parts. Reads no clock, draws no randomness, performs no I/O.
  */
 import { assert, unreachable } from "../base/assert.ts";
-import { contextOf } from "../base/async-context.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { Heap } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
@@ -38,7 +37,6 @@ import { operationTurn } from "./operations.ts";
 import { OutboxStorage } from "./peers/outbox-storage.ts";
 import {
   deadlyNote,
-  deadlyEffect,
   deathNote,
   failureNote,
   letterNote,
@@ -48,6 +46,7 @@ import {
   retryOf,
   type Parking,
 } from "./waiting/parking.ts";
+import { EffectStarts } from "./waiting/effect-starts.ts";
 import { MemoryUse } from "./waiting/memory-use.ts";
 import type { MemoryVerdict } from "./contract/memory-gauge.ts";
 import { Peers } from "./peers/peers.ts";
@@ -100,6 +99,7 @@ export class Kernel {
   readonly #requests: ClientRequests;
   readonly #unsynced: UnsyncedTurns<Output>;
   readonly #clockKeeper = new ClockKeeper(this);
+  readonly #effectStarts = new EffectStarts(this, (effect) => void this.#effects.push(effect));
   readonly peers: Peers;
   readonly restarts: ChannelRestarts;
   #alarmAt: number | undefined;
@@ -223,9 +223,11 @@ export class Kernel {
     this.queue.restore();
     this.executor.watchFromHere();
     const wasStopped = this.ledger.ended;
-    const effects = [...this.state.effects.keys()];
     const began = { kind: "began", counts: this.#countDeath() } as const;
     this.executed++;
+    // Like turns, effects wait for the record that says that this run has begun: otherwise one that ends it at once would
+    // never be counted.
+    this.#effectStarts.restore(this.executed);
     this.recorder.begin();
     const adoptIncarnation = (): void => {
       keepTime();
@@ -235,9 +237,6 @@ export class Kernel {
     this.#record(result, undefined, began);
     // An upgrade may have added one.
     declareTables(this.heap, this.state);
-    // Like turns, they wait for the record that says that this run has begun: otherwise one that ends it at once would
-    // never be counted.
-    for (const key of effects) this.#whenDurable({ kind: "outside", key });
     this.executor.watchFromHere();
     this.restarts.resume();
     return this.#begin(wasStopped);
@@ -412,6 +411,7 @@ export class Kernel {
   #endStep(): KernelEffect[] {
     if (this.clock.now >= this.#nextHousekeeping) this.#housekeeping();
     this.queue.advance();
+    this.#effectStarts.advance();
     this.#runTurns();
     const { writer } = this.recorder;
     if (writer.length > 0) {
@@ -424,7 +424,8 @@ export class Kernel {
     let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
     if (this.outboxes.hasWork) this.storage.flush();
     if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
-    if (this.queue.hasReady && !this.#waitsForDisk()) this.#effects.push({ kind: "again" });
+    if (this.#effectStarts.hasReady || (this.queue.hasReady && !this.#waitsForDisk()))
+      this.#effects.push({ kind: "again" });
     this.#setAlarm(tickAt);
     const effects = this.#effects;
     this.#effects = [];
@@ -585,32 +586,8 @@ export class Kernel {
   }
 
   #release(output: Output): void {
-    if (output.kind === "outside") this.#runEffect(output.key);
+    if (output.kind === "outside") this.#effectStarts.add(output.key);
     else this.#effects.push(output as KernelEffect);
-  }
-
-  #runEffect(key: string): void {
-    const effect = this.state.effects.get(key);
-    if (effect === undefined) return;
-    const { name, args, givenKey, trace } = effect;
-    const context = contextOf(effect);
-    const attempt = runOf(effect);
-    const deaths = this.ledger.deaths.get(attempt.input) ?? 0;
-    if (deaths >= this.limits.deathsBeforeParked) {
-      this.counters.parked++;
-      this.note(deadlyNote(attempt, deaths));
-      const outcome = deadlyEffect(attempt, deaths, this.options.crashNote?.found);
-      return this.queue.addEffectOutcome(key, outcome, true);
-    }
-    this.#effects.push({
-      kind: "outside",
-      key,
-      name,
-      args,
-      ...(givenKey === undefined ? {} : { givenKey }),
-      ...(trace === undefined ? {} : { trace }),
-      ...(context === undefined ? {} : { context }),
-    });
   }
 
   #becomeDurable(turn: number): void {

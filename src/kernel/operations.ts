@@ -6,7 +6,6 @@ import { cancelCall } from "../async/suspended-calls.ts";
 import { MaceKenError } from "../base/error.ts";
 import { appended } from "../base/short-list.ts";
 import { isOfUnloadedClass } from "../heap/classes/class-registry.ts";
-import { idOf } from "../heap/objects/mark.ts";
 import { findService } from "../turn/state/service-table.ts";
 import type { DeadInput, TurnInput } from "../turn/running/turn-input.ts";
 import { findMethod } from "../turn/running/continuation.ts";
@@ -15,7 +14,7 @@ import { removeLetter } from "../turn/state/dead-letters.ts";
 import { dropEffect, pauseEffect, runEffectAgain } from "../turn/failures/failed-effects.ts";
 import { dropHeld, isHeldLetter, releaseHeld, waitsInLostCode } from "../turn/failures/held-calls.ts";
 import { activeTurn, type ActiveTurn } from "../turn/running/active-turn.ts";
-import { waitingCalls } from "../turn/state/suspended-call.ts";
+import { findWaitingCall } from "../turn/state/suspended-call.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
 import type { Operation } from "./contract/kernel-input.ts";
 
@@ -56,12 +55,11 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
 
 /** The suspended function gets the error where it waits. It may catch the error and go on. */
 function cancel(turn: ActiveTurn, id: number): void {
-  for (const { promise, call } of waitingCalls(turn.state)) {
-    if (idOf(promise) !== id) continue;
-    if (call !== undefined) turn.cleanCalls.continues(call);
-    cancelCall(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
-    return;
-  }
+  const found = findWaitingCall(turn.state, id);
+  if (found === undefined) return;
+  const { promise, call } = found;
+  if (call !== undefined) turn.cleanCalls.continues(call);
+  cancelCall(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
 }
 
 function drop(turn: ActiveTurn, id: number): void {

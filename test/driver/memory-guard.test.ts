@@ -16,6 +16,9 @@ class Guarded {
   live = programSize;
   garbage = 0;
   growth = 0;
+  freeInPages = 0;
+  /** The part of what turns have added that is gaps. */
+  gaps = 0;
   collections = 0;
   resumes = 0;
   readonly notes: string[] = [];
@@ -33,6 +36,7 @@ class Guarded {
       engine: {
         usedBytes: () => (this.live + this.garbage) * mebibyte,
         oldBytes: () => this.live * mebibyte,
+        freeInPagesBytes: () => this.freeInPages * mebibyte,
         allowNearlyFull: () => {},
         collectYoung: () => {},
         collectAll: () => {
@@ -53,7 +57,10 @@ class Guarded {
         snapshot: (done) => (this.#snapshot = { done, addedBytes: this.#memory.addedBytes }),
       },
       isDurable,
-      kernel: () => ({ memory: this.#memory, heap: { growthBytes: this.growth * mebibyte } as any }),
+      kernel: () => ({
+        memory: this.#memory,
+        heap: { growthBytes: this.growth * mebibyte, patchGapBytes: this.gaps * mebibyte } as any,
+      }),
       onResume: () => this.resumes++,
       onNote: ({ message }) => this.notes.push(message),
     });
@@ -149,6 +156,16 @@ test("large turns, and a collection that is about to double, stop the node earli
   doubling.pass(200);
   assert.equal(doubling.state, "stands");
   assert.match(doubling.notes[0]!, /a large collection needs the rest to grow/);
+});
+
+test("free memory in the engine's pages counts as used only while turns make objects that leave such gaps", () => {
+  const node = new Guarded({ isDurable: false });
+  node.live = 75;
+  node.freeInPages = 30;
+  node.turns(3, 0, () => node.state === "runs");
+  assert.equal(node.state, "runs");
+  const count = node.turns(3, 0, () => node.state === "runs" && ++node.gaps > 0);
+  assert.deepEqual([node.state, count], ["refuses", 1]);
 });
 
 test("turns that only replace data cause a snapshot, and wait for it before a start would be too large", () => {

@@ -1,7 +1,7 @@
 /** Goal: while work is paused for lack of memory, only operators' commands run, and afterwards nothing is missing. Method: simulated nodes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { appOf, Clock, Counter, EffectUser, Talker, upTo } from "../lib/services.ts";
+import { appOf, Clock, Counter, EffectUser, script, Scripted, Talker, upTo } from "../lib/services.ts";
 import { codeOf, TestWorld } from "../lib/test-world.ts";
 
 const program = appOf({ counter: Counter, clock: Clock, effects: EffectUser, talker: Talker }).outside({
@@ -59,4 +59,23 @@ test("a request waits during a pause without a shortage, and is refused if a sho
     assert.equal(codeOf(a.answerOf(request)!), code);
   }
   assert.equal(a.service<Counter>("counter").count, 1);
+});
+
+test("a start runs all of many effects again, each once and in order", () => {
+  const world = new TestWorld();
+  const a = world.node(
+    "a",
+    program.service("scripts", () => new Scripted()),
+  );
+  world.world.perform = () => undefined;
+  world.pass(50);
+  const many = script(({ turn }) => {
+    for (let i = 0; i < 2_500; i++) turn.outside("fetch", i + 1);
+  });
+  a.value("scripts.run", many);
+  a.restart();
+  assert.deepEqual(
+    a.node.outside.map(({ args }) => args[0]),
+    [...upTo(2_500), ...upTo(2_500)],
+  );
 });

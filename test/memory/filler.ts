@@ -14,6 +14,7 @@ export const values = {
   "wide records": () => range(2_000, () => JSON.parse(wide)),
   pairs: (step: number) => range(10_000, (id) => [id, step]),
   dates: (step: number) => range(1_000, (id) => new Date(step + id)),
+  "90 KB": (step: number) => text(90_000, step),
   "500 KB": (step: number) => text(500_000, step),
   "8 MB": (step: number) => text(8_000_000, step),
   "one shared string": () => range(50, () => ({ terms })),
@@ -30,18 +31,32 @@ export interface Plan {
     | "entries of a Map"
     | "numbers in an array"
     | "keys of an object"
-    | "messages for a peer";
+    | "messages for a peer"
+    | "timers for later"
+    | "sleeping calls"
+    | "effects that hang"
+    | "keyed services";
   /** Each value replaces the one before. */
   readonly replaces?: true;
   readonly steps: number;
 }
 
 const effects = {
+  hang: (_: [id: number]) => new Promise<never>(() => {}),
   download: async ([makes, step]: [keyof typeof values, number]) => {
     await new Promise((resolve) => setTimeout(resolve, 20));
     return values[makes](step);
   },
 };
+
+class Item extends Service {
+  static readonly messages: Messages<Item> = { use: true };
+  note = "";
+
+  use(id: number): void {
+    this.note = text(500, id);
+  }
+}
 
 class Filler extends Service<typeof effects> {
   static readonly messages: Messages<Filler> = { begin: true, step: true, progress: { readOnly: true } };
@@ -61,15 +76,26 @@ class Filler extends Service<typeof effects> {
 
   step(plan: Plan): void {
     const { makes } = plan;
-    const first = this.done * 5_000;
-    if (makes === "entries of a Map") for (let i = 0; i < 5_000; i++) this.entries.set(first + i, i);
-    else if (makes === "keys of an object") for (let i = 0; i < 5_000; i++) this.keys[`key ${first + i}`] = i;
-    else if (makes === "numbers in an array") for (let i = 0; i < 50_000; i++) this.kept.push(i);
-    else if (makes === "messages for a peer") for (let i = 0; i < 5_000; i++) ref<Filler>("away/filler").progress();
-    else this.keep(plan, values[makes](this.done));
+    if (makes in values) this.keep(plan, values[makes as keyof typeof values](this.done));
+    else for (let i = 0; i < 5_000; i++) this.add(makes, this.done * 5_000 + i);
     if (++this.done === plan.steps) return;
     if (plan.by === "timers") this.turn.schedule(this.step, 1, plan);
     else this.turn.send(this.step, plan);
+  }
+
+  private add(makes: Plan["makes"], id: number): void {
+    if (makes === "entries of a Map") this.entries.set(id, 1);
+    else if (makes === "keys of an object") this.keys[`key ${id}`] = 1;
+    else if (makes === "numbers in an array") for (let i = 0; i < 10; i++) this.kept.push(id);
+    else if (makes === "messages for a peer") ref<Filler>("away/filler").progress();
+    else if (makes === "timers for later") this.turn.schedule(this.progress, "30 d");
+    else if (makes === "sleeping calls") void this.sleep();
+    else if (makes === "effects that hang") this.turn.outside("hang", id);
+    else ref<Item>("filler", `item ${id}`).use(id);
+  }
+
+  private async sleep(): Promise<void> {
+    await this.turn.sleep("30 d");
   }
 
   private async download(plan: Plan, step: number): Promise<void> {
@@ -86,4 +112,5 @@ class Filler extends Service<typeof effects> {
 
 export default app({ version: 1 })
   .service("filler", () => new Filler())
+  .keyed(() => new Item())
   .outside(effects);

@@ -66,6 +66,13 @@ export const growths: readonly Growth[] = [
   },
   { name: "the state", message: "recorder/put", args: (i) => [text(100_000, i)], most: 3_000, codes: full },
   {
+    name: "the state, in long texts",
+    message: "recorder/put",
+    args: (i) => [text(6_000_000, i)],
+    most: 60,
+    codes: full,
+  },
+  {
     name: "the state, in small objects",
     message: "recorder/put",
     args: (i) => [Array.from({ length: 2_000 }, (_, at) => ({ id: i, at, tags: [] }))],

@@ -92,16 +92,20 @@ export class NodeProcess {
   /** Runs an operator's command, and returns what it prints. */
   async command(...args: readonly string[]): Promise<string> {
     const command = ["--conditions=maceken-bundle", "dist/bundle/main.js", ...args];
-    const { stdout } = await promisify(execFile)(process.execPath, command, { cwd: repository }).catch((error) => {
+    const { stdout } = await promisify(execFile)(process.execPath, command, {
+      cwd: repository,
+      maxBuffer: 2 ** 28,
+    }).catch((error) => {
       throw new Error(`${error.message}\nThe node has said: ${this.errors}`);
     });
     return stdout;
   }
 
-  /** Tries a command that only reads, and two that need a turn. */
+  /** Tries two commands that only read, and two that need a turn. */
   async assertTakesCommands(effect: string): Promise<void> {
     const status = JSON.parse(await this.command("status", this.#data, "--json"));
     assert.equal(status.pid, this.process.pid, this.errors);
+    await this.command("inspect", this.#data);
     await this.command("effects", "pause", this.#data, effect);
     await this.command("effects", "resume", this.#data, effect);
     assert.equal(this.ended, "", this.errors);

@@ -33,6 +33,7 @@ export const ownWorks: readonly OwnWork[] = [
   fitting({ by: "timers", makes: "small objects", replaces: true, steps: 400 }),
   fitting({ by: "messages", makes: "a large list", replaces: true, steps: 24 }),
   fitting({ by: "messages", makes: "dates", replaces: true, steps: 300 }),
+  fitting({ by: "messages", makes: "90 KB", replaces: true, steps: 4_000 }),
   fitting({ by: "effects", makes: "500 KB", replaces: true, steps: 600 }),
   fitting({ by: "messages", makes: "one shared string", steps: 160 }),
   fitting({ by: "messages", makes: "fifty shared strings", steps: 160 }),
@@ -40,6 +41,7 @@ export const ownWorks: readonly OwnWork[] = [
   tooLarge({ by: "timers", makes: "small objects", steps: 160 }),
   tooLarge({ by: "messages", makes: "wide records", steps: 240 }),
   tooLarge({ by: "messages", makes: "pairs", steps: 160 }),
+  tooLarge({ by: "messages", makes: "90 KB", steps: 1_500 }),
   tooLarge({ by: "messages", makes: "500 KB", steps: 300 }),
   tooLarge({ by: "timers", makes: "8 MB", steps: 20 }),
   tooLarge({ by: "effects", makes: "500 KB", steps: 400 }),
@@ -50,6 +52,10 @@ export const ownWorks: readonly OwnWork[] = [
   tooLarge({ by: "messages", makes: "entries of a Map", steps: 500 }),
   tooLarge({ by: "messages", makes: "numbers in an array", steps: 300 }),
   tooLarge({ by: "messages", makes: "keys of an object", steps: 360 }),
+  tooLarge({ by: "messages", makes: "timers for later", steps: 120 }),
+  tooLarge({ by: "messages", makes: "sleeping calls", steps: 40 }),
+  tooLarge({ by: "messages", makes: "effects that hang", steps: 80 }),
+  tooLarge({ by: "messages", makes: "keyed services", steps: 36 }),
 ];
 
 /** Returns what has happened, in words. */

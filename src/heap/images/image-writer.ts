@@ -24,6 +24,7 @@ import {
   boxedNumberBytes,
   definitionBytes,
   entriesBytes,
+  gapBytes,
   listedKeyBytes,
   objectBytes,
   refBytes,
@@ -70,6 +71,8 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   writer: Writer;
   /** How much memory a loader needs for what was written (load-size.ts). */
   loadBytes = 0;
+  /** The part of that which is gaps in the engine's pages. */
+  gapBytes = 0;
   protected readonly heap: Heap;
   protected readonly shapes: ShapeTable;
   /** The first names of the dictionary that was written last. */
@@ -107,7 +110,14 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   #countPrimitive(value: unknown, logBytes: number): void {
     if (typeof value === "number") {
       if ((value | 0) !== value) this.loadBytes += boxedNumberBytes;
-    } else if (!this.isShared(value as string | bigint)) this.loadBytes += textBytes(logBytes);
+    } else if (!this.isShared(value as string | bigint)) this.#countBlock(textBytes(logBytes));
+  }
+
+  /** Counts memory that the engine allocates in one piece. */
+  #countBlock(bytes: number): void {
+    const gap = gapBytes(bytes);
+    this.loadBytes += bytes + gap;
+    this.gapBytes += gap;
   }
 
   /** Whether the loader certainly has this value already, and needs no memory for it. */
@@ -212,7 +222,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     switch (shape.kind) {
       case "denseArray": {
         const array = object as unknown[];
-        this.loadBytes += entriesBytes("denseArray", array.length);
+        this.#countBlock(entriesBytes("denseArray", array.length));
         writer.uint(array.length);
         for (let i = 0; i < array.length; i++) this.writeSlot(array[i]);
         return;
@@ -234,7 +244,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
         return;
       case "map":
       case "set":
-        this.loadBytes += entriesBytes(shape.kind, this.#writeCollection(object as Collection));
+        this.#countBlock(entriesBytes(shape.kind, this.#writeCollection(object as Collection)));
         return;
       case "date":
         writer.f64(Date.prototype.getTime.call(object as Date));
@@ -283,7 +293,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
   }
 
   #writeKeyed(object: Properties, names: readonly string[]): void {
-    this.loadBytes += entriesBytes("dictionary", names.length);
+    this.#countBlock(entriesBytes("dictionary", names.length));
     if (names.length > 10_000) this.loadBytes += (names.length * listedKeyBytes) / 2;
     setKeyCount(object, names.length);
     this.writer.uint(names.length);

@@ -96,3 +96,16 @@ function capacityFor(count: number): number {
 export function textBytes(logBytes: number): number {
   return logBytes + 18;
 }
+
+/** The room for objects in one of the engine's pages. An object of more than half a page gets memory of its own. */
+const pageBytes = 255 * 1024;
+const maxInPageBytes = 128 * 1024;
+
+/**
+ * An object's share of the gap that is left in a page with objects of its size. The engine counts whole pages against its
+ * limit, and a page holds only two strings of 90 KB.
+ */
+export function gapBytes(bytes: number): number {
+  if (bytes < 8 * 1024 || bytes > maxInPageBytes) return 0;
+  return Math.floor(pageBytes / Math.floor(pageBytes / bytes)) - bytes;
+}

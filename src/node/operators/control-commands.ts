@@ -8,7 +8,6 @@ import type { Outcome } from "../../base/rejection.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { idOf } from "../../heap/objects/mark.ts";
 import { effectReports } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
@@ -16,7 +15,7 @@ import { peerReports } from "../../observe/state/peers.ts";
 import { deferredReports } from "../../observe/state/deferred.ts";
 import { suspendedCallReports } from "../../observe/state/suspended.ts";
 import { timerReports } from "../../observe/state/timers.ts";
-import { waitingCalls } from "../../turn/state/suspended-call.ts";
+import { findWaitingCall } from "../../turn/state/suspended-call.ts";
 import { deadLetterReports, operateOnLetters, type DeadQuestion, type DeadRequest } from "./dead-letters.ts";
 import { operateOnEffects, pauseEffects, type EffectRequest, type PauseRequest } from "./effect-commands.ts";
 import type { PartRequest, PartTarget } from "./part-commands.ts";
@@ -85,7 +84,7 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
       }
       case "frames cancel": {
         const { id } = asked;
-        if (![...waitingCalls(target.kernel.state)].some(({ promise }) => idOf(promise) === id))
+        if (findWaitingCall(target.kernel.state, id) === undefined)
           throw new MaceKenError("MK_USAGE", `there is no suspended call ${id}`, {
             remedy: "`maceken calls ls DIR` lists the calls; one that has ended is no longer there.",
           });

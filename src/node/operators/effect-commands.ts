@@ -46,11 +46,13 @@ export async function operateOnEffects(
   effects: Pick<OutsideEffects, "hurry">,
   operate: (operation: Operation) => Promise<void>,
 ): Promise<EffectAnswer> {
-  const known = effectsOf(state);
+  const wanted = new Set(ids);
+  const known = new Map<number, FoundEffect>();
+  for (const found of effectsOf(state)) if (wanted.has(found.effect.call)) known.set(found.effect.call, found);
   const isRetry = command === "effects retry";
   const chosen: FoundEffect[] = [];
   let cannotRun = 0;
-  for (const id of new Set(ids)) {
+  for (const id of wanted) {
     const found = known.get(id);
     const isLost = isRetry && found?.letter !== undefined && !canRetry(state, state.dead.get(found.letter)!);
     if (found !== undefined && !isLost) chosen.push(found);

@@ -1,4 +1,5 @@
 /** The engine's heap: how much of it is in use, and its garbage collector. */
+import type { HeapSpaceInfo } from "node:v8";
 import type { EngineHeap } from "../../driver/heap-pressure.ts";
 import { oldGenerationBytes } from "./heap-size.ts";
 
@@ -22,13 +23,15 @@ export function collectGarbage(): void {
 
 let isNearlyFullAllowed = false;
 
+function sumOfOldSpaces(bytesOf: (space: HeapSpaceInfo) => number): number {
+  const spaces = process.getBuiltinModule("node:v8").getHeapSpaceStatistics();
+  return spaces.reduce((sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : bytesOf(space)), 0);
+}
+
 export const engineHeap: EngineHeap = {
   usedBytes: () => process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size,
-  oldBytes: () =>
-    process
-      .getBuiltinModule("node:v8")
-      .getHeapSpaceStatistics()
-      .reduce((sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : space.space_used_size), 0),
+  oldBytes: () => sumOfOldSpaces((space) => space.space_used_size),
+  freeInPagesBytes: () => sumOfOldSpaces((space) => space.space_size - space.space_used_size),
   allowNearlyFull() {
     if (isNearlyFullAllowed) return;
     isNearlyFullAllowed = true;

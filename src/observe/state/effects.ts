@@ -9,6 +9,7 @@ import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { LostCall } from "../../turn/running/turn-input.ts";
 import { runOf } from "../../kernel/contract/crash-note.ts";
 import { sayAll } from "../words/print-view.ts";
+import { firstItems } from "./first-items.ts";
 
 export interface EffectReport {
   readonly id: number;
@@ -62,15 +63,18 @@ export interface FoundEffect {
   readonly letter?: number;
 }
 
-/** Every effect that waits, runs or has failed, by its ID: the number of the call that asked for it. */
-export function effectsOf({ effects, dead }: NodeState): Map<number, FoundEffect> {
-  const found = new Map<number, FoundEffect>();
+/** Every effect that waits, runs or has failed. Its ID is the number of the call that asked for it. */
+export function* effectsOf({ effects, dead }: NodeState): Iterable<FoundEffect> {
+  const failed = new Map<number, FoundEffect>();
   for (const [letter, { input }] of dead) {
     const effect = effectOf(input);
-    if (effect !== undefined) found.set(effect.call, { effect, letter });
+    if (effect !== undefined) failed.set(effect.call, { effect, letter });
   }
-  for (const effect of effects.values()) found.set(effect.call, { effect });
-  return found;
+  for (const effect of effects.values()) {
+    failed.delete(effect.call);
+    yield { effect };
+  }
+  yield* failed.values();
 }
 
 /** What is known of a node's effects: its state, and how often each has ended the process. */
@@ -87,9 +91,10 @@ export function effectReports(
   progressOf: (key: string) => EffectProgress | undefined = () => undefined,
 ): EffectReports {
   const { paused } = state;
-  const found = [...effectsOf(state)].filter(([id]) => id > after).sort(([a], [b]) => a - b);
-  const effects = found.slice(0, most).map(([id, { effect, letter }]): EffectReport => {
-    const { name, args, service = null, at, key, givenKey = key } = effect;
+  const byId = (a: FoundEffect, b: FoundEffect): number => a.effect.call - b.effect.call;
+  const { first, count } = firstItems(effectsOf(state), most, byId, ({ effect }) => effect.call > after);
+  const effects = first.map(({ effect, letter }): EffectReport => {
+    const { call: id, name, args, service = null, at, key, givenKey = key } = effect;
     const about = {
       id,
       effect: name,
@@ -130,7 +135,7 @@ export function effectReports(
   });
   return {
     effects,
-    more: found.length > most,
+    more: count > most,
     ...(paused === undefined || paused.size === 0 ? {} : { paused: [...paused] }),
   };
 }

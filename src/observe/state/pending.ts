@@ -33,10 +33,11 @@ export function pendingOf(state: NodeState, most: number): PendingReport {
     timers: soonestTimers(state, most),
     ...(suspended.count === 0 ? {} : { suspended }),
     waiting: some(
-      new Map([...state.calls].filter(([, { promise }]) => promise === undefined)),
+      state.calls,
       most,
       ({ service, method, what }) =>
         service === null ? `a caller, for ${what}` : `${serviceName(service, state)}.${method}, for ${what}`,
+      ({ promise }) => promise === undefined,
     ),
     toItself: some(state.local, most, (message) =>
       "request" in message ? requestText(message.request) : `outcome of call ${message.call}: ${say(message.outcome)}`,
@@ -52,13 +53,20 @@ function suspendedOf(state: NodeState, most: number): FirstOf {
   return { count, first: calls.map((call) => suspendedCallText(call).trimEnd().replaceAll("\n", "\n  ")) };
 }
 
-function some<T>(table: ReadonlyMap<unknown, T>, most: number, tell: (entry: T) => string): FirstOf {
+function some<T>(
+  table: ReadonlyMap<unknown, T>,
+  most: number,
+  tell: (entry: T) => string,
+  counts: (entry: T) => boolean = () => true,
+): FirstOf {
   const first: string[] = [];
+  let count = 0;
   for (const entry of table.values()) {
-    if (first.length >= most) break;
-    first.push(tell(entry));
+    if (!counts(entry)) continue;
+    if (count < most) first.push(tell(entry));
+    count++;
   }
-  return { count: table.size, first };
+  return { count, first };
 }
 
 /** A section for each list that is not empty. */

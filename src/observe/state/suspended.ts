@@ -9,6 +9,7 @@ import { idOf } from "../../heap/objects/mark.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/suspended-call.ts";
 import { say } from "../words/print-view.ts";
+import { firstItems } from "./first-items.ts";
 
 export interface SuspendedFunctionReport {
   /** `Bank.transfer` */
@@ -44,12 +45,9 @@ const mostOfOne = 20;
 
 /** The first `most` suspended calls with an ID greater than `after`. */
 export function suspendedCallReports(state: NodeState, after: number, most: number): SuspendedCallReports {
-  const found = [...waitingCalls(state)]
-    .map((each) => ({ ...each, id: idOf(each.promise) }))
-    .filter(({ id }) => id > after)
-    .sort((a, b) => a.id - b.id);
-  const calls = found.slice(0, most).map((call) => suspendedCallReport(call, state));
-  return { calls, count: found.length, more: found.length > most };
+  const byId = (a: WaitingCall, b: WaitingCall): number => idOf(a.promise) - idOf(b.promise);
+  const { first, count } = firstItems(waitingCalls(state), most, byId, ({ promise }) => idOf(promise) > after);
+  return { calls: first.map((call) => suspendedCallReport(call, state)), count, more: count > most };
 }
 
 export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeState): SuspendedCallReport {

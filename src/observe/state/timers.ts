@@ -3,6 +3,7 @@ import { exactSpan } from "../../base/span.ts";
 import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { sayAll } from "../words/print-view.ts";
+import { firstItems } from "./first-items.ts";
 import { serviceName } from "../../turn/running/turn-input.ts";
 
 export interface TimerReport {
@@ -25,10 +26,9 @@ export interface TimerReports {
 
 /** The first `most` timers with an ID greater than `after`, in the order of their IDs. */
 export function timerReports(state: NodeState, after: number, most: number): TimerReports {
-  const found = timersOf(state)
-    .filter(({ id }) => id > after)
-    .sort((a, b) => a.id - b.id);
-  return { timers: reportsOf(found.slice(0, most), state), more: found.length > most };
+  const counts = (timer: TimerState): boolean => isOfProgram(timer) && timer.id > after;
+  const { first, count } = firstItems(state.timers.values(), most, (a, b) => a.id - b.id, counts);
+  return { timers: reportsOf(first, state), more: count > most };
 }
 
 /** How many timers there are, and the first `most` in the order in which they are due. */
@@ -36,12 +36,17 @@ export function soonestTimers(
   state: NodeState,
   most: number,
 ): { readonly count: number; readonly first: readonly TimerReport[] } {
-  const found = timersOf(state).sort((a, b) => a.dueAt - b.dueAt || a.id - b.id);
-  return { count: found.length, first: reportsOf(found.slice(0, most), state) };
+  const { first, count } = firstItems(
+    state.timers.values(),
+    most,
+    (a, b) => a.dueAt - b.dueAt || a.id - b.id,
+    isOfProgram,
+  );
+  return { count, first: reportsOf(first, state) };
 }
 
-function timersOf({ timers }: NodeState): TimerState[] {
-  return [...timers.values()].filter(({ service }) => !(service instanceof TimedPromise));
+function isOfProgram({ service }: TimerState): boolean {
+  return !(service instanceof TimedPromise);
 }
 
 function reportsOf(timers: readonly TimerState[], state: NodeState): TimerReport[] {

@@ -9,6 +9,7 @@ import { framesBelow, outermost } from "../../async/suspended-calls.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { touch } from "../../heap/changes/barrier.ts";
+import { idOf } from "../../heap/objects/mark.ts";
 import { type Sender, runningTurn } from "../../service/turn-context.ts";
 import type { NodeState, Origin, StateTurn } from "./node-state.ts";
 
@@ -73,7 +74,13 @@ export function* waitingCalls(state: NodeState): Iterable<WaitingCall> {
   for (const found of waitingCallsByStep(state)) if (found !== undefined) yield found;
 }
 
-/** The same for who looks in slices: undefined after each step that has found none. */
+/** The call whose promise has this ID. */
+export function findWaitingCall(state: NodeState, id: number): WaitingCall | undefined {
+  for (const found of waitingCalls(state)) if (idOf(found.promise) === id) return found;
+  return undefined;
+}
+
+/** The same as `waitingCalls` for a caller that searches in slices: undefined after each step that has found none. */
 export function* waitingCallsByStep(state: NodeState): Iterable<WaitingCall | undefined> {
   for (const call of state.suspended ?? []) yield { promise: call.promise, call };
   const told = new Set<DurablePromise>();

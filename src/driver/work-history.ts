@@ -1,0 +1,47 @@
+/** Follows what a kernel's turns add, so that the memory guard can leave room for more of the same. */
+import type { Kernel } from "../kernel/kernel.ts";
+import type { RecentWork } from "./heap-pressure.ts";
+
+export class WorkHistory implements RecentWork {
+  growthBytes = 0;
+  gapRatio = 0;
+  /** Gaps are averaged over about this many added bytes. */
+  readonly #windowBytes: number;
+  /** The kernel's counts at the last update. */
+  #addedBytes = 0;
+  #gapBytes = 0;
+  /** The most that was added between two updates: since the last snapshot, and in the period before. */
+  #largestBytes = 0;
+  #earlierLargestBytes = 0;
+
+  constructor(windowBytes: number) {
+    this.#windowBytes = windowBytes;
+  }
+
+  get turnBytes(): number {
+    return Math.max(this.#largestBytes, this.#earlierLargestBytes);
+  }
+
+  update({ memory, heap }: Pick<Kernel, "memory" | "heap">): void {
+    const addedBytes = memory.addedBytes - this.#addedBytes;
+    const gapBytes = heap.patchGapBytes - this.#gapBytes;
+    this.#addedBytes = memory.addedBytes;
+    this.#gapBytes = heap.patchGapBytes;
+    this.growthBytes = heap.growthBytes;
+    if (addedBytes === 0) return;
+    this.#largestBytes = Math.max(this.#largestBytes, addedBytes);
+    const weight = Math.min(1, addedBytes / this.#windowBytes);
+    this.gapRatio += weight * (gapBytes / (addedBytes - gapBytes) - this.gapRatio);
+  }
+
+  /** Begins a new period. A large turn is forgotten after two. */
+  nextPeriod(): void {
+    this.#earlierLargestBytes = this.#largestBytes;
+    this.#largestBytes = 0;
+  }
+
+  /** Forgets large turns at once. */
+  forgetTurns(): void {
+    this.#largestBytes = this.#earlierLargestBytes = 0;
+  }
+}

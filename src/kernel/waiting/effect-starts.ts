@@ -1,0 +1,91 @@
+/**
+ * Passes outside effects to the driver when the turns that asked for them are durable (K2, K10), in order. A step passes
+ * only so many: a start may find hundreds of thousands, and their descriptions would not fit beside the state.
+ */
+import { contextOf } from "../../base/async-context.ts";
+import { Queue } from "../../base/queue.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { runOf } from "../contract/crash-note.ts";
+import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
+import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
+import type { RunLedger } from "../records/run-ledger.ts";
+import type { MemoryUse } from "./memory-use.ts";
+import { deadlyEffect, deadlyNote } from "./parking.ts";
+import type { TurnQueue } from "./turn-queue.ts";
+
+const maxPerStep = 1_000;
+
+export interface EffectStartPorts {
+  readonly state: NodeState;
+  readonly durable: number;
+  readonly options: Pick<KernelOptions, "crashNote">;
+  readonly limits: KernelLimits;
+  readonly counters: KernelCounters;
+  readonly ledger: RunLedger;
+  readonly queue: TurnQueue;
+  readonly memory: MemoryUse;
+  note(note: Note): void;
+}
+
+export class EffectStarts {
+  readonly #kernel: EffectStartPorts;
+  readonly #emit: (effect: KernelEffect) => void;
+  readonly #backlog = new Queue<string>();
+  /** The backlog waits until this turn is durable. */
+  #waitsFor = 0;
+  #passedInStep = 0;
+
+  constructor(kernel: EffectStartPorts, emit: (effect: KernelEffect) => void) {
+    this.#kernel = kernel;
+    this.#emit = emit;
+  }
+
+  /** At a start, before its first turn: all effects of the state run again when `turn` is durable. */
+  restore(turn: number): void {
+    this.#waitsFor = turn;
+    for (const key of this.#kernel.state.effects.keys()) this.#backlog.push(key);
+  }
+
+  /** The turn that asked for this effect is durable. */
+  add(key: string): void {
+    if (this.#backlog.length === 0 && this.#passedInStep < maxPerStep) this.#pass(key);
+    else this.#backlog.push(key);
+  }
+
+  /** Whether effects of the backlog could be passed. */
+  get hasReady(): boolean {
+    const kernel = this.#kernel;
+    return this.#backlog.length > 0 && kernel.durable >= this.#waitsFor && !kernel.memory.verdict.isPaused;
+  }
+
+  /** Call it once in each step. */
+  advance(): void {
+    while (this.hasReady && this.#passedInStep < maxPerStep) this.#pass(this.#backlog.shift()!);
+    this.#passedInStep = 0;
+  }
+
+  #pass(key: string): void {
+    const { state, ledger, limits, counters, options, queue } = this.#kernel;
+    const effect = state.effects.get(key);
+    if (effect === undefined) return;
+    this.#passedInStep++;
+    const { name, args, givenKey, trace } = effect;
+    const context = contextOf(effect);
+    const attempt = runOf(effect);
+    const deaths = ledger.deaths.get(attempt.input) ?? 0;
+    if (deaths >= limits.deathsBeforeParked) {
+      counters.parked++;
+      this.#kernel.note(deadlyNote(attempt, deaths));
+      return queue.addEffectOutcome(key, deadlyEffect(attempt, deaths, options.crashNote?.found), true);
+    }
+    this.#emit({
+      kind: "outside",
+      key,
+      name,
+      args,
+      ...(givenKey === undefined ? {} : { givenKey }),
+      ...(trace === undefined ? {} : { trace }),
+      ...(context === undefined ? {} : { context }),
+    });
+  }
+}
