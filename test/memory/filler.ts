@@ -88,11 +88,13 @@ class Filler extends Service<typeof effects> {
     else if (makes === "keys of an object") this.keys[`key ${id}`] = 1;
     else if (makes === "numbers in an array") for (let i = 0; i < 10; i++) this.kept.push(id);
     else if (makes === "messages for a peer") ref<Filler>("away/filler").progress();
-    else if (makes === "timers for later") this.turn.schedule(this.progress, "30 d");
+    else if (makes === "timers for later") this.turn.schedule(this.wake, "30 d");
     else if (makes === "sleeping calls") void this.sleep();
     else if (makes === "effects that hang") this.turn.outside("hang", id);
     else ref<Item>("filler", `item ${id}`).use(id);
   }
+
+  private wake(): void {}
 
   private async sleep(): Promise<void> {
     await this.turn.sleep("30 d");
