@@ -359,8 +359,8 @@ export class Kernel {
     }
   }
 
-  #setMemory(verdict: MemoryVerdict | undefined): void {
-    if (verdict === undefined || verdict === this.memory.verdict) return;
+  #setMemory(verdict: MemoryVerdict): void {
+    if (verdict === this.memory.verdict) return;
     this.memory.verdict = verdict;
     this.#requests.memoryShortage = verdict.shortage;
     this.queue.wakeChannels();
@@ -452,7 +452,7 @@ export class Kernel {
       this.#runTurn(next);
       this.filter?.ran();
       this.queue.done(next);
-      this.#setMemory(this.memory.check());
+      if (this.memory.isCheckDue()) this.#setMemory(this.memory.check());
       if (this.options.watch?.isStepLong === true) return;
     }
   }

@@ -9,9 +9,10 @@ import type { Heap } from "../../heap/heap.ts";
 const messageBytes = 260;
 /**
  * A turn may keep memory that its patch does not show, such as the long string from which it has cut a short one. So
- * each turn brings the next check this much nearer.
+ * checks come at least as often as if each turn added this much.
  */
 const turnBytes = 128 * 1024;
+const maxTurns = 1_000;
 
 /** How much memory a start needs for a snapshot, and the value of `addedBytes` when the snapshot began. */
 export interface SnapshotSize {
@@ -24,12 +25,13 @@ export class MemoryUse {
   /** The last snapshot that this process has made durable. */
   snapshot: SnapshotSize | undefined;
   readonly #heap: Heap;
-  readonly #counters: { readonly turns: number; readonly sent: number };
+  readonly #counters: { readonly sent: number };
   readonly #gauge: MemoryGauge | undefined;
-  /** The amount of work at which the gauge is asked next. */
-  #nextCheck = 0;
+  /** The gauge is asked next after so many turns, or when `addedBytes` has this value. */
+  #turnsLeft = 0;
+  #nextCheckBytes = 0;
 
-  constructor(heap: Heap, counters: { readonly turns: number; readonly sent: number }, gauge: MemoryGauge | undefined) {
+  constructor(heap: Heap, counters: { readonly sent: number }, gauge: MemoryGauge | undefined) {
     this.#heap = heap;
     this.#counters = counters;
     this.#gauge = gauge;
@@ -40,13 +42,16 @@ export class MemoryUse {
     return this.#heap.patchLoadBytes + this.#counters.sent * messageBytes;
   }
 
-  /** Returns the gauge's verdict if it is time to ask for one. While work is paused, it always is. */
-  check(): MemoryVerdict | undefined {
-    const gauge = this.#gauge;
-    if (gauge === undefined) return undefined;
-    const work = this.addedBytes + this.#counters.turns * turnBytes;
-    if (work < this.#nextCheck && !this.verdict.isPaused) return undefined;
-    this.#nextCheck = work + gauge.checkEveryBytes;
-    return gauge.check();
+  /** Call it after each turn. Returns whether it is time to ask the gauge. */
+  isCheckDue(): boolean {
+    return --this.#turnsLeft <= 0 || this.addedBytes >= this.#nextCheckBytes;
+  }
+
+  /** Asks the gauge. Without one, the verdict stays. */
+  check(): MemoryVerdict {
+    const everyBytes = this.#gauge?.checkEveryBytes ?? Infinity;
+    this.#turnsLeft = Math.min(Math.ceil(everyBytes / turnBytes), maxTurns) | 0;
+    this.#nextCheckBytes = this.addedBytes + everyBytes;
+    return this.#gauge?.check() ?? this.verdict;
   }
 }
