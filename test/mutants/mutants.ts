@@ -158,7 +158,7 @@ const kernel: readonly Mutant[] = [
     name: "effect-not-run-again",
     file: "kernel/kernel.js",
     invariant: "K10",
-    find: 'for (const key of effects)\n            this.#whenDurable({ kind: "outside", key });',
+    find: "this.#effectStarts.restore(this.executed);",
     replace: "",
     why: "an effect that was under way at a crash is never run",
   },
