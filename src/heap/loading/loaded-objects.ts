@@ -1,5 +1,5 @@
 /**
- * The objects of a heap that is being loaded, by ID: a hash table of numbers (open addressing, linear probing) over
+ * The objects of a heap that is being loaded, by ID: a hash table of numbers (open addressing, double hashing) over
  * arrays in the order of arrival. Three Maps for the same purpose took a third of a recovery's time at 10^6 objects. It
  * only holds the loader's data about each object; image-reader.ts makes and fills the objects.
  */
@@ -14,6 +14,14 @@ export const announced = -3;
 
 /** Until the next pause, the engine keeps a list of them. */
 const pauseAfter = 50_000;
+
+/**
+ * How far the search for an ID moves on from a slot that is taken. Runs of consecutive IDs fill runs of slots. If two of
+ * them overlap, steps of one would cross a whole run for each object, and a start would take minutes.
+ */
+function strideOf(id: number): number {
+  return (Math.imul(id, 0x9e3779b1) >>> 8) | 1;
+}
 
 /** A list of shapes that stores a number for each, because many objects have few different shapes. */
 class ShapeList {
@@ -71,7 +79,7 @@ export class LoadedObjects {
   find(id: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;
-    for (let at = id & mask; ; at = (at + 1) & mask) {
+    for (let at = id & mask; ; at = (at + strideOf(id)) & mask) {
       const index = slots[at]! - 1;
       if (index < 0 || this.ids.at(index) === id) return index;
     }
@@ -149,7 +157,7 @@ export class LoadedObjects {
     const slots = this.#slots;
     const mask = slots.length - 1;
     let at = id & mask;
-    while (slots[at] !== 0) at = (at + 1) & mask;
+    while (slots[at] !== 0) at = (at + strideOf(id)) & mask;
     slots[at] = index + 1;
   }
 
