@@ -30,6 +30,8 @@ describe("the calls of a page in Chromium", { skip: program === undefined }, () 
     await site.run("(async () => { for await (const [item] of api.desk.echo.live('jam')) return place(item); })()");
     await site.placeFailing("loses answers", "tea");
     await site.logIn("bob1");
+    // A try with ann's cookie may still be on its way. The tries of a call follow each other, so the second one from now has bob's.
+    for (let i = 0; i < 2; i++) await site.front.failing("loses answers", () => {});
     site.front.fault = undefined;
     await site.reports("jam: done", "tea: MK_KEY_REUSED");
     await site.hasPlaced("jam for ann", "tea for ann");
