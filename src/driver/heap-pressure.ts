@@ -7,8 +7,8 @@
 export interface EngineHeap {
   /** Includes garbage. Cheap. */
   usedBytes(): number;
-  /** The same without the young generation, which is mostly garbage. */
-  oldBytes(): number;
+  /** What is in use before a node is loaded, without most of the garbage. */
+  programBytes(): number;
   /** What is not in use in the pages of the old generation. */
   freeInPagesBytes(): number;
   /**

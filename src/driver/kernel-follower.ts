@@ -3,13 +3,17 @@
  * last turns have to be read. Used to take a node over on the same machine, and by a standby on another one.
  */
 import { assert } from "../base/assert.ts";
+import { MaceKenError } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import type { Disk } from "../log/disk/disk.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
+import type { FollowerMemory } from "./follower-memory.ts";
 import type { FoundLog } from "./node-log.ts";
+
+const checkEveryBytes = 64 * 1024;
 
 export class KernelFollower {
   readonly loader: KernelLoader;
@@ -17,6 +21,7 @@ export class KernelFollower {
   readonly #kernel: Kernel;
   /** How many objects there were when those that the state had lost were forgotten. */
   #objects: number;
+  #uncheckedBytes = 0;
 
   /** Reads the newest snapshot and what follows it. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED. */
   constructor(kernel: Kernel, disk: Disk, directory: string, salt: number) {
@@ -29,19 +34,33 @@ export class KernelFollower {
     this.#objects = this.loader.objectCount;
   }
 
-  /** Reads what has been written since the last call. */
-  catchUp(): void {
-    for (const { bytes } of this.#log.entries()) this.loader.records(bytes);
+  /**
+   * Reads what has been written since the last call. Errors: MK_LOG_READ_FAILED, also if `memory` is full and a new follower
+   * would need less of it.
+   */
+  catchUp(memory?: FollowerMemory): void {
+    for (const { bytes } of this.#log.entries()) {
+      this.loader.records(bytes);
+      this.#uncheckedBytes += bytes.length;
+      if (memory !== undefined && this.#uncheckedBytes >= checkEveryBytes) this.#checkMemory(memory);
+    }
+  }
+
+  #checkMemory(memory: FollowerMemory): void {
+    this.#uncheckedBytes = 0;
+    if (memory.mayBeFull && this.#log.hasNewerSnapshot() && memory.isFull())
+      throw new MaceKenError("MK_LOG_READ_FAILED", "there is no memory for more of the log since an older snapshot");
   }
 
   /**
    * Call it after `catchUp`. True if many objects are in memory that the state may have lost, or any while memory is short:
    * then call `sweep`. Errors: MK_LOG_READ_FAILED if the writer has removed what was not read.
    */
-  isBloated(isMemoryShort = (): boolean => false): boolean {
+  isBloated(memory?: FollowerMemory): boolean {
     if (!this.#log.seesSnapshot()) return false;
     const { objectCount } = this.loader;
-    return objectCount > 1.5 * this.#objects || (objectCount > this.#objects && isMemoryShort());
+    if (memory?.hasRoomToSweep(objectCount) === false) return false;
+    return objectCount > 1.5 * this.#objects || (objectCount > this.#objects && memory?.isHalfFull === true);
   }
 
   /** Do not call `catchUp` until this resolves. See HeapLoader.sweep. */

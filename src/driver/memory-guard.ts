@@ -73,7 +73,7 @@ export class MemoryGuard implements MemoryGauge {
         return ports.kernel().memory.addedBytes;
       },
     };
-    this.#start = new StartSize(use, limits, engine.oldBytes());
+    this.#start = new StartSize(use, limits, engine.programBytes());
   }
 
   /** Whether effects have to wait. */

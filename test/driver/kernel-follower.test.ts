@@ -16,7 +16,9 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { collectGarbage } from "#maceken/node/process/engine-heap.js";
+import { FollowerMemory } from "#maceken/driver/follower-memory.js";
+import { memoryLimits } from "#maceken/node/process/memory-limits.js";
+import { collectGarbage, engineHeap } from "#maceken/node/process/engine-heap.js";
 import { nodeInternals } from "#maceken/node/node.js";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-follower-"));
@@ -145,6 +147,21 @@ test("objects that the state has lost leave the memory, and others keep theirs",
   await node.stop();
   follower.finish(found(), time);
   assertSame(kernel, node);
+});
+
+test("a follower whose heap is full gives up, but only if a new one could begin with a later snapshot", async () => {
+  const { node, client, follower } = await begin("full");
+  const engine = { ...engineHeap, usedBytes: () => 120 * 2 ** 20, collectAll() {} };
+  const full = new FollowerMemory(engine, memoryLimits(128 * 2 ** 20));
+  await client.put("a".repeat(100_000));
+  follower.catchUp(full);
+  await nodeInternals(node).snapshot();
+  await client.fill(1);
+  follower.catchUp(full);
+  assert.equal(follower.isBloated(full), false, "a sweep needs memory too");
+  await client.put("b".repeat(100_000));
+  assert.throws(() => follower.catchUp(full), { code: "MK_LOG_READ_FAILED", message: /no memory/ });
+  await node.stop();
 });
 
 test("a follower that missed a part of the log says so", async () => {

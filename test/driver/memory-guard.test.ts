@@ -35,7 +35,7 @@ class Guarded {
     this.guard = new MemoryGuard({
       engine: {
         usedBytes: () => (this.live + this.garbage) * mebibyte,
-        oldBytes: () => this.live * mebibyte,
+        programBytes: () => this.live * mebibyte,
         freeInPagesBytes: () => this.freeInPages * mebibyte,
         allowNearlyFull: () => {},
         collectYoung: () => {},

@@ -123,7 +123,7 @@ export class LogFollower {
    * MK_LOG_READ_FAILED if some were removed before that.
    */
   seesSnapshot(): boolean {
-    const newest = withLogErrors(() => listLogFiles(this.#disk, this.#directory)).snapshots.at(-1)?.number ?? 0;
+    const newest = this.#newestOnDisk();
     if (newest === this.#newest) return false;
     this.#newest = newest;
     const { group } = anchorOf(
@@ -131,6 +131,15 @@ export class LogFollower {
     );
     if (group <= this.#group) return true;
     throw new MaceKenError("MK_LOG_READ_FAILED", "the log was shortened before all of it was read");
+  }
+
+  /** Whether a new follower would begin with a later snapshot than this one did. */
+  hasNewerSnapshot(): boolean {
+    return this.#newestOnDisk() > (this.#snapshot?.sequence ?? 0);
+  }
+
+  #newestOnDisk(): number {
+    return withLogErrors(() => listLogFiles(this.#disk, this.#directory)).snapshots.at(-1)?.number ?? 0;
   }
 
   /** The whole frames that are at the position now; moves it behind them. */

@@ -11,6 +11,7 @@ import { inUse, lookMs, nameOfProcess, oneCopy, type OwnerSeen } from "../../dat
 import { type FollowedLog, HistoryChanged } from "../../database/followed-log.ts";
 import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
 import type { DatabasePorts } from "../../database/ports.ts";
+import type { FollowerMemory } from "../../driver/follower-memory.ts";
 import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
 import { demandVersion } from "../../kernel/start/check-app.ts";
 import { heldBackOutcome } from "../../kernel/requests/client-requests.ts";
@@ -46,8 +47,8 @@ export interface StandbyOptions {
   /** Answers operators' commands until it is closed. */
   readonly startControl: (answer: (request: unknown) => Promise<unknown>) => Promise<{ close(): unknown }>;
   readonly collectGarbage: () => void;
-  /** Default: never. */
-  readonly isMemoryShort?: () => boolean;
+  /** Without it, memory is never short. */
+  readonly memory?: FollowerMemory;
   /** This start has begun again, and had seen an owner before. */
   readonly hasSeenOwner?: boolean | undefined;
   /** To the owner of the log, which can then hand over without a gap. Missing if it is never asked. */
@@ -175,13 +176,13 @@ export class Standby implements Predecessor {
       // Otherwise only a part of what is new may be in the files.
       const whole = sweeping === undefined ? seen : undefined;
       if (whole !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || whole.free !== undefined)) {
-        follower.catchUp();
+        follower.catchUp(this.#options.memory);
         this.#currentAt = followed.currentAt;
         const beginMs = this.#ports.nowMs();
         follower.prepare();
         if (this.#reads !== undefined) this.#pauseAfter(beginMs);
         if (this.#options.reads) this.#openReads(kernel, follower, onNote);
-        if (follower.isBloated(this.#options.isMemoryShort)) {
+        if (follower.isBloated(this.#options.memory)) {
           // Reads go on meanwhile, but cannot go through all objects.
           this.#reads?.renew(this.#ports.wallMs());
           sweeping = follower.sweep(() => this.#ports.delay(0), collectGarbage).then(() => void (sweeping = undefined));

@@ -1,7 +1,6 @@
 /** The engine's heap: how much of it is in use, and its garbage collector. */
 import type { HeapSpaceInfo } from "node:v8";
 import type { EngineHeap } from "../../driver/heap-pressure.ts";
-import { oldGenerationBytes } from "./heap-size.ts";
 
 type Collect = (options?: { readonly type: "minor" }) => void;
 
@@ -28,9 +27,29 @@ function sumOfOldSpaces(bytesOf: (space: HeapSpaceInfo) => number): number {
   return spaces.reduce((sum, space) => sum + (space.space_name.startsWith("new_") ? 0 : bytesOf(space)), 0);
 }
 
+/** What `programBytes` found after its last collection. */
+let collectedProgramBytes = 0;
+
+/**
+ * An earlier node of this process may have left much garbage. A collection for each start would be slow in a process with
+ * many nodes, so there is one only if the heap has grown much since the last.
+ */
+function programBytes(): number {
+  const oldBytes = (): number => sumOfOldSpaces((space) => space.space_used_size);
+  const maxGrowthBytes = Math.max(32 * 1024 * 1024, engineLimitBytes() / 16);
+  if (oldBytes() <= collectedProgramBytes + maxGrowthBytes) return oldBytes();
+  collectGarbage();
+  collectedProgramBytes = oldBytes();
+  return collectedProgramBytes;
+}
+
+function engineLimitBytes(): number {
+  return process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
+}
+
 export const engineHeap: EngineHeap = {
   usedBytes: () => process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size,
-  oldBytes: () => sumOfOldSpaces((space) => space.space_used_size),
+  programBytes,
   freeInPagesBytes: () => sumOfOldSpaces((space) => space.space_size - space.space_used_size),
   allowNearlyFull() {
     if (isNearlyFullAllowed) return;
@@ -40,8 +59,3 @@ export const engineHeap: EngineHeap = {
   collectYoung: () => collector()({ type: "minor" }),
   collectAll: collectGarbage,
 };
-
-/** Garbage counts too. */
-export function isHalfFull(): boolean {
-  return engineHeap.usedBytes() > oldGenerationBytes() / 2;
-}

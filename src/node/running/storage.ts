@@ -13,7 +13,9 @@ import { ensureDirectory, partsName } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import { collectGarbage, isHalfFull } from "../process/engine-heap.ts";
+import { FollowerMemory } from "../../driver/follower-memory.ts";
+import { collectGarbage, engineHeap } from "../process/engine-heap.ts";
+import { memoryLimits } from "../process/memory-limits.ts";
 import type { Predecessor } from "../moving/new-process.ts";
 import type { StandbyOptions } from "../moving/new-database-standby.ts";
 import { RenewableLock } from "../process/renewable-lock.ts";
@@ -132,7 +134,7 @@ async function openDatabase(
       log,
       startControl,
       collectGarbage,
-      isMemoryShort: isHalfFull,
+      memory: new FollowerMemory(engineHeap, memoryLimits()),
       line,
       ...how,
     });
