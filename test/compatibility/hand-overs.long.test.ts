@@ -103,6 +103,8 @@ describe("with the log in PostgreSQL", { skip: !isHere && "PostgreSQL is not ins
     test(`a node of ${release.version} moves to the newest build and back, and each is a standby of the other`, async () => {
       const start = (build: Installation, ...more: string[]) =>
         build.run("counter.ts", `of-${release.version}`, undefined, "--log", `${server.url}?copies=1`, ...more);
+      // The test of the release before has left version 1 there.
+      writeFiles(newest.directory, counter(2));
       const first = await whenReady(start(installed));
       const stop = load(first);
       const second = await whenReady(start(newest, "--take-over"));
