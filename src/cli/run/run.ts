@@ -122,7 +122,7 @@ export const command: CommandSpec = {
       least: 0,
       most: mostMegabytes,
       value: "MB",
-      help: "disk space for older turns that `maceken log` shows; default what the log leaves, 0 for data of 0.2",
+      help: "space for the turns that `maceken log` shows; default what the log leaves, 0 for data of 0.2",
     },
     "keep-answers": {
       type: "string",
