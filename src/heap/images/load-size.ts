@@ -21,7 +21,7 @@ const maxFastFields = 45;
 /** An entry in the loader's list of objects that it finishes at the end. */
 const listedBytes = 80;
 /** What the engine needs for each key while it lists those of a dictionary, or the loader while it fills one. */
-export const listedKeyBytes = 80;
+export const listedKeyBytes = 112;
 /** A guess at the value that the program's `decode` makes. */
 const decodedBytes = 400;
 
