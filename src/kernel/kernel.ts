@@ -362,7 +362,6 @@ export class Kernel {
   #setMemory(verdict: MemoryVerdict): void {
     if (verdict === this.memory.verdict) return;
     this.memory.verdict = verdict;
-    this.#requests.memoryShortage = verdict.shortage;
     this.queue.wakeChannels();
   }
 
@@ -378,7 +377,7 @@ export class Kernel {
   get heldBack(): string | undefined {
     return this.isMakingRoom
       ? "the answers that are kept for idempotency keys are being moved out of memory"
-      : this.#requests.refusal;
+      : this.#requests.refusal(this.memory.verdict.shortage);
   }
 
   /**

@@ -44,8 +44,6 @@ const scratch = new Writer(1024);
 export class ClientRequests {
   readonly queue = new Queue<ExternalRequest>();
   isStopping = false;
-  /** Why there is no memory for more requests; undefined while there is. */
-  memoryShortage: string | undefined;
   readonly #waiters = new Map<string, number[]>();
   readonly #pageKeys = new PageKeys();
   readonly #limits: RequestLimits;
@@ -62,9 +60,9 @@ export class ClientRequests {
    * Why a request is refused now; undefined when it is accepted. Connections of peers are read in any case, or two full
    * nodes would wait for each other.
    */
-  get refusal(): string | undefined {
+  refusal(memoryShortage: string | undefined): string | undefined {
     if (this.isStopping) return "the node is stopping";
-    if (this.memoryShortage !== undefined) return this.memoryShortage;
+    if (memoryShortage !== undefined) return memoryShortage;
     const { length } = this.queue;
     return length < this.#limits.maxWaitingRequests ? undefined : `${length} requests wait for their turns`;
   }

@@ -21,7 +21,12 @@ export interface MemoryLimits {
   readonly bodiesBytes: number;
 }
 
-export function memoryLimits(heapBytes = oldGenerationBytes()): MemoryLimits {
+let heapBytesOfProcess: number | undefined;
+
+/** The limits for a heap of the given size, by default for the heap of this process. */
+export function memoryLimits(givenBytes?: number): MemoryLimits {
+  heapBytesOfProcess ??= oldGenerationBytes();
+  const heapBytes = givenBytes ?? heapBytesOfProcess;
   // The margin is for work in progress. The engine needs some of it too: in a heap that is nearly full, it spends most
   // of its time on garbage collection, and then gives up.
   const marginBytes = Math.max(32 * mebibyte, Math.min(heapBytes / 4, 64 * mebibyte + heapBytes / 8));
