@@ -94,7 +94,7 @@ export const errorCodes = {
     false,
   ),
   MK_FRAMES_OUTDATED: code(
-    'Put back the await or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method@await": "otherMethod" }`, or start the previous version with --drain-calls until its calls have finished.',
+    'Put back the await or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method@await": "otherMethod" }`, or start the previous version with --drain-calls until its calls have finished (not with both --parts and --log: there, wait until `maceken calls ls` shows none).',
     false,
     false,
   ),
@@ -102,6 +102,9 @@ export const errorCodes = {
     "Fix the code and start again, or start the previous version: the data are unchanged. `maceken upgrade --dry-run` tries an upgrade without starting the node.",
   ),
   MK_START_FAILED: code("Fix the code and start again: the data are unchanged."),
+  MK_FILES_CHANGED: code(
+    "Put the files of the running version back, or deploy the new ones: with --take-over, or by starting the whole node again. A folder for each version avoids this.",
+  ),
   MK_PARTS_DIFFER: code(
     "Start the node with the number of parts that its data have. `maceken restore BACKUP TARGET --parts N` divides it into more.",
   ),

@@ -130,6 +130,11 @@ export class PassedRequests {
     return this.#waiting;
   }
 
+  /** Whether another part has taken a request of this one, and has not answered it. */
+  get awaitsAnswer(): boolean {
+    return this.#links.some(({ waiting }) => [...waiting.values()].some(({ place }) => place !== unsent));
+  }
+
   /** For how long the part has not taken requests; undefined if it does. */
   awayMs(index: number): number | undefined {
     const { line, awaySinceMs } = this.#links[index]!;
@@ -419,6 +424,19 @@ export class PassedRequests {
     if (!this.#isLeaving) return;
     this.#isLeaving = false;
     for (const connection of [...this.#lines.keys()]) this.#ports.close(connection);
+  }
+
+  /** Removes the requests that no part has taken, and returns them with their numbers: the next process sends them. */
+  takeUnsent(): [number, OutsideRequest][] {
+    const taken: [number, OutsideRequest][] = [];
+    for (const link of this.#links)
+      for (const [number, { asked, place }] of link.waiting) {
+        if (place !== unsent || typeof asked === "string") continue;
+        link.waiting.delete(number);
+        this.#waiting--;
+        taken.push([number, asked]);
+      }
+    return taken;
   }
 
   /** The connections are gone for good. With `isContinued`, the next process gets the answers to what was sent. */

@@ -196,6 +196,12 @@ export async function start<S>(
   // Bind addresses before a new node is created: a start that fails because a port is taken must not create one.
   const bound = listen && (await transport.listen(listen));
   bound?.refused.forEach((error) => node.noteRefused(error));
+  const { gate } = options.storage;
+  if (gate !== undefined) {
+    // The old process has to know which process to kill, if this one hangs.
+    lock.announce();
+    await gate.prepared();
+  }
   const log = found === undefined ? null : lockedLog.begin(found, kernel);
   if (log !== null) opened.closeWith(() => lockedLog.close());
   const http = await listenAt(node, "services");

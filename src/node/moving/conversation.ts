@@ -1,6 +1,6 @@
 /**
  * How a node moves from an old process to a new one, and what the two say to each other. Released versions speak the
- * same messages, so these never change.
+ * same messages, so these never change, and a new message is sent only to a process that has offered to take it.
  *
  * 1. The new process asks for the node. On the same machine it uses the control socket (new-same-machine.ts and
  *    old-same-machine.ts). If the log is in a database it is a standby (new-database-standby.ts) and asks through the
@@ -12,10 +12,17 @@
  *    on.
  * 5. "begun": its first record is durable. The old process gives it the listeners and connections, or passes requests
  *    on to the other machine, and ends when its last client has an "answer".
+ *
+ * The parts of a node go through these steps together (deployment-gate.ts). So an old part may be left with a "request"
+ * for another part that was already paused, and gives it to its new process.
  */
 import type { Outcome } from "../../base/rejection.ts";
+import { ExcessError, Reader } from "../../codec/reader.ts";
+import { Writer } from "../../codec/writer.ts";
+import { type OutsideRequest, readRequest, writeRequest } from "../../driver/passed-frames.ts";
+import type { AcceptsAnswer } from "../../turn/running/turn-input.ts";
 import { encodeAnswer } from "../../turn/state/kept-answers.ts";
-import { copiedBytes, copyValue } from "../../turn/state/payload.ts";
+import { copiedBytes, copyValue, unreadable } from "../../turn/state/payload.ts";
 import type { HttpAddresses, HttpPort } from "../server/node-http.ts";
 import type { SentError } from "../operators/control-socket.ts";
 
@@ -26,7 +33,7 @@ export type FromNew =
    */
   | { readonly say: "end"; readonly rehearsedMs: number; readonly http?: HttpAddresses }
   /** Its first record is durable. `http`: where it answers the requests that the old process passes on. */
-  | { readonly say: "begun"; readonly http: HttpAddresses }
+  | { readonly say: "begun"; readonly http: HttpAddresses; readonly takesRequests?: true }
   | { readonly say: "received" }
   /** To a request that came to the old process. `outcome`: in base64, as answers are stored. */
   | { readonly say: "answer"; readonly request: number; readonly outcome: string };
@@ -48,7 +55,39 @@ export type FromOld =
   | { readonly say: "listener"; readonly port: HttpPort }
   /** These were all listeners. */
   | { readonly say: "listen" }
-  | { readonly say: "connection"; readonly port: HttpPort; readonly listener: number };
+  | { readonly say: "connection"; readonly port: HttpPort; readonly listener: number }
+  | HandedRequest;
+
+/** `bytes`: in base64, as parts pass requests on. */
+export interface HandedRequest {
+  readonly say: "request";
+  readonly request: number;
+  readonly bytes: string;
+}
+
+/** Errors: MK_VALUE_NOT_SENDABLE. */
+export function requestMessage(request: number, asked: OutsideRequest): HandedRequest {
+  const writer = new Writer(1024);
+  writeRequest(writer, asked);
+  return { say: "request", request, bytes: Buffer.from(writer.copy()).toString("base64") };
+}
+
+/** Runs a request of the old process in the new one, and resolves with the message that answers it. */
+export async function answerHanded({ request, bytes }: HandedRequest, node: RequestTaker): Promise<FromNew> {
+  let asked: OutsideRequest;
+  try {
+    asked = readRequest(new Reader(Buffer.from(bytes, "base64")), request, node.parts?.acceptsJson);
+  } catch (error) {
+    if (!(error instanceof ExcessError)) throw error;
+    return answerMessage(request, { ok: false, error: unreadable("the request", error) });
+  }
+  return answerMessage(request, await node.submit(asked));
+}
+
+export interface RequestTaker {
+  readonly parts: { readonly acceptsJson: AcceptsAnswer } | undefined;
+  submit(request: OutsideRequest): Promise<Outcome<unknown>>;
+}
 
 export function answerMessage(request: number, outcome: Outcome<unknown>): FromNew {
   copyValue(outcome.ok ? outcome.value : outcome.error, "answer");

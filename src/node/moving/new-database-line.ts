@@ -10,7 +10,7 @@ import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { type DirectServer, listenDirectly, type MeetingPoint } from "./direct-connection.ts";
 import { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
-import { answerMessage, type FromNew, type FromOld } from "./conversation.ts";
+import { answerHanded, answerMessage, type FromNew, type FromOld, type RequestTaker } from "./conversation.ts";
 
 /** A connection on which the owner says nothing is one of several that it has tried. */
 const silentMs = 5_000;
@@ -26,6 +26,8 @@ export class OwnerLine {
   #owner = "";
   /** What has been said last on the channel. */
   #phase: "nothing" | "read" | "end" | "ended" | "begun" = "nothing";
+  /** Set when this process has begun. */
+  #node: RequestTaker | undefined;
   #refusal: MaceKenError | undefined;
   #wake: () => void = () => {};
 
@@ -72,6 +74,7 @@ export class OwnerLine {
       this.#phase = "read";
       this.takenOver = message.takenOver;
     } else if (message.say === "ended") this.#phase = "ended";
+    else if (message.say === "request") void answerHanded(message, this.#node!).then((answer) => channel.send(answer));
     else if (message.say === "busy") {
       this.#noteNotYet(message.why);
       channel.close();
@@ -117,10 +120,11 @@ export class OwnerLine {
   }
 
   /** The first record is durable. The owner passes requests on, and gets answers for clients that are still connected there. */
-  begun(http: HttpAddresses): void {
+  begun(http: HttpAddresses, node: RequestTaker): void {
+    this.#node = node;
     this.#phase = "begun";
     this.takenOver = [...this.takenOver, wallMs()];
-    this.#channel?.send({ say: "begun", http });
+    this.#channel?.send({ say: "begun", http, takesRequests: true });
     void this.#server?.then((server) => server?.close());
   }
 

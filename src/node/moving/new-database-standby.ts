@@ -21,6 +21,8 @@ import { StandbyReads } from "../../kernel/standby-reads.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
+import type { RequestTaker } from "./conversation.ts";
+import type { DeploymentGate } from "./deployment-gate.ts";
 import type { OwnerLine } from "./new-database-line.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 
@@ -53,6 +55,8 @@ export interface StandbyOptions {
   readonly hasSeenOwner?: boolean | undefined;
   /** To the owner of the log, which can then hand over without a gap. Missing if it is never asked. */
   readonly line?: OwnerLine | undefined;
+  /** In a deployment of parts: until it opens, this process neither asks for the log nor takes it. */
+  readonly gate?: DeploymentGate | undefined;
 }
 
 export class Standby implements Predecessor {
@@ -98,14 +102,15 @@ export class Standby implements Predecessor {
   }
 
   async #begin(onNote: (note: Note) => void): Promise<boolean> {
-    const { found, followed, log, hasSeenOwner, waitMs } = this.#options;
+    const { found, followed, log, hasSeenOwner, waitMs, gate } = this.#options;
     // A standby begins again after a failover, when the new primary may not know its replicas yet.
     const untilMs = hasSeenOwner === true && waitMs === Infinity ? Infinity : found.untilMs;
     for (;;) {
       const seen = await this.#look();
       if (seen?.isCareful === false && this.#ports.nowMs() > untilMs) throw oneCopy(found.url);
       this.#noteTrouble(onNote);
-      if (seen?.free !== undefined && !(hasSeenOwner === true && seen.free === "silent" && this.#hasNode())) {
+      const mustFollow = gate !== undefined || (hasSeenOwner === true && seen?.free === "silent");
+      if (seen?.free !== undefined && !(mustFollow && this.#hasNode())) {
         if (await followed.claim(seen, log)) return false;
         continue;
       }
@@ -127,7 +132,7 @@ export class Standby implements Predecessor {
 
   async take(node: Successor): Promise<TakenNode> {
     const { kernel, makeCopy, atStart, openLog, listen } = node;
-    const { found: database, followed, log } = this.#options;
+    const { found: database, followed, log, gate } = this.#options;
     const { directory } = database;
     const { disk } = this.#ports;
     const { salt } = readManifest(disk, directory)!;
@@ -143,7 +148,8 @@ export class Standby implements Predecessor {
     // Otherwise the engine does this when clients wait.
     this.#options.collectGarbage();
     const caughtUp = (): void => {
-      if (line?.isOpen === true && followed.prepare(log)) line.isReady(rehearsedMs, http!);
+      gate?.loaded(rehearsedMs);
+      if (line?.isOpen === true && followed.prepare(log)) line.isReady(gate?.firstTurnsMs ?? rehearsedMs, http!);
     };
     await this.#wait(node, follower, line, caughtUp)
       .catch((error: unknown) => {
@@ -207,7 +213,7 @@ export class Standby implements Predecessor {
       // Before it asks, because an owner that has been asked may stop for it.
       if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
         throw inUse(found.node, found.url, this.#owner);
-      if (isOther && this.#options.asks && seen?.hasStirred === true) {
+      if (isOther && this.#options.asks && !this.#isGated && seen?.hasStirred === true) {
         // A standby of the old version may have taken over.
         const isNew = seen.owner !== asked.owner || this.#ports.nowMs() - asked.atMs > betweenAsksMs;
         if (isNew && line?.isOpen !== true) {
@@ -261,15 +267,23 @@ export class Standby implements Predecessor {
     return kernel.options.app.version !== loader.state.version;
   }
 
+  get #isGated(): boolean {
+    return this.#options.gate?.isOpen === false;
+  }
+
   /** A process that has seen no living owner is not a standby but an ordinary start. */
   #mayTake(free: "stopped" | "silent", isOther: boolean): boolean {
+    if (this.#isGated) return false;
     return free === "stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks;
   }
 
   #noteOwner(seen: OwnerSeen, { executed, options }: Kernel, isOther: boolean, onNote: (note: Note) => void): void {
     const { node } = this.#options.found;
     const { version } = options.app;
-    if (seen.hasStirred && (this.#owner !== seen.owner || this.#isAbandoned)) {
+    // The parent says what a deployment waits for.
+    if (isOther && this.#options.gate !== undefined) {
+      if (seen.hasStirred) this.#owner = seen.owner;
+    } else if (seen.hasStirred && (this.#owner !== seen.owner || this.#isAbandoned)) {
       this.#owner = seen.owner;
       this.#isAbandoned = false;
       const when = !isOther
@@ -281,7 +295,7 @@ export class Standby implements Predecessor {
         level: "info",
         message: `this process is a standby: ${node} runs as ${nameOfProcess(seen.owner)}. It knows everything up to turn ${executed}, and takes over when that process ${when}`,
       });
-    } else if (seen.free === "silent" && !this.#isAbandoned && !this.#mayTake("silent", isOther)) {
+    } else if (seen.free === "silent" && isOther && !this.#isAbandoned && !this.#mayTake("silent", isOther)) {
       this.#isAbandoned = true;
       onNote({
         level: "warn",
@@ -296,8 +310,8 @@ export class Standby implements Predecessor {
   /** The other process keeps its ports. */
   addressOf(): undefined {}
 
-  async begun(_: unknown, addresses: HttpAddresses): Promise<void> {
-    this.#options.line?.begun(addresses);
+  async begun(_: unknown, addresses: HttpAddresses, node: RequestTaker): Promise<void> {
+    this.#options.line?.begun(addresses, node);
   }
 
   /** Its client is connected to another machine. */

@@ -9,6 +9,7 @@ import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts"
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
 import type { HostPort } from "../../transport/transport.ts";
+import type { RequestTaker } from "./conversation.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 
@@ -48,8 +49,8 @@ export interface Predecessor {
   take(node: Successor): Promise<TakenNode>;
   /** The address that the other process has for this port, if this one is going to get it. */
   addressOf(port: HttpPort, wanted: HostPort): HttpAddresses[HttpPort];
-  /** The first record is durable. `addresses`: where this process answers requests. */
-  begun(http: NodeHttp | undefined, addresses: HttpAddresses): Promise<void>;
+  /** The first record is durable. `addresses`: where this process answers requests. `node` gets those that the other process has left. */
+  begun(http: NodeHttp | undefined, addresses: HttpAddresses, node: RequestTaker): Promise<void>;
   /** For a request that came to the other process, where its client may still wait. */
   answer(request: number, outcome: Outcome<unknown>): void;
   /** If the node has not begun here, the other process goes on. Resolves when it does, so that the next start finds it. */

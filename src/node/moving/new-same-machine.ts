@@ -21,7 +21,8 @@ import { connectWithHandles, HandleChannel } from "./handle-channel.ts";
 import type { SocketHandle } from "../server/paused-connections.ts";
 import { controlLine, controlPaths, untilReached, errorOfNode } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
-import { answerMessage, type FromNew, type FromOld } from "./conversation.ts";
+import { answerHanded, answerMessage, type FromNew, type FromOld, type RequestTaker } from "./conversation.ts";
+import { type DeploymentGate, gatePollMs } from "./deployment-gate.ts";
 import { collectGarbage } from "../process/engine-heap.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 import type { RenewableLock } from "../process/renewable-lock.ts";
@@ -43,6 +44,8 @@ const answerMs = 15_000;
 const mostRounds = 50;
 /** How long to wait for the lock of a process that has ended. */
 const endedMs = 1_000;
+/** How often a part of a deployment searches for the old process, if there is none. */
+const vacantPollMs = 100;
 
 type Read = Extract<FromOld, { say: "read" }>;
 
@@ -53,6 +56,9 @@ export class TakeOver implements Predecessor {
   readonly #channel: HandleChannel<FromNew, FromOld>;
   readonly #heard: FromOld[] = [];
   readonly #lock: RenewableLock;
+  #gate: DeploymentGate | undefined;
+  /** Set when this process has begun. */
+  #node: RequestTaker | undefined;
   #old: Read | undefined;
   /** Of the old process; null if it is in another container. */
   #pid: number | null | undefined;
@@ -76,15 +82,37 @@ export class TakeOver implements Predecessor {
     return (await untilReached(directory, () => TakeOver.#reach(directory, lock, onNote))).answer;
   }
 
+  /**
+   * The same for a part of a deployment, but undefined means that this process has the lock. It takes the lock only when
+   * the gate is open, because the old version should run the part again until then.
+   */
+  static async beginAtGate(
+    directory: string,
+    lock: RenewableLock,
+    onNote: (note: Note) => void,
+    gate: DeploymentGate,
+  ): Promise<TakeOver | undefined> {
+    for (;;) {
+      const old = await TakeOver.#reach(directory, lock, onNote, gate);
+      if (old !== undefined) return old;
+      if ((await lockOwner(directory)) === undefined) gate.vacant();
+      if (gate.isOpen && (await lock.tryTake())) return undefined;
+      await delay(vacantPollMs);
+    }
+  }
+
   static async #reach(
     directory: string,
     lock: RenewableLock,
     onNote: (note: Note) => void,
+    gate?: DeploymentGate,
   ): Promise<TakeOver | undefined> {
     for (const path of controlPaths(directory)) {
       const socket = await connectWithHandles(path);
       if (socket === undefined) continue;
       const old = new TakeOver(directory, lock, socket);
+      old.#gate = gate;
+      gate?.loading();
       socket.write(controlLine(directory, { command: "take over" }));
       // Needed while the node answers nothing.
       await import("../server/node-http.ts");
@@ -114,6 +142,8 @@ export class TakeOver implements Predecessor {
       return;
     }
     if ("say" in message && message.say === "listener") this.#listeners.push([message.port, handle!]);
+    else if ("say" in message && message.say === "request")
+      void answerHanded(message, this.#node!).then((answer) => this.#channel.send(answer));
     else this.#heard.push(message);
   }
 
@@ -122,7 +152,7 @@ export class TakeOver implements Predecessor {
     for (;;) {
       const message = this.#heard.shift();
       if (message === undefined) {
-        if (!this.#channel.isOpen) throw new StartAgain({ takeOver: false, waitForDirectoryMs: endedMs });
+        if (!this.#channel.isOpen) throw this.#again();
         const leftMs = untilMs - performance.now();
         if (leftMs <= 0) throw failed("the process that runs the node does not answer");
         await this.#channel.news(leftMs);
@@ -138,6 +168,11 @@ export class TakeOver implements Predecessor {
         throw errorOfNode(message.error, "MK_TAKE_OVER_FAILED");
       }
     }
+  }
+
+  /** The old process has ended. In a deployment its parent starts another one. */
+  #again(): StartAgain {
+    return new StartAgain(this.#gate === undefined ? { takeOver: false, waitForDirectoryMs: endedMs } : {});
   }
 
   read<T>(action: () => T): Promise<T> {
@@ -166,14 +201,15 @@ export class TakeOver implements Predecessor {
     await this.read(() => openLog(known));
     // Beside the copy, this would otherwise happen when clients wait.
     collectGarbage();
-    for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < mostRounds; round++) {
-      follower.prepare();
-      await delay(0);
-      const beganMs = performance.now();
-      follower.catchUp();
-      tookMs = performance.now() - beganMs;
+    await catchUp(follower);
+    const gate = this.#gate;
+    gate?.loaded(rehearsedMs);
+    while (gate?.isOpen === false) {
+      await delay(gatePollMs);
+      if (!this.#channel.isOpen) throw this.#again();
+      await catchUp(follower);
     }
-    this.#channel.send({ say: "end", rehearsedMs });
+    this.#channel.send({ say: "end", rehearsedMs: gate?.firstTurnsMs ?? rehearsedMs });
     const { turn } = await this.#next("ended", answerMs);
     this.#hasEnded = true;
     await this.#lock.take(lockWaitMs);
@@ -191,10 +227,11 @@ export class TakeOver implements Predecessor {
    * The first record is durable: the old process gives its listeners and connections, and ends. `addresses`: where this process answers requests.
    * Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
    */
-  async begun(http: NodeHttp | undefined, addresses: HttpAddresses): Promise<void> {
+  async begun(http: NodeHttp | undefined, addresses: HttpAddresses, node: RequestTaker): Promise<void> {
+    this.#node = node;
     this.#hasEnded = false;
     this.takenOver = [...this.#old!.takenOver, wallMs()];
-    this.#channel.send({ say: "begun", http: addresses });
+    this.#channel.send({ say: "begun", http: addresses, takesRequests: true });
     try {
       await this.#next("listen", answerMs);
     } catch (error) {
@@ -229,6 +266,17 @@ export class TakeOver implements Predecessor {
     const goesOn = this.#hasEnded && this.#channel.isOpen;
     this.#channel.close();
     if (goesOn) await waitUntil(async () => (await lockOwner(this.#directory)) !== undefined, lockWaitMs);
+  }
+}
+
+/** Reads what the old process has written, until little is left. */
+async function catchUp(follower: KernelFollower): Promise<void> {
+  for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < mostRounds; round++) {
+    follower.prepare();
+    await delay(0);
+    const beganMs = performance.now();
+    follower.catchUp();
+    tookMs = performance.now() - beganMs;
   }
 }
 

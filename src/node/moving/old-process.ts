@@ -9,7 +9,7 @@ import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout, wal
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import type { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
-import type { FromNew, FromOld } from "./conversation.ts";
+import { type FromNew, type FromOld, requestMessage } from "./conversation.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
@@ -140,6 +140,7 @@ export class HandOver {
         return this.#node.giveWay(lack);
       }
       case "begun":
+        if (message.takesRequests === true) this.#handRequests();
         return this.#give(message.http);
       case "answer":
         return this.#node.driver.answer(message.request, decodeAnswer(Buffer.from(message.outcome, "base64")));
@@ -155,7 +156,7 @@ export class HandOver {
     driver.leave();
     // Other parts answer within this time, unless a call is suspended. Its answer comes through the new process.
     const passedUntilMs = performance.now() + longestPassedMs;
-    const waitsForParts = (): boolean => (driver.passed?.size ?? 0) > 0 && performance.now() < passedUntilMs;
+    const waitsForParts = (): boolean => driver.passed?.awaitsAnswer === true && performance.now() < passedUntilMs;
     // What has begun to arrive is usually there after some rounds of the event loop.
     for (let round = 0; round < arrivalRounds || kernel.waitingRequests > 0 || waitsForParts(); round++) {
       if (performance.now() > untilMs) break;
@@ -217,6 +218,18 @@ export class HandOver {
   #isOver(): void {
     this.#node.driver.keepsSegments = false;
     underWay.delete(this.#node);
+  }
+
+  #handRequests(): void {
+    const { driver } = this.#node;
+    for (const [number, request] of driver.passed?.takeUnsent() ?? []) {
+      try {
+        this.#channel.send(requestMessage(number, request));
+      } catch (error) {
+        if (!(error instanceof MaceKenError)) throw error;
+        driver.answer(number, { ok: false, error });
+      }
+    }
   }
 
   async #give(successor: HttpAddresses): Promise<void> {

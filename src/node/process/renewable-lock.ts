@@ -43,6 +43,17 @@ export class RenewableLock implements DirectoryLock {
     }
   }
 
+  /** Resolves with false if another process has the lock. */
+  async tryTake(): Promise<boolean> {
+    try {
+      await this.take();
+      return true;
+    } catch (error) {
+      if (error instanceof MaceKenError && error.code === "MK_DIRECTORY_LOCKED") return false;
+      throw error;
+    }
+  }
+
   get gap(): string | undefined {
     return this.#lock?.gap;
   }

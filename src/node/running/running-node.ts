@@ -218,7 +218,8 @@ export class RunningNode {
     const { old } = this.storage;
     this.#isKeyQuoted = quotedKeys(this.kernel.state);
     this.#phase = "ready";
-    await old?.begun(await this.http.loaded, { services: this.address.http, operators: this.address.admin });
+    const addresses = { services: this.address.http, operators: this.address.admin };
+    await old?.begun(await this.http.loaded, addresses, this);
     this.takenOver.push(...(old?.takenOver ?? []));
   }
 

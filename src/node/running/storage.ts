@@ -16,6 +16,7 @@ import { identityName } from "../../transport/identity-node.ts";
 import { FollowerMemory } from "../../driver/follower-memory.ts";
 import { collectGarbage, engineHeap } from "../process/engine-heap.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
+import type { DeploymentGate } from "../moving/deployment-gate.ts";
 import type { Predecessor } from "../moving/new-process.ts";
 import type { StandbyOptions } from "../moving/new-database-standby.ts";
 import { RenewableLock } from "../process/renewable-lock.ts";
@@ -53,13 +54,16 @@ export interface StorageOptions extends ArchiveOptions {
   /** Aborted when this process need not wait any more. */
   readonly signal: { readonly aborted: boolean } | undefined;
   readonly hasSeenOwner?: StandbyOptions["hasSeenOwner"];
+  /** For a part that starts together with the others. */
+  readonly gate?: DeploymentGate | undefined;
   /** Called when this process has found that another one has the log in the database. */
   onStandby?(standby: Pick<Predecessor, "isClose">): void;
 }
 
 /** Errors: MK_USAGE, MK_DIRECTORY_UNUSABLE, MK_DIRECTORY_LOCKED, and those of a log in a database. */
 export async function openStorage(options: StorageOptions, onNote: (note: Note) => void): Promise<NodeStorage> {
-  const { data, log, waitMs, takeOver, history } = options;
+  const { data, log, history } = options;
+  options.gate?.loading();
   if ((data === undefined) === (log === undefined))
     throw new MaceKenError("MK_USAGE", "a node needs either a data directory or a log in a database", {
       remedy: "Give one of them: --data DIR or --log postgres://HOST/DATABASE; `data` or `log` for startNode.",
@@ -73,15 +77,29 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
   const directory = await ownDirectory(resolve(data!), options.part);
   ensureDirectory(disk, directory);
   const lock = new RenewableLock(directory);
-  const old = takeOver
-    ? await (await import("../moving/new-same-machine.ts")).TakeOver.begin(directory, lock, onNote)
-    : undefined;
-  if (old === undefined) await lock.take(waitMs, onNote);
+  const old = await lockOrReach(directory, lock, options, onNote);
   const release = async (): Promise<void> => {
     await archive?.stop();
     await lock.release();
   };
   return { directory, disk, lock, old, log: undefined, archive, history, release };
+}
+
+/** Returns the process from which this one takes over. Undefined if this one has taken the lock instead. */
+async function lockOrReach(
+  directory: string,
+  lock: RenewableLock,
+  { takeOver, waitMs, gate }: StorageOptions,
+  onNote: (note: Note) => void,
+): Promise<Predecessor | undefined> {
+  if (takeOver) {
+    const { TakeOver } = await import("../moving/new-same-machine.ts");
+    if (gate !== undefined) return TakeOver.beginAtGate(directory, lock, onNote, gate);
+    const old = await TakeOver.begin(directory, lock, onNote);
+    if (old !== undefined) return old;
+  }
+  await lock.take(waitMs, onNote);
+  return undefined;
 }
 
 /** Errors: MK_PARTS_DIFFER, and those of `claimParts` and `demandOwnFolder`. */
@@ -97,10 +115,11 @@ async function ownDirectory(data: string, part: NodePart | undefined): Promise<s
 /** The node may be with another process. Then this one is its standby. */
 async function openDatabase(
   url: string,
-  { name, part, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner, history, onStandby }: StorageOptions,
+  options: StorageOptions,
   archive: Archiving | undefined,
   onNote: (note: Note) => void,
 ): Promise<NodeStorage> {
+  const { name, part, waitMs, takeOver: asks, standbyReads: reads, signal, hasSeenOwner, history, gate } = options;
   const [{ findDatabase, OwnedLog }, { FollowedLog }, { Standby }, { claimPartsIn }] = await Promise.all([
     import("../../database/owned-log.ts"),
     import("../../database/followed-log.ts"),
@@ -127,7 +146,7 @@ async function openDatabase(
     (await import("../operators/control-socket.ts")).startControlSocket(directory, answer);
   try {
     const followed = new FollowedLog(found);
-    const how = { asks, reads, signal, hasSeenOwner, waitMs: waitMs ?? Infinity };
+    const how = { asks, reads, signal, hasSeenOwner, gate, waitMs: waitMs ?? Infinity };
     const standby = new Standby({
       found,
       followed,
@@ -139,7 +158,7 @@ async function openDatabase(
       ...how,
     });
     const old = (await standby.begin(onNote)) ? standby : undefined;
-    if (old !== undefined) onStandby?.(old);
+    if (old !== undefined) options.onStandby?.(old);
     return {
       directory,
       get disk() {

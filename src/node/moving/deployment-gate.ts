@@ -1,0 +1,22 @@
+/**
+ * A participant's side of a two-phase commit, by which the parts of a node change their version together or not at all.
+ * The new process of a part waits twice for its parent (cluster/): before it pauses the old process, and before its
+ * first write. If it ends at either point, the old process continues.
+ */
+export interface DeploymentGate {
+  /** Whether this process may pause the old one, and take the log. */
+  readonly isOpen: boolean;
+  /** How long the first turns of all parts may take together. The old process has to wait that long. */
+  readonly firstTurnsMs: number;
+  /** The start begins again, which closes the gate. */
+  loading(): void;
+  /** This process has the state, and has tried its first turn on a copy, which took `rehearsedMs`. */
+  loaded(rehearsedMs: number): void;
+  /** No process runs the part. This process locks and loads the data when the gate opens. */
+  vacant(): void;
+  /** The first turn has run in memory. Resolves when it may be written. Errors: MK_TAKE_OVER_FAILED. */
+  prepared(): Promise<void>;
+}
+
+/** How often a process checks whether its gate has opened. */
+export const gatePollMs = 10;
