@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
 import { startHttpServer } from "#maceken/node/server/http-server.js";
-import { handleOf } from "#maceken/node/server/paused-connections.js";
+import { interceptConnections } from "#maceken/node/server/socket-internals.js";
 
 test("a new connection that stays silent gets 408, and one that has moved here does not", async (t) => {
   const limits = { ...defaultHttpLimits, headTimeoutMs: 50 };
@@ -19,7 +19,7 @@ test("a new connection that stays silent gets 408, and one that has moved here d
   t.after(() => (other.close(), server.close(0)));
   const given = async (isContinued: boolean) => {
     const accepted = new Promise((resolve) => {
-      handleOf(other)!.onconnection = (_, handle) => resolve(server.accept(0, handle, isContinued));
+      interceptConnections(other, (handle) => resolve(server.accept(0, handle, isContinued)));
     });
     const socket = connect((other.address() as AddressInfo).port, "127.0.0.1");
     t.after(() => socket.destroy());

@@ -8,7 +8,7 @@ import { type AddressInfo, createServer as createNetServer, type Server } from "
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { Service, startNode, type Messages } from "#maceken/index.js";
-import { handleOf } from "#maceken/node/server/paused-connections.js";
+import { handleOf } from "#maceken/node/server/socket-internals.js";
 import { refusingServer } from "#maceken/node/server/refusing-server.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { appOf } from "../lib/services.ts";

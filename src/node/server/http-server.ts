@@ -15,7 +15,8 @@ import type { BodyMemory } from "../http/http-body.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { faultOf } from "./http-head.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
-import { handleOf, type SocketHandle, PausedConnections } from "./paused-connections.ts";
+import { PausedConnections } from "./paused-connections.ts";
+import { handleOf, injectConnection, listenWithoutPort, type SocketHandle } from "./socket-internals.ts";
 import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 import { PlainConnections } from "./plain-connection.ts";
@@ -86,15 +87,10 @@ export class HttpServer {
     return this.#listen((server) => server.listen(where));
   }
 
-  /** Another process listens at `address`, and all connections come through `accept`. Node's cluster workers listen in the same way. */
-  async listenUnbound({ host, port }: HostPort): Promise<void> {
+  /** Another process listens at `address`, and all connections come through `accept`. */
+  async listenUnbound(address: HostPort): Promise<void> {
     this.#isUnbound = true;
-    const nothing = (): number => 0;
-    const getsockname = (into: object): number => (Object.assign(into, { address: host, port }), 0);
-    const handle = { listen: nothing, close: nothing, ref: nothing, unref: nothing, getsockname };
-    await this.#listen((server) =>
-      (Object.assign(server, { _handle: handle }) as unknown as { _listen2(): void })._listen2(),
-    );
+    await this.#listen((server) => listenWithoutPort(server, address));
   }
 
   #listen(begin: (server: Server) => void): Promise<number> {
@@ -233,11 +229,10 @@ export class HttpServer {
   /** Accepts a connection that another process has given. False if this server does not listen any more. */
   accept(listener: number, connection: SocketHandle, isContinued = true): boolean {
     const at = listener < this.#servers.length ? listener : 0;
-    const handle = handleOf(this.#servers[at]!);
     this.#plain[at]!.isContinued = isContinued;
-    handle?.onconnection?.(0, connection);
+    const isAccepted = injectConnection(this.#servers[at]!, connection);
     this.#plain[at]!.isContinued = false;
-    return handle !== null;
+    return isAccepted;
   }
 
   /**

@@ -13,7 +13,7 @@ import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { startHttpServer, type SendConnection, HttpServer } from "./http-server.ts";
 import { parentAt, type ParentPorts } from "./parent-ports.ts";
-import type { SocketHandle } from "./paused-connections.ts";
+import type { SocketHandle } from "./socket-internals.ts";
 import { MountedExchange, type FrameworkRequest, type FrameworkResponse } from "./mounted-exchange.ts";
 
 export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOptions {

@@ -5,24 +5,21 @@
 import type { Socket } from "node:net";
 import type { Server } from "node:http";
 import type { PlainConnections } from "./plain-connection.ts";
+import {
+  handleOf,
+  idleConnections,
+  setPauseOnConnect,
+  type SocketHandle,
+  startReading,
+  stopReading,
+} from "./socket-internals.ts";
 
-/** A handle of Node below a socket or a server. */
-export interface SocketHandle {
-  readonly fd?: number;
-  close(): void;
-  readStart(): void;
-  readStop(): void;
-  onconnection?(status: number, handle: SocketHandle): void;
-}
-
-export function handleOf(socket: object): SocketHandle | null {
-  return (socket as { readonly _handle: SocketHandle | null })._handle;
-}
+export { handleOf, type SocketHandle };
 
 type Listener = (socket: Socket) => void;
 
 export class PausedConnections {
-  readonly #server: Server & { pauseOnConnect?: boolean };
+  readonly #server: Server;
   readonly #open: ReadonlySet<Socket>;
   /** Opened since `pause`; the server has not seen them. */
   readonly #fresh = new Set<Socket>();
@@ -47,7 +44,7 @@ export class PausedConnections {
     if (this.#usual === undefined) {
       this.#usual = this.#server.listeners("connection") as Listener[];
       this.#server.removeAllListeners("connection");
-      this.#server.pauseOnConnect = true;
+      setPauseOnConnect(this.#server, true);
       this.#server.on("connection", (socket: Socket) => {
         this.#fresh.add(socket);
         socket.once("close", () => this.#fresh.delete(socket));
@@ -55,22 +52,15 @@ export class PausedConnections {
     }
     for (const socket of this.#withoutRequest()) {
       if (this.#idle.has(socket)) continue;
-      handleOf(socket)?.readStop();
+      stopReading(socket);
       this.#idle.add(socket);
       socket.once("close", () => this.#idle.delete(socket));
     }
   }
 
-  /** Connections on which no part of a request has arrived since the last answer. Only Node's own parser knows them, and it would close them. */
+  /** Connections on which no part of a request has arrived since the last answer. */
   #withoutRequest(): Socket[] {
-    const found = this.#plain.withoutRequest();
-    for (const socket of this.#open)
-      socket.destroy = () => {
-        found.push(socket);
-        return socket;
-      };
-    this.#server.closeIdleConnections();
-    for (const socket of this.#open) delete (socket as Partial<Socket>).destroy;
+    const found = [...this.#plain.withoutRequest(), ...idleConnections(this.#server, this.#open)];
     return found.filter((socket) => !socket.destroyed);
   }
 
@@ -78,10 +68,10 @@ export class PausedConnections {
   resume(): void {
     if (this.#usual === undefined) return;
     this.#server.removeAllListeners("connection");
-    this.#server.pauseOnConnect = false;
+    setPauseOnConnect(this.#server, false);
     for (const listener of this.#usual) this.#server.on("connection", listener);
     this.#usual = undefined;
-    for (const socket of this.#idle) handleOf(socket)?.readStart();
+    for (const socket of this.#idle) startReading(socket);
     this.#idle.clear();
     for (const socket of this.#fresh) {
       this.#server.emit("connection", socket);

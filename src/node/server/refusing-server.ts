@@ -11,7 +11,7 @@ import { defaultHttpLimits } from "../http/http-limits.ts";
 import { answerFormat, mayRepeat, pathOf } from "../http/http-request.ts";
 import { HttpServer } from "./http-server.ts";
 import type { HttpPort } from "./node-http.ts";
-import type { SocketHandle } from "./paused-connections.ts";
+import type { SocketHandle } from "./socket-internals.ts";
 
 /** Resolves with the function that takes a connection. */
 export async function refusingServer(
