@@ -6,13 +6,19 @@ import type { AddressInfo, Server, Socket } from "node:net";
 import { setTimeout } from "../base/timers-node.ts";
 import { inObjectBytes } from "../codec/kept-bytes.ts";
 import { connectionBounds } from "./connection-bounds.ts";
+import { Dial } from "./dial.ts";
 import { FrameAssembler, FrameTooLong } from "./frame-assembler.ts";
-import { failureText, rememberingLookup } from "./host-lookup.ts";
+import { rememberingLookup } from "./host-lookup.ts";
 import { listenAtAll, type Listening } from "./listen.ts";
-import { strangerFrameBytes, type HostPort, type Transport, type TransportEvents } from "./transport.ts";
+import {
+  strangerFrameBytes,
+  type DialTarget,
+  type HostPort,
+  type Transport,
+  type TransportEvents,
+} from "./transport.ts";
 import { remoteOf, type Wire } from "./wire.ts";
 
-const dialTimeoutMs = 5_000;
 const closeTimeoutMs = 1_000;
 
 interface Connection {
@@ -31,7 +37,7 @@ export class TcpTransport implements Transport {
   #lastConnection = 0;
   #closed = false;
   /** With the peer for which each is meant. */
-  readonly #dialling = new Map<Socket, string>();
+  readonly #dialling = new Map<Dial, string>();
 
   constructor(wire: Wire, events: TransportEvents) {
     this.#wire = wire;
@@ -63,27 +69,25 @@ export class TcpTransport implements Transport {
     return (server.address() as AddressInfo).port;
   }
 
-  dial(peer: string, { host, port }: HostPort): void {
+  dial(peer: string, target: DialTarget): void {
     if (this.#closed) return;
-    const socket = this.#wire.connect({ host, port, lookup: this.#lookup }, (connected, key) => {
-      this.#dialling.delete(connected);
-      connected.off("error", failed);
-      connected.setTimeout(0);
-      if (this.#closed) connected.destroy();
-      else this.#adopt(connected, peer, key);
+    const dial: Dial = new Dial(this.#wire, this.#lookup, target, {
+      connected: (socket, key) => {
+        this.#dialling.delete(dial);
+        if (this.#closed) socket.destroy();
+        else this.#adopt(socket, peer, key);
+      },
+      failed: (reason) => {
+        this.#dialling.delete(dial);
+        this.#events.dialFailed(peer, reason);
+      },
     });
-    this.#dialling.set(socket, peer);
-    socket.setTimeout(dialTimeoutMs, () => socket.destroy(new Error("no answer")));
-    const failed = (error: Error): void => {
-      this.#dialling.delete(socket);
-      this.#events.dialFailed(peer, failureText(error));
-    };
-    socket.once("error", failed);
+    this.#dialling.set(dial, peer);
   }
 
   /** Lets a dial that is under way fail now: a machine that is lost does not even refuse. */
   giveUpDial(peer: string, reason: string): void {
-    for (const [socket, meant] of this.#dialling) if (meant === peer) socket.destroy(new Error(reason));
+    for (const [dial, meant] of this.#dialling) if (meant === peer) dial.abort(new Error(reason));
   }
 
   #adopt(socket: Socket, peer: string | undefined, key: string): void {
@@ -161,7 +165,7 @@ export class TcpTransport implements Transport {
   stop(): void {
     this.#closed = true;
     this.stopListening();
-    for (const socket of this.#dialling.keys()) socket.destroy();
+    for (const dial of this.#dialling.keys()) dial.abort();
     for (const { socket } of this.#connections.values()) {
       socket.end();
       socket.unref();

@@ -29,8 +29,15 @@ export interface HostPort {
   readonly port: number;
 }
 
+export interface DialTarget extends HostPort {
+  /** Further addresses to try if `host` does not answer soon. A connection to one of them counts only if the other end has this key. */
+  readonly fallback?: { readonly hosts: readonly string[]; readonly key: string };
+  /** Why the dial is expected to fail. It is added to the reason if it does. */
+  readonly obstacle?: string;
+}
+
 export interface Transport {
-  dial(peer: string, address: HostPort): void;
+  dial(peer: string, target: DialTarget): void;
   /**
    * Sends `bytes`, which are frames with their lengths, and owns them from now on. Returns false when much is waiting
    * to be sent: write again after `drained`.

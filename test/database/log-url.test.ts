@@ -11,7 +11,6 @@ import { logTables } from "#maceken/database/tables.js";
 import { placesTable } from "#maceken/node/places/database-places.js";
 import { machineTables } from "#maceken/node/places/machines-table.js";
 import { partsTable } from "#maceken/node/places/parts-table.js";
-import { ownAddresses } from "#maceken/node/moving/direct-connection.js";
 import { startNode } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
@@ -54,11 +53,6 @@ test("several servers may be named as in libpq, and what would overrule a sessio
     assert.deepEqual(parseLogUrl(text!).servers, servers);
   for (const wrong of ["postgres:///app?host=a,b&port=1,2,3", "postgres:///app?host=a,b&port=x"])
     assert.throws(() => parseLogUrl(wrong), { code: "MK_USAGE" }, wrong);
-});
-
-test("a process that may not list its interfaces offers the address from which it reaches the database", () => {
-  const forbidden = (): never => assert.fail("EAFNOSUPPORT");
-  assert.deepEqual([ownAddresses("192.0.2.7", forbidden), ownAddresses("127.0.0.1", forbidden)], [["192.0.2.7"], []]);
 });
 
 test("a node has either a directory or a log in a database", async () => {

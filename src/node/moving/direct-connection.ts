@@ -3,19 +3,17 @@
  * database. Both prove with TLS that they have the node's key, and nobody else is heard. What they say is in conversation.ts.
  */
 import type { Socket } from "node:net";
-import { networkInterfaces } from "node:os";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { hostName, processOf } from "../../database/claim.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { isLoopback } from "../../transport/addresses.ts";
 import { openIdentity } from "../../transport/identity-node.ts";
 import type { Wire } from "../../transport/wire.ts";
 import type { HostPort } from "../../transport/transport.ts";
+import { maxAddresses, ownAddresses } from "../places/own-addresses.ts";
 
 /** This process still serves clients meanwhile. */
 const connectMs = 3_000;
-const mostHosts = 8;
 const mostConnections = 16;
 
 /** Where the process can be reached that asks for the node: a port, and the addresses of its machine. */
@@ -61,18 +59,6 @@ export async function listenDirectly(
   return { at: { port, hosts: ownAddresses(knownAddress) }, close: () => server.close() };
 }
 
-/** At which other machines may reach this one. */
-export function ownAddresses(known: string | undefined, list = networkInterfaces): string[] {
-  const addresses = new Set(known === undefined ? [] : [known]);
-  try {
-    for (const each of Object.values(list())) for (const { address } of each ?? []) addresses.add(address);
-  } catch {
-    // The list needs netlink, which systemd's RestrictAddressFamilies and some sandboxes forbid.
-  }
-  // An address that is only valid on one link needs the name of the interface.
-  return [...addresses].filter((each) => !isLoopback(each) && !each.startsWith("fe80:")).slice(0, mostHosts);
-}
-
 /** Undefined if `by` cannot be reached `at` the meeting point that it has told, or has told none. */
 export async function connectDirectly(directory: string, by: string, at: unknown): Promise<Socket | undefined> {
   const point = meetingPointIn(at);
@@ -92,7 +78,7 @@ function meetingPointIn(given: unknown): MeetingPoint | undefined {
     (port as number) > 0 &&
     (port as number) < 2 ** 16 &&
     Array.isArray(hosts) &&
-    hosts.length <= mostHosts &&
+    hosts.length <= maxAddresses &&
     hosts.every((host) => typeof host === "string" && isIP(host) !== 0);
   return isValid ? { port: port as number, hosts: hosts as string[] } : undefined;
 }

@@ -3,8 +3,7 @@
  * the connection of their beats. They also read the table when that connection is new, while they dial in vain, and once a minute; each time they
  * repair their own row too. A connection for this is open only for a moment. While the database is away, the last known places stay.
  */
-import { isIPv6 } from "node:net";
-import { networkInterfaces } from "node:os";
+import { isIP } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { isOutage, unavailable } from "../../database/failures.ts";
@@ -12,7 +11,16 @@ import type { LogUrl } from "../../database/log-url.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import { DatabaseSession, type Row } from "../../database/session.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { isLoopback } from "../../transport/addresses.ts";
 import { answerMs, hintTableError, makeTable } from "./hint-tables.ts";
+import {
+  dialOrder,
+  isOnForeignLoopback,
+  maxAddresses,
+  ownAddresses,
+  type PublishedHost,
+  publishedHost,
+} from "./own-addresses.ts";
 import { partsTable, storeParts } from "./parts-table.ts";
 import type { Place, Places } from "./places.ts";
 
@@ -29,14 +37,32 @@ export const placesTable = `CREATE TABLE IF NOT EXISTS maceken_places (
   key text NOT NULL
 );`;
 
-const read = `SELECT node, epoch, host, port, key FROM maceken_places JOIN maceken_nodes USING (node, id, epoch)
-  WHERE node = ANY($1) AND port BETWEEN 1 AND 65535`;
+/**
+ * A machine's further addresses are in a second row, whose `node` has this suffix and whose `host` lists them with spaces. A new column would need
+ * rights that a node's role may lack. Nodes of 0.3.0 never read that row.
+ */
+const othersSuffix = " others";
 
-/** Only the owner may write. */
+const read = `SELECT place.node, place.epoch, place.host, place.port, place.key, others.host AS others
+  FROM maceken_places place JOIN maceken_nodes USING (node, id, epoch)
+  LEFT JOIN maceken_places others ON (others.node, others.id, others.epoch) = (place.node || '${othersSuffix}', place.id, place.epoch)
+  WHERE place.node = ANY($1) AND place.port BETWEEN 1 AND 65535`;
+
+/** Only the owner may write. `$6` is the suffix of the row. */
 const write = `WITH written AS (
-  INSERT INTO maceken_places SELECT node, id, epoch, $3, $4, $5 FROM maceken_nodes WHERE node = $1 AND owner = $2
+  INSERT INTO maceken_places SELECT node || $6, id, epoch, $3, $4, $5 FROM maceken_nodes WHERE node = $1 AND owner = $2
   ON CONFLICT (node) DO UPDATE SET id = excluded.id, epoch = excluded.epoch, host = $3, port = $4, key = $5 RETURNING node
 ) SELECT pg_notify('maceken', json_build_object('placed', node)::text) FROM written`;
+
+interface Published extends PublishedHost {
+  readonly port: number;
+  readonly key: string;
+}
+
+interface PublishedBy extends Published {
+  /** Another epoch is another process, also at the same address. */
+  readonly epoch: string;
+}
 
 const checkMs = 60_000;
 const afterOutageMs = 1_000;
@@ -45,6 +71,9 @@ const lingerMs = 2_000;
 /** Between reads for a peer that is sought: a quarter of the time for which it has been, within these bounds. */
 const shortestPauseMs = 250;
 const longestPauseMs = 10_000;
+
+const loopbackRemedy =
+  "Start both with --listen 0.0.0.0:PORT, or with --listen [::]:PORT if the machines have only IPv6. Without --listen, a node that reaches its database through a local socket or pooler listens only on loopback.";
 
 export interface DatabasePlacesOptions {
   readonly log: Pick<OwnedLog, "found" | "owner" | "whenPlaced">;
@@ -61,7 +90,7 @@ export interface DatabasePlacesOptions {
 export async function demandPlaces(session: DatabaseSession, url: LogUrl): Promise<void> {
   try {
     await makeTable(session, "maceken_places", placesTable);
-    await session.query(`EXPLAIN ${write}`, ["", "", "", 0, ""], answerMs);
+    await session.query(`EXPLAIN ${write}`, ["", "", "", 0, "", ""], answerMs);
   } catch (error) {
     throw hintTableError(error, url, "maceken_places");
   }
@@ -71,8 +100,10 @@ export class DatabasePlaces implements Places {
   readonly host: string;
   readonly #options: DatabasePlacesOptions;
   readonly #url: LogUrl;
-  /** Another epoch is another process, also at the same address. */
-  readonly #known = new Map<string, Place & { readonly epoch: string }>();
+  readonly #known = new Map<string, { readonly published: PublishedBy; readonly place: Place }>();
+  /** The addresses of this machine. */
+  #addresses: readonly string[] = [];
+  /** Where this node listens, perhaps on a wildcard address. */
   #own: Place | undefined;
   #moved: (peer: string) => void = () => {};
   #session: DatabaseSession | undefined;
@@ -88,7 +119,7 @@ export class DatabasePlaces implements Places {
     const { url, localAddress } = options.log.found;
     this.#options = options;
     this.#url = url;
-    // There is no address with a Unix socket.
+    // A node whose database is behind a Unix socket or on loopback stays off the network unless the operator says otherwise.
     this.host = options.isPlain || localAddress === undefined ? "127.0.0.1" : localAddress;
   }
 
@@ -99,12 +130,12 @@ export class DatabasePlaces implements Places {
     this.#soughtMs = nowMs;
     const pauseMs = Math.min(Math.max((nowMs - this.#soughtSinceMs) / 4, shortestPauseMs), longestPauseMs);
     if (this.#state === "idle" && nowMs - this.#readMs > pauseMs) void this.#refresh();
-    return this.#known.get(peer);
+    return this.#known.get(peer)?.place;
   }
 
-  publish({ host, port, key }: Place, moved: (peer: string) => void): void {
+  publish(own: Place, moved: (peer: string) => void): void {
     const { log, sought } = this.#options;
-    this.#own = { host: host === "0.0.0.0" ? asIPv4(this.host) : host === "::" ? this.host : host, port, key };
+    this.#own = own;
     this.#moved = moved;
     log.whenPlaced((node) => void ((node === undefined || sought.has(node)) && this.#refresh()));
     void this.#refresh();
@@ -126,20 +157,20 @@ export class DatabasePlaces implements Places {
     if (this.#state !== "idle") return void (this.#state = "reading, and again");
     this.#state = "reading";
     this.#cancel();
-    let rows: readonly Row[] = [];
+    let published: ReadonlyMap<string, PublishedBy> = new Map();
     let nextMs = checkMs;
     try {
-      rows = await this.#exchange(this.#own);
+      published = await this.#exchange(this.#own);
       this.#noted = "";
     } catch (error) {
       this.#disconnect();
       if (isOutage(error)) nextMs = afterOutageMs;
       else this.#note(error);
     }
-    this.#done(rows, nextMs);
+    this.#done(published, nextMs);
   }
 
-  #done(rows: readonly Row[], nextMs: number): void {
+  #done(published: ReadonlyMap<string, PublishedBy>, nextMs: number): void {
     if (this.#state === "closed") return this.#disconnect();
     const { ports } = this.#url;
     const isOutdated = this.#state === "reading, and again";
@@ -149,14 +180,14 @@ export class DatabasePlaces implements Places {
       this.#disconnect();
       this.#cancel = ports.after(Math.max(nextMs - lingerMs, 0), () => void this.#refresh());
     });
-    for (const row of rows) this.#learn(row);
+    for (const [node, each] of published) this.#learn(node, each);
     if (isOutdated) void this.#refresh();
   }
 
-  /** Returns the rows of the peers. */
-  async #exchange(own: Place): Promise<readonly Row[]> {
+  /** Repairs this node's rows, and returns what the peers have published. */
+  async #exchange({ host, port, key }: Place): Promise<ReadonlyMap<string, PublishedBy>> {
     const { log, sought, part } = this.#options;
-    const { node } = log.found;
+    const { node, localAddress } = log.found;
     let session = this.#session;
     if (session === undefined) {
       session = this.#session = await DatabaseSession.open(this.#url, "maceken places");
@@ -164,27 +195,48 @@ export class DatabasePlaces implements Places {
       await session.query(`SET synchronous_commit = off; SET lock_timeout = ${answerMs}`, [], answerMs);
       await makeTable(session, "maceken_places", placesTable);
     }
+    // Read each time, because an interface may come up late or get another address.
+    this.#addresses = ownAddresses(localAddress);
+    const own: Published = { ...publishedHost(host, this.#addresses), port, key };
     const names = [node, ...sought.keys()];
-    const { rows } = await session.query(read, [names], answerMs);
-    if (rows.some((row) => row["node"] === node && isAt(row, own))) return rows;
-    await session.query(write, [node, log.owner, own.host, own.port, own.key], answerMs);
+    const published = publishedIn((await session.query(read, [names], answerMs)).rows);
+    const stored = published.get(node);
+    if (isSame(stored, own)) return published;
+    if (own.others.length > 0 || (stored?.others.length ?? 0) > 0)
+      await session.query(write, [node, log.owner, own.others.join(" "), 0, "", othersSuffix], answerMs);
+    await session.query(write, [node, log.owner, own.host, port, key, ""], answerMs);
     if (part?.index === 0) {
       await makeTable(session, "maceken_parts", partsTable);
       await storeParts(session, node, part.count);
     }
     // Of two nodes that start at once, one at least sees the other, also if it does not hear notifications yet.
-    return (await session.query(read, [names], answerMs)).rows;
+    return publishedIn((await session.query(read, [names], answerMs)).rows);
   }
 
-  #learn(row: Row): void {
-    const { node, ...place } = row as unknown as Place & { readonly node: string; readonly epoch: string };
+  #learn(node: string, published: PublishedBy): void {
     const { sought } = this.#options;
     // With a key, a peer may have any name: that of another node in the database too.
-    if (!sought.has(node) || (sought.get(node) ?? place.key) !== place.key) return;
-    const known = this.#known.get(node);
-    if (known?.epoch === place.epoch && isAt(row, known)) return;
-    this.#known.set(node, place);
+    if (!sought.has(node) || (sought.get(node) ?? published.key) !== published.key) return;
+    const known = this.#known.get(node)?.published;
+    if (known?.epoch === published.epoch && isSame(known, published)) return;
+    this.#known.set(node, { published, place: this.#placeOf(node, published) });
     this.#moved(node);
+  }
+
+  /** Also warns if neither node can dial the other. */
+  #placeOf(node: string, published: Published): Place {
+    const { port, key } = published;
+    const [host, ...hosts] = dialOrder(published, this.#addresses);
+    const place: Place = { host: host!, port, key, fallback: { hosts, key } };
+    if (!isOnForeignLoopback(published, this.#addresses)) return place;
+    const obstacle = `${node} runs on another machine (${published.others[0]}) and listens only on loopback there`;
+    if (isLoopback(publishedHost(this.#own!.host, this.#addresses).host))
+      this.#options.onNote({
+        level: "warn",
+        message: `${obstacle}, as this process does here, so they cannot reach each other`,
+        fields: { remedy: loopbackRemedy },
+      });
+    return { ...place, obstacle };
   }
 
   /** Once for as long as it lasts. */
@@ -201,13 +253,24 @@ export class DatabasePlaces implements Places {
   }
 }
 
-function isAt(row: Row, { host, port, key }: Place): boolean {
-  return row["host"] === host && row["port"] === port && row["key"] === key;
+function isSame(one: Published | undefined, other: Published): boolean {
+  return (
+    one?.host === other.host &&
+    one.port === other.port &&
+    one.key === other.key &&
+    String(one.others) === String(other.others)
+  );
 }
 
-/** An address of the same network interface that a server on 0.0.0.0 has. */
-function asIPv4(host: string): string {
-  if (!isIPv6(host)) return host;
-  const all = Object.values(networkInterfaces()).find((each) => each!.some(({ address }) => address === host));
-  return all?.find(({ family }) => family === "IPv4")?.address ?? host;
+/** Returns what each node has published, by its name. */
+function publishedIn(rows: readonly Row[]): Map<string, PublishedBy> {
+  const published = new Map<string, PublishedBy>();
+  for (const row of rows) {
+    const others = String(row["others"] ?? "")
+      .split(" ")
+      .filter((each) => isIP(each) !== 0)
+      .slice(0, maxAddresses);
+    published.set(row["node"] as string, { ...(row as unknown as PublishedBy), others });
+  }
+  return published;
 }

@@ -2,9 +2,9 @@
  * Where nodes listen at the moment, for peers that were given no address: the parts of a node, and nodes that share a
  * database. A place is only a hint. A wrong one costs a failed dial, because pinned keys decide who is at the other end.
  */
-import type { HostPort } from "../../transport/transport.ts";
+import type { DialTarget } from "../../transport/transport.ts";
 
-export interface Place extends HostPort {
+export interface Place extends DialTarget {
   /** The fingerprint of the node's key. It is believed until one is pinned. */
   readonly key: string;
 }

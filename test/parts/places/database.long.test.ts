@@ -5,6 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test, type TestContext } from "node:test";
@@ -13,6 +14,7 @@ import { logTables } from "#maceken/database/tables.js";
 import { type MaceKenError, type NodeOptions, startNode } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { ownAddresses } from "#maceken/node/places/own-addresses.js";
 import { claimPartsInDatabase, partsInDatabase } from "#maceken/node/places/parts-table.js";
 import { call, Folder, servicesModule } from "../../cli/harness.ts";
 import { Installation } from "../../compatibility/installation.ts";
@@ -105,12 +107,16 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
     await until("the connections are closed", async () => (await sql(open)).length === 0);
   });
 
-  test("a node that only listens is found, at the address with which it reaches the database", async (t) => {
+  test("a node that only listens is found, at an address that other machines can reach", async (t) => {
     const { start, sql } = await site(t);
     const a = await start("a", { peers: { b: null } });
     const b = await start("b", { listen: "0.0.0.0:0", accept: "any" });
     await talk(a, b);
-    const place = { host: "127.0.0.1", port: b.address.listen!.port, key: b.key };
+    const place = {
+      host: ownAddresses(undefined).find(isIPv4) ?? "127.0.0.1",
+      port: b.address.listen!.port,
+      key: b.key,
+    };
     assert.deepEqual(await sql("SELECT host, port, key FROM maceken_places WHERE node = 'b'"), [place]);
   });
 
