@@ -88,7 +88,7 @@ parentPort.on("message", (told) => (typeof told === "number" ? begin(told) : typ
     try {
       return parentPort.postMessage(await beats(primary));
     } catch (error) {
-      parentPort.postMessage({ trouble: error.message || String(error.code) });
+      parentPort.postMessage({ trouble: error.message || error.code || "the connection was lost" });
     }
     await sleep(everyMs / 4);
   }

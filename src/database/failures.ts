@@ -60,6 +60,10 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/^ .*does not support SSL/, "Switch ssl on in the server, or take sslmode out of --log and PGSSLMODE."],
   [/^(?:ENOENT|EACCES|EISDIR) .*(?:open|read)/, "Correct the file that sslrootcert, sslcert or sslkey names in --log."],
   [/^(?:ENOTFOUND|EAI_AGAIN) /, "Correct the host in --log. With --wait the node waits until the name is known."],
+  [
+    /^ several servers may be the primary/,
+    "Name only the present primary and its replicas in --log, or grant its user EXECUTE on pg_current_wal_lsn() and pg_walfile_name(pg_lsn).",
+  ],
   [/^ .*are replicas/, "Name the primary in --log too, or promote a replica. With --wait the node waits for that."],
   [
     /^ .*wait for a replica/,

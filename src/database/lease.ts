@@ -22,6 +22,8 @@ export class Lease {
   readonly #waiting: (() => void)[] = [];
   /** Why the last beat failed, for people; empty if it did not. */
   trouble = "";
+  /** Whether a beat has been acknowledged since the claim. */
+  hasBeaten = false;
   #lost: { readonly error: unknown } | undefined;
   #whenLost: ((error: unknown) => void) | undefined;
 
@@ -40,7 +42,10 @@ export class Lease {
     this.#sentAt = claimed;
     this.#mostMs = leaseMs * ownShare;
     this.#stopBeats = startBeats({
-      proved: (sent) => this.#proved(sent),
+      proved: (sent) => {
+        this.hasBeaten = true;
+        this.#proved(sent);
+      },
       failing: (trouble) => void (this.trouble = trouble),
       shutOut: (why) => this.lose(shutOut(why)),
       failed: (error) => this.lose(error),

@@ -16,7 +16,7 @@ import {
   claimLog,
   findLogId,
   leaseMs,
-  lookMs as nextLookMs,
+  lookMs,
   OwnerWatch,
   releaseLog,
   rolledBack,
@@ -28,11 +28,9 @@ import { type LogUrl, parseLogUrl } from "./log-url.ts";
 import { cautions, whyWaiting } from "./diagnosis.ts";
 import type { DatabaseSession } from "./session.ts";
 import { PostgresStore } from "./postgres-store.ts";
+import { causeOfSilence, maxSilenceMs, sampleMs, type SilenceCause, SilenceClock } from "./silence.ts";
 import { workingDirectory } from "./working-directory.ts";
 
-/** After this time without an answer from the database, requests are refused. */
-const awayMs = 2_000;
-const lookMs = 250;
 /** How often the server is asked for what an operator should know. */
 const cautionsMs = 60_000;
 /** How long a node that stops waits for the database. */
@@ -87,6 +85,7 @@ interface Ownings {
   readonly store: PostgresStore;
   readonly disk: MirroredDisk;
   readonly running: RunningNote;
+  readonly silence: SilenceClock;
 }
 
 export class OwnedLog implements Ownership {
@@ -101,15 +100,15 @@ export class OwnedLog implements Ownership {
   #whenAsked: ((by: string, at: unknown) => void) | undefined;
   #whenPlaced: ((node: string | undefined) => void) | undefined;
   #stopLooking = (): void => {};
-  #wasAway = false;
-  /** Why the statements wait, as far as the server shows it, and the last reason that an operator was told. */
-  #why = "";
-  #notedWhy = "";
+  /** Why requests are refused, and the last cause that was noted. */
+  #cause: SilenceCause | undefined;
+  #notedCause: SilenceCause | undefined;
+  /** See `SilenceFacts`. */
+  #diagnosis: string | undefined;
   /** When to ask the server again for each; never while it is being asked. */
-  #whyDueMs = 0;
+  #diagnosisDueMs = 0;
   #cautionsDueMs = 0;
   #cautioned: readonly string[] = [];
-  #lack: string | undefined;
 
   /** Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, and those of findDatabase. */
   static async open(found: FoundDatabase, onNote: (note: Note) => void, acceptsLoss = false): Promise<OwnedLog> {
@@ -177,7 +176,8 @@ export class OwnedLog implements Ownership {
           callback(isTakenOver);
         });
       const running = new RunningNote(beats, files.ids);
-      this.#own = { claimed, lease, store, running, disk: new MirroredDisk(url.ports.disk, { commit }, files.sizes) };
+      const disk = new MirroredDisk(url.ports.disk, { commit }, files.sizes);
+      this.#own = { claimed, lease, store, running, disk, silence: new SilenceClock(url.ports.nowMs()) };
     } catch (error) {
       lease.stop();
       throw error;
@@ -185,7 +185,7 @@ export class OwnedLog implements Ownership {
     if (this.#whenLost !== undefined) this.whenLost(this.#whenLost);
     this.#whenPlaced?.(undefined);
     // Not while clients wait for the first turn.
-    this.#cautionsDueMs = url.ports.nowMs() + lookMs;
+    this.#cautionsDueMs = url.ports.nowMs() + sampleMs;
     this.#look();
   }
 
@@ -246,42 +246,63 @@ export class OwnedLog implements Ownership {
 
   /** Every request asks for it, so the clocks are read only now and then while the database answers. */
   get lack(): string | undefined {
-    return this.#lack === undefined ? undefined : (this.#lack = this.#findLack());
+    if (this.#cause !== undefined) this.#cause = this.#findCause();
+    return this.#cause?.text;
   }
 
-  #findLack(): string | undefined {
+  get #unconfirmedMs(): number {
     const { store, lease } = this.#owned;
-    if (Math.max(store.busyMs, lease.silentMs) < awayMs) return undefined;
-    return `the database of the log does not answer (PostgreSQL: ${this.#why || store.trouble || lease.trouble || "no reason is known yet"})`;
+    return Math.max(store.busyMs, lease.silentMs);
+  }
+
+  #findCause(): SilenceCause | undefined {
+    const { store, lease, silence } = this.#owned;
+    if (silence.silenceMs(this.#unconfirmedMs) < maxSilenceMs) return undefined;
+    return causeOfSilence({
+      isCommitLate: store.busyMs >= maxSilenceMs,
+      hasBeaten: lease.hasBeaten,
+      trouble: store.trouble || lease.trouble,
+      diagnosis: this.#diagnosis,
+    });
   }
 
   #look(): void {
     const { ports } = this.found.url;
-    this.#stopLooking = ports.after(lookMs, () => this.#look());
-    const lack = (this.#lack = this.#findLack());
-    const { store, lease } = this.#owned;
+    const { lease, silence } = this.#owned;
+    this.#stopLooking = ports.after(sampleMs, () => this.#look());
+    silence.sample(ports.nowMs(), this.#unconfirmedMs);
+    this.#cause = this.#findCause();
     if (lease.isLost) return;
     // Early enough for the first request that is refused.
-    if (Math.max(store.busyMs, lease.silentMs) < awayMs / 2) {
-      this.#why = "";
+    if (silence.silenceMs(this.#unconfirmedMs) < maxSilenceMs / 2) {
+      this.#diagnosis = undefined;
       if (ports.nowMs() >= this.#cautionsDueMs) void this.#noteCautions();
-    } else if (ports.nowMs() >= this.#whyDueMs) void this.#askWhy();
-    const isNewReason = lack !== undefined && this.#why !== "" && this.#why !== this.#notedWhy;
-    if ((lack !== undefined) === this.#wasAway && !isNewReason) return;
-    this.#wasAway = lack !== undefined;
-    this.#notedWhy = this.#why;
+    } else if (ports.nowMs() >= this.#diagnosisDueMs) void this.#diagnose();
+    this.#noteCause(this.#cause);
+  }
+
+  #noteCause(cause: SilenceCause | undefined): void {
+    const noted = this.#notedCause;
+    if (cause?.kind === noted?.kind) return;
+    this.#notedCause = cause;
     this.#onNote(
-      lack === undefined
-        ? { level: "info", message: "the database of the log answers again; requests are accepted" }
-        : { level: "warn", code: "MK_HELD_BACK", message: `${lack}; requests are refused (503) until it does` },
+      cause === undefined
+        ? { level: "info", message: `${noted!.recovery}; requests are accepted` }
+        : {
+            level: "warn",
+            code: "MK_HELD_BACK",
+            message: `${cause.text}; requests are refused (503) until that changes`,
+          },
     );
   }
 
-  async #askWhy(): Promise<void> {
+  async #diagnose(): Promise<void> {
     const { url } = this.found;
-    this.#whyDueMs = Infinity;
-    this.#why = await withSession(url, 0, (session) => whyWaiting(session, url.needsReplica)).catch(() => "");
-    this.#whyDueMs = url.ports.nowMs() + awayMs / 4;
+    this.#diagnosisDueMs = Infinity;
+    this.#diagnosis = await withSession(url, 0, (session) => whyWaiting(session, url.needsReplica)).catch(
+      () => undefined,
+    );
+    this.#diagnosisDueMs = url.ports.nowMs() + maxSilenceMs / 4;
   }
 
   /** Each is noted once for as long as it lasts. */
@@ -365,7 +386,7 @@ export class OwnedLog implements Ownership {
           seq = seen.seq;
         }
         // It fails if anything was written since the look.
-        const taken = seen.isCareful ? await watch.claim(session, seen) : await url.ports.delay(nextLookMs);
+        const taken = seen.isCareful ? await watch.claim(session, seen) : await url.ports.delay(lookMs);
         if (taken !== undefined) return taken;
       }
     });

@@ -5,7 +5,7 @@
 import type * as Pg from "pg";
 import { MaceKenError } from "../base/error.ts";
 import { whyWaiting } from "./diagnosis.ts";
-import { errorStateOf, poolerRemedy } from "./failures.ts";
+import { errorStateOf, poolerRemedy, troubleOf } from "./failures.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
 import { plainly, setUp } from "./settings.ts";
@@ -91,7 +91,8 @@ export class DatabaseSession {
     await Promise.race([all, first]);
     await Promise.race([all, url.ports.delay(othersMs)]);
     isChosen = true;
-    const latest = primaries.length > 1 ? await lastPromoted(primaries) : primaries[0];
+    let latest: DatabaseSession | undefined = primaries[0];
+    if (primaries.length > 1) latest = await lastPromoted(primaries).catch((error: unknown) => void (failure = error));
     for (const session of primaries) if (session !== latest) session.close();
     if (latest === undefined) throw failure;
     notShared.add(url);
@@ -243,9 +244,9 @@ export class DatabaseSession {
    * Changes when a replica becomes the primary, and when the database is restored to an earlier time: then commits that were visible may be gone. Empty
    * where it cannot be asked.
    */
-  async timeline(): Promise<string> {
+  async timeline(onError?: (error: unknown) => void): Promise<string> {
     const text = "SELECT pg_walfile_name(pg_current_wal_lsn()) AS file";
-    const answer = await this.query(text, [], connectMs).catch(() => undefined);
+    const answer = await this.query(text, [], connectMs).catch((error: unknown) => void onError?.(error));
     // The name of a file of the log begins with eight digits of the timeline.
     return String(answer?.rows[0]?.["file"] ?? "").slice(0, 8);
   }
@@ -263,15 +264,32 @@ function weightOf(error: unknown): number {
   return /CERT|UNABLE_TO_VERIFY/.test(String((error as { readonly code?: unknown } | undefined)?.code)) ? 1 : 0;
 }
 
-/** The server with the highest timeline, which each promotion raises. */
-async function lastPromoted(sessions: readonly DatabaseSession[]): Promise<DatabaseSession | undefined> {
+/**
+ * Returns the session whose server has the highest timeline, which each promotion raises. Where timelines cannot be read, all sessions must lead to
+ * the same server; otherwise this throws.
+ */
+async function lastPromoted(sessions: readonly DatabaseSession[]): Promise<DatabaseSession> {
   let highest = "";
   let latest: DatabaseSession | undefined;
+  let failure: unknown;
   for (const session of sessions) {
-    const timeline = await session.timeline();
+    const timeline = await session.timeline((error) => (failure = error));
     if (timeline > highest) [highest, latest] = [timeline, session];
   }
-  return latest;
+  if (latest !== undefined) return latest;
+  if (errorStateOf(failure) === "") throw failure ?? new Error("no primary has named its timeline");
+  if (await isOneServer(sessions)) return sessions[0]!;
+  throw new Error(`several servers may be the primary, and their timelines cannot be compared: ${troubleOf(failure)}`);
+}
+
+/** Two servers do not start in the same microsecond. */
+async function isOneServer(sessions: readonly DatabaseSession[]): Promise<boolean> {
+  const text = "SELECT extract(epoch FROM pg_postmaster_start_time())::text AS started";
+  const answers = await Promise.all(
+    sessions.map((session) => session.query(text, [], connectMs).catch(() => undefined)),
+  );
+  const starts = new Set(answers.map((answer) => answer?.rows[0]?.["started"]));
+  return starts.size === 1 && !starts.has(undefined);
 }
 
 /** The program may have told `pg` to read some types differently, for all connections. Numbers of 64 bits stay texts. */

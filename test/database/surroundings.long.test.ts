@@ -9,7 +9,9 @@ import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import pg from "pg";
+import type { MaceKenError } from "#maceken/base/error.js";
 import { findLogId, withSession } from "#maceken/database/claim.js";
 import { cautions } from "#maceken/database/diagnosis.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
@@ -114,6 +116,68 @@ describe("the surroundings of a log in PostgreSQL", { skip: !isHere && "PostgreS
     const cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
     await until("it waits for the replica", async () => (await pair.primary.run(cancel)).length > 0);
     assert.equal((await written).isCertain, false);
+  });
+
+  test("a node that was suspended does not blame the database, and refuses nothing", async () => {
+    const node = start(await newRole("suspended"));
+    await add(node);
+    node.stderr = "";
+    node.child.kill("SIGSTOP");
+    await delay(3_000);
+    const waiting = call(await node.url(), "/ledger/add", "meanwhile");
+    await delay(100);
+    node.child.kill("SIGCONT");
+    assert.deepEqual(await waiting, { status: 200, body: 2 });
+    assert.doesNotMatch((await node.kill("SIGTERM")).stderr, /the database of the log/);
+  });
+
+  test("a heartbeat whose thread starts late is named as the cause, in notes and in answers", async () => {
+    const gate = join(folder.path, "gate");
+    const wait = `while (!require("node:fs").existsSync(${JSON.stringify(gate)})) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);`;
+    folder.write(
+      "slow-threads.cjs",
+      `const threads = require("node:worker_threads");
+      threads.Worker = class extends threads.Worker {
+        constructor(program, options) {
+          super(options?.workerData?.beat === undefined ? program : ${JSON.stringify(wait)} + program, options);
+        }
+      };
+      require("node:module").syncBuiltinESMExports();`,
+    );
+    const node = start(await newRole("slow"), { NODE_OPTIONS: "--require ./slow-threads.cjs" });
+    await node.until(
+      /MK_HELD_BACK.*the heartbeat of this process is late, because its thread is slow to start/,
+      "stderr",
+    );
+    const refused = await call(await node.url(), "/ledger/add", "refused");
+    assert.equal(refused.status, 503);
+    assert.match(JSON.stringify(refused.body), /the heartbeat of this process is late/);
+    writeFileSync(gate, "");
+    await node.until(/the heartbeat of this process is on time again/, "stderr");
+    assert.equal(await add(node), 1);
+    assert.doesNotMatch((await node.kill("SIGTERM")).stderr, /the database of the log/);
+  });
+
+  test("a role that cannot read timelines may name one primary twice, but not two primaries", async (t) => {
+    const other = await PostgresServer.create({ fsync: "off" });
+    t.after(() => other.remove());
+    await newRole("blind");
+    await other.run("CREATE ROLE blind LOGIN");
+    for (const server of [pair.primary, other])
+      await server.run("REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn() FROM PUBLIC");
+    t.after(() => pair.primary.run("GRANT EXECUTE ON FUNCTION pg_current_wal_lsn() TO PUBLIC"));
+    const urlOf = (...servers: readonly PostgresServer[]): string =>
+      `postgres://blind@${servers.map(({ port }) => `127.0.0.1:${port}`).join(",")}/postgres`;
+    assert.equal(await once(urlOf(pair.primary, pair.primary, pair.replica)), 1);
+    // A server that answers much later than the first is not waited for.
+    let refusal: MaceKenError | undefined;
+    const connect = (): Promise<void> => inSession(urlOf(pair.primary, other), async () => {});
+    await until("both primaries answer", async () => (refusal = await connect().catch((error) => error)));
+    assert.match(
+      refusal!.message,
+      /several servers may be the primary.*permission denied for function pg_current_wal_lsn/,
+    );
+    assert.match(refusal!.remedy, /EXECUTE on pg_current_wal_lsn\(\)/);
   });
 
   test("another role, and a search path in the URL, get tables of their own", async () => {

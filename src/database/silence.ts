@@ -1,0 +1,74 @@
+/**
+ * Measures for how long the commits or heartbeats of a log have gone unconfirmed, and says who is to blame: the database or this process. Only
+ * for backpressure and for people: whether an answer may leave is decided by the lease.
+ */
+
+/** After this time without a confirmation, requests are refused. */
+export const maxSilenceMs = 2_000;
+/** How often the silence is sampled. */
+export const sampleMs = 250;
+
+/**
+ * Leaves out the time in which the main thread could not listen, because it was in a long turn or the process was suspended. The
+ * confirmations of that time may be waiting unread.
+ */
+export class SilenceClock {
+  #sampledAtMs: number;
+  #listenedMs = 0;
+
+  constructor(nowMs: number) {
+    this.#sampledAtMs = nowMs;
+  }
+
+  /** Call it every `sampleMs`. `unconfirmedMs` is the age of the oldest thing that is not confirmed. */
+  sample(nowMs: number, unconfirmedMs: number): void {
+    const stepMs = Math.min(nowMs - this.#sampledAtMs, 2 * sampleMs);
+    this.#sampledAtMs = nowMs;
+    this.#listenedMs = Math.min(this.#listenedMs + stepMs, unconfirmedMs);
+  }
+
+  /** Returns how much of `unconfirmedMs` counts. */
+  silenceMs(unconfirmedMs: number): number {
+    return Math.min(this.#listenedMs, unconfirmedMs);
+  }
+}
+
+export interface SilenceFacts {
+  /** Whether a commit is overdue, and not only a heartbeat. */
+  readonly isCommitLate: boolean;
+  /** Whether any heartbeat of this owner has been confirmed. */
+  readonly hasBeaten: boolean;
+  /** Why the last commit or heartbeat failed; empty if it did not. */
+  readonly trouble: string;
+  /** Why statements wait, as a new connection found it: empty if the server shows no reason, undefined if it has not answered. */
+  readonly diagnosis: string | undefined;
+}
+
+export interface SilenceCause {
+  /** Why requests are refused. */
+  readonly text: string;
+  /** The note for the end of the silence. */
+  readonly recovery: string;
+  /** A cause is noted when this changes. The errors of single tries do not change it. */
+  readonly kind: string;
+}
+
+const timedOut = /timeout|has not answered for \d+ ms$/i;
+
+export function causeOfSilence({ isCommitLate, hasBeaten, trouble, diagnosis }: SilenceFacts): SilenceCause {
+  const isUnexplained = !diagnosis && (trouble === "" || (diagnosis === "" && timedOut.test(trouble)));
+  if (isUnexplained && !isCommitLate && (!hasBeaten || diagnosis === "")) {
+    const why = hasBeaten
+      ? "although the database answers: this machine or the database's is overloaded"
+      : "because its thread is slow to start: this machine is overloaded";
+    const text = `the heartbeat of this process is late, ${why}`;
+    return { text, recovery: "the heartbeat of this process is on time again", kind: "heartbeat" };
+  }
+  if (isUnexplained && diagnosis === "") {
+    const text =
+      "a commit of the log is late, although the database answers: its disk, the network or a machine is overloaded";
+    return { text, recovery: "the commits of the log are on time again", kind: "commit" };
+  }
+  const text = `the database of the log does not answer (PostgreSQL: ${diagnosis || trouble || "no reason is known yet"})`;
+  return { text, recovery: "the database of the log answers again", kind: `database ${diagnosis ?? ""}` };
+}
