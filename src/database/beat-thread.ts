@@ -33,8 +33,9 @@ async function beats(connectionString) {
   client.on("error", () => {});
   client.on("notice", ({ code }) => (isWarned ||= String(code).startsWith("01")));
   client.on("notification", ({ payload }) => {
-    const { to, by, at, placed } = parse(payload) || {};
+    const { to, by, at, placed, commandFor } = parse(payload) || {};
     if (typeof placed === "string") parentPort.postMessage({ placed });
+    if (commandFor === owner) parentPort.postMessage("commanded");
     if (to === owner && typeof by === "string") parentPort.postMessage({ asked: by, at });
   });
   try {
@@ -116,6 +117,8 @@ export interface BeatEvents {
   asked(by: string, at: unknown): void;
   /** This node has published where it listens, by a message that anybody can send. Undefined: such messages may have been missed. */
   placed?(node: string | undefined): void;
+  /** An operator's command may wait in the database. Anybody can send this message. */
+  commanded?(): void;
   /** The database names another owner: a later one, or an earlier one because it was set back to an earlier time. */
   shutOut(why: "taken over" | "set back"): void;
   /** The thread has ended for another reason than `stop`. */
@@ -133,6 +136,7 @@ type Told =
   | { readonly asked: string; readonly at: unknown }
   | { readonly placed: string }
   | "connected"
+  | "commanded"
   | "taken over"
   | "set back";
 
@@ -205,7 +209,8 @@ export class BeatThread {
       this.isConnected = true;
       if (this.#epoch !== undefined) this.#thread.postMessage(this.#epoch);
       this.#events?.placed?.(undefined);
-    } else if (typeof told === "string") this.#events?.shutOut(told);
+    } else if (told === "commanded") this.#events?.commanded?.();
+    else if (typeof told === "string") this.#events?.shutOut(told);
     else if ("trouble" in told) {
       this.#events?.failing(told.trouble);
       this.#findPrimary();

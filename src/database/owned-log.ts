@@ -99,6 +99,7 @@ export class OwnedLog implements Ownership {
   #whenLost: ((error: unknown) => void) | undefined;
   #whenAsked: ((by: string, at: unknown) => void) | undefined;
   #whenPlaced: ((node: string | undefined) => void) | undefined;
+  #whenCommanded: (() => void) | undefined;
   #stopLooking = (): void => {};
   /** Why requests are refused, and the last cause that was noted. */
   #cause: SilenceCause | undefined;
@@ -162,6 +163,7 @@ export class OwnedLog implements Ownership {
           ...events,
           asked: (by, at) => this.#whenAsked?.(by, at),
           placed: (peer) => this.#whenPlaced?.(peer),
+          commanded: () => this.#whenCommanded?.(),
         }),
       (why) => (why === "set back" ? rolledBack(node, url) : takenOver(found)),
       claimed.sentAt,
@@ -242,6 +244,11 @@ export class OwnedLog implements Ownership {
   /** Calls back when a node has published where it listens. Without a node: any place may have changed, also that of this one. */
   whenPlaced(callback: (node: string | undefined) => void): void {
     this.#whenPlaced = callback;
+  }
+
+  /** Calls back when an operator's command may wait in the database. */
+  whenCommanded(callback: () => void): void {
+    this.#whenCommanded = callback;
   }
 
   /** Every request asks for it, so the clocks are read only now and then while the database answers. */

@@ -46,14 +46,17 @@ test("parts on two machines are one node for commands on any machine", { skip },
   assert.deepEqual(seriesOf(await carts.metricsOfAll(2), "maceken_part_up"), { 0: 1, 1: 1, 2: 1, 3: 1 });
   assert.equal((await carts.dashboard(3, { command: "overview" })).waiting.dead, 3);
 
-  // A machine without parts reads the logs, and changes nothing.
+  // A machine without parts reads the logs, and sends changes through the database.
   const outside = await carts.start(["status", ...node], third).ended;
   assert.match(
     outside.stdout,
     /^running +4 of 4 parts; 4 of them cannot be asked from here.*^ +3 +not asked +\d+ +far /ms,
   );
-  const refused = await carts.start(["dead", "drop", ...node, "--all"], third).ended;
-  assert.match(refused.stderr, /^MK_NODE_NOT_RUNNING: part 0: /);
+  const inThird = (await dead()).find(({ part }) => part === 2)!;
+  const dropped = await carts.start(["dead", "drop", ...node, `2/${inThird.id}`], third).ended;
+  assert.equal(dropped.stdout, `dead letter 2/${inThird.id} is dropped\n`, dropped.stderr);
+  await carts.call(carts.keys[2]!, "trouble", "again");
+  await until("three dead letters", async () => (await dead()).length === 3);
 
   other.child.kill("SIGSTOP");
   assert.deepEqual(seriesOf(await carts.metrics(0), "maceken_part_up"), { 0: 1, 1: 1, 2: 0, 3: 0 });

@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { planCommit } from "#maceken/database/commit-plan.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
 import { logTables } from "#maceken/database/tables.js";
+import { commandsTable } from "#maceken/node/operators/database-commands.js";
 import { placesTable } from "#maceken/node/places/database-places.js";
 import { machineTables } from "#maceken/node/places/machines-table.js";
 import { partsTable } from "#maceken/node/places/parts-table.js";
@@ -84,7 +85,7 @@ test("without the package pg, the error has the line to type", async () => {
 });
 
 test("the page about missing tables has the statements", () => {
-  for (const statements of [logTables, placesTable, partsTable, machineTables])
+  for (const statements of [logTables, commandsTable, placesTable, partsTable, machineTables])
     assert.ok(readDocument("docs/errors/MK_DATABASE_TABLE.md").includes(statements), statements);
 });
 

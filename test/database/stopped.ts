@@ -38,7 +38,8 @@ syncBuiltinESMExports();`,
     const TMPDIR = join(folder.path, machine);
     mkdirSync(TMPDIR, { recursive: true });
     const NODE_OPTIONS = `--import ${join(folder.path, "host.mjs")}`;
-    return folder.start([...args, "--log", pair.url], { NODE_OPTIONS, MACHINE: machine, MACHINE_TMPDIR: TMPDIR });
+    const log = args.includes("--log") ? [] : ["--log", pair.url];
+    return folder.start([...args, ...log], { NODE_OPTIONS, MACHINE: machine, MACHINE_TMPDIR: TMPDIR });
   };
   const node = (machine: string): Started => on(machine, "run", "desk.ts", "--name", "desk", "--http", "0");
   const drop = (machine: string, ...more: string[]): Promise<Ended> =>
@@ -79,7 +80,7 @@ syncBuiltinESMExports();`,
       await elsewhere.kill("SIGKILL");
     });
 
-  test("an effect is dropped on another machine, after a kill and after a clean stop, but not while the node runs", async () => {
+  test("an effect is dropped on another machine, after a kill and after a clean stop", async () => {
     const seen: string[] = [];
     for (const signal of ["SIGKILL", "SIGTERM"] as const) {
       const first = node("a");
@@ -89,14 +90,6 @@ syncBuiltinESMExports();`,
       const waiting = async (): Promise<number> =>
         (JSON.parse((await on("b", "effects", "ls", "desk", "--json").ended).stdout) as unknown[]).length;
       await until("it waits", async () => (await waiting()) === 1);
-      const refused = await drop("b", "--all");
-      assert.equal(refused.code, exitCode.failure);
-      assert.match(
-        refused.stderr,
-        new RegExp(
-          `^MK_NODE_NOT_RUNNING: desk does not run on this machine: .* in use by process ${first.child.pid} on`,
-        ),
-      );
       await first.kill(signal);
 
       const dropped = await drop("b", "--all");
@@ -117,6 +110,44 @@ syncBuiltinESMExports();`,
       );
       await again.kill("SIGTERM");
     }
+  });
+
+  test("a node that runs on another machine takes commands through the database, from roles that may write there", async () => {
+    const running = on("a", "run", "desk.ts", "--name", "far", "--http", "0");
+    const url = await running.url();
+    await until("the start is over", async () => (await call(url, "/desk/look")).status === 200);
+    const effects = (...args: string[]): Promise<Ended> => on("b", "effects", args[0]!, "far", ...args.slice(1)).ended;
+    const waiting = async (): Promise<number> =>
+      (JSON.parse((await effects("ls", "--json")).stdout) as unknown[]).length;
+    void call(url, "/desk/attempt", "hang").catch(() => {});
+    await until("it waits", async () => (await waiting()) === 1);
+
+    const paused = await effects("pause", "hang", "--json");
+    assert.equal(paused.code, exitCode.ok, paused.stderr);
+    assert.equal(JSON.parse(paused.stdout).running, undefined, "the running node has done it");
+    assert.match((await effects("drop", "999")).stderr, /^MK_USAGE: .*999/);
+
+    await pair.primary.run("CREATE ROLE reader LOGIN", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader");
+    const refused = await effects("drop", "--all", "--log", pair.url.replace("postgres@", "reader@"));
+    assert.equal(refused.code, exitCode.failure);
+    assert.match(
+      refused.stderr,
+      /^MK_NODE_NOT_RUNNING: far does not run on this machine: .*permission denied[^]*the same command on a,/,
+    );
+
+    // The table counts for nothing if such a role has made it. The request is then withdrawn, and stays undone.
+    await pair.primary.run("ALTER TABLE maceken_commands OWNER TO reader");
+    const ignored = await effects("drop", "--all", "--log", pair.url.replace("postgres@", "reader@"));
+    assert.match(ignored.stderr, /^MK_NODE_NOT_RUNNING: .*it has not taken the command/);
+    await pair.primary.run("ALTER TABLE maceken_commands OWNER TO postgres");
+    assert.deepEqual(await pair.primary.run("SELECT FROM maceken_commands"), []);
+    assert.equal(await waiting(), 1);
+
+    const dropped = await effects("drop", "--all");
+    assert.equal(dropped.code, exitCode.ok, dropped.stderr);
+    await until("the call has its error", async () => String((await call(url, "/desk/look")).body) === "MK_CANCELLED");
+    assert.deepEqual(await pair.primary.run("SELECT FROM maceken_commands"), []);
+    await running.kill("SIGTERM");
   });
 
   test("a database that takes no more writes does not keep the operator waiting for ever", async () => {

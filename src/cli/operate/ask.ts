@@ -10,7 +10,7 @@ import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { demandDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
-import type { StoppedNode } from "../../node/stopped-node.ts";
+import type { LogPlace, StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/operators/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
@@ -68,14 +68,23 @@ export function whether(running: boolean): { readonly running?: false } {
 export async function operate<T>(path: string, action: (order: Order) => Promise<T>): Promise<Done<T>> {
   const { directory } = demandDirectory(new NodeDisk(), path);
   let stopped: StoppedNode | undefined;
+  let remote: Send | undefined;
   const order = async (request: ControlRequest): Promise<unknown> => {
     while (stopped === undefined) {
+      if (remote !== undefined) return remote(request);
       const { answer, holder } = await reach(directory, request).catch((error: unknown) => {
         throw asUnknown(error, request);
       });
       if (answer !== undefined) return answer;
       if (holder !== undefined) throw silent(holder, path, directory);
-      stopped = await openStopped(directory);
+      const copied = copiedLogs.get(directory);
+      try {
+        stopped = await openStopped(copied ?? { directory });
+      } catch (error) {
+        if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED") throw error;
+        // Without a database, a process has just begun to use the directory, and is asked next.
+        if (copied !== undefined) remote = throughDatabase(copied.url, copied.node, error);
+      }
     }
     return stopped.answer(request);
   };
@@ -88,26 +97,38 @@ export async function operate<T>(path: string, action: (order: Order) => Promise
   }
 }
 
-/** Undefined if a process has just begun to use the directory. */
-async function openStopped(directory: string): Promise<StoppedNode | undefined> {
+async function openStopped(place: LogPlace): Promise<StoppedNode> {
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   const { StoppedNode } = await import("../../node/stopped-node.ts");
-  const copied = copiedLogs.get(directory);
-  try {
-    return await StoppedNode.open(copied ?? { directory });
-  } catch (error) {
-    if (!(error instanceof MaceKenError) || error.code !== "MK_DIRECTORY_LOCKED") throw error;
-    if (copied === undefined) return undefined;
+  return StoppedNode.open(place);
+}
+
+type Send = (request: ControlRequest) => Promise<unknown>;
+
+/** Sends requests to a node that runs where its control socket cannot be reached. `inUse` is the error that names its process. */
+function throughDatabase(log: string, node: string, inUse: MaceKenError): Send {
+  return async (request) => {
+    const { sendThroughDatabase } = await import("../../node/operators/database-commands.ts");
+    const delivery = await sendThroughDatabase(log, node, request).catch((error: unknown) => {
+      throw asUnknown(error, request);
+    });
+    if ("answer" in delivery) return delivery.answer;
     const { hostName } = await import("../../database/claim.ts");
-    if ((error.details as { readonly host?: string } | undefined)?.host === hostName)
-      throw new MaceKenError("MK_NODE_SILENT", `${copied.node} cannot be asked: ${error.message}; nothing was done`, {
-        details: error.details,
+    const { details } = inUse;
+    const host = (details as { readonly host?: string } | undefined)?.host;
+    const why = `${inUse.message}, and \`${request.command}\` could not be sent through the database: ${delivery.whyNotSent}`;
+    if (host === hostName)
+      throw new MaceKenError("MK_NODE_SILENT", `${node} cannot be asked: ${why}`, {
+        details,
         remedy:
           "Run the command as the user who runs the node, or as root; outside of Linux also with the node's TMPDIR.",
       });
-    throw new MaceKenError("MK_NODE_NOT_RUNNING", `${copied.node} does not run on this machine: ${error.message}`);
-  }
+    throw new MaceKenError("MK_NODE_NOT_RUNNING", `${node} does not run on this machine: ${why}`, {
+      details,
+      remedy: `Run the same command on ${host ?? "the node's machine"}, as the user who runs the node.`,
+    });
+  };
 }
 
 function silent(holder: LockOwner, path: string, directory: string): MaceKenError {

@@ -176,7 +176,7 @@ function callAt(path: string, directory: string, request: unknown, waitMs: numbe
         );
       else if (piece[piece.length - 1] === newline) {
         socket.destroy();
-        settle(Buffer.concat(pieces).toString("utf8"), resolve, reject);
+        resolve(Promise.resolve(Buffer.concat(pieces).toString("utf8")).then(valueOfAnswer));
       }
     });
     // If the node ends before we are connected, it counts as not running.
@@ -187,11 +187,12 @@ function callAt(path: string, directory: string, request: unknown, waitMs: numbe
   });
 }
 
-function settle(text: string, resolve: (value: unknown) => void, reject: (error: unknown) => void): void {
+/** Returns the value in a node's answer, or undefined if it is the node of another directory. Throws the error that the node has answered with. */
+export function valueOfAnswer(text: string): unknown {
   const answer = JSON.parse(text) as { ok: boolean; elsewhere?: boolean; value?: unknown; error?: SentError };
-  if (answer.elsewhere === true) return resolve(undefined);
-  if (answer.ok) return resolve(answer.value ?? null);
-  reject(errorOfNode(answer.error!, "MK_HANDLER_FAILED"));
+  if (answer.elsewhere === true) return undefined;
+  if (answer.ok) return answer.value ?? null;
+  throw errorOfNode(answer.error!, "MK_HANDLER_FAILED");
 }
 
 /** An error as it travels between processes. */
@@ -287,9 +288,17 @@ async function answer(
   }
   // A copy of a data directory names the socket of the original node, which must not answer for the copy.
   if (asked?.directory !== directory) return { text: JSON.stringify({ ok: false, elsewhere: true }) };
+  return answerRequest(asked.request, handle);
+}
+
+/** Carries out the request, and returns its value or its MaceKenError as the text that `valueOfAnswer` reads. */
+export async function answerRequest(
+  request: unknown,
+  handle: (request: unknown) => Promise<unknown>,
+): Promise<Answered> {
   let value: unknown;
   try {
-    value = (await handle(asked.request)) ?? null;
+    value = (await handle(request)) ?? null;
   } catch (error) {
     // Only mistakes of the operator are answered. Any other error is a bug in MaceKen and ends the node, as everywhere.
     if (!(error instanceof MaceKenError)) throw error;

@@ -10,7 +10,7 @@ import type { DatabaseSession, Row } from "../../database/session.ts";
 export const answerMs = 10_000;
 
 /** A statement that fails would say the same, but also in the server's log. */
-async function hasTable(session: DatabaseSession, table: string): Promise<boolean> {
+export async function hasTable(session: DatabaseSession, table: string): Promise<boolean> {
   return (await session.query("SELECT WHERE to_regclass($1) IS NOT NULL", [table], answerMs)).count > 0;
 }
 

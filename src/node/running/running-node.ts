@@ -322,6 +322,7 @@ export async function openControl(node: RunningNode): Promise<() => Promise<void
       import("../operators/control-socket.ts"),
       node.commands(),
     ]);
+    takeCommandsFromDatabase(node, handle);
     const handOver = loadedSoon(
       () => import("../moving/old-same-machine.ts"),
       () => node.isReady,
@@ -343,4 +344,19 @@ export async function openControl(node: RunningNode): Promise<() => Promise<void
     });
     return async () => {};
   }
+}
+
+/** Commands from machines that cannot reach the control socket come through the database of the log. */
+function takeCommandsFromDatabase(node: RunningNode, handle: Commands): void {
+  const { log } = node.storage;
+  if (log === undefined) return;
+  const load = async () =>
+    new (await import("../operators/database-commands.ts")).CommandInbox(log, handle, node.options.onNote);
+  const getInbox = loadedSoon(load, () => node.isReady);
+  const checkInbox = async (): Promise<void> => {
+    // If the files of the package are gone, the command reports that it was not taken.
+    const inbox = await getInbox().catch(() => undefined);
+    if (node.isReady) await inbox?.check();
+  };
+  log.whenCommanded(() => void checkInbox());
 }
