@@ -28,7 +28,7 @@ import { type LogUrl, parseLogUrl } from "./log-url.ts";
 import { cautions, whyWaiting } from "./diagnosis.ts";
 import type { DatabaseSession } from "./session.ts";
 import { PostgresStore } from "./postgres-store.ts";
-import { causeOfSilence, maxSilenceMs, sampleMs, type SilenceCause, SilenceClock } from "./silence.ts";
+import { CauseHistory, maxSilenceMs, sampleMs, type SilenceCause, SilenceClock } from "./silence.ts";
 import { workingDirectory } from "./working-directory.ts";
 
 /** How often the server is asked for what an operator should know. */
@@ -104,6 +104,7 @@ export class OwnedLog implements Ownership {
   /** Why requests are refused, and the last cause that was noted. */
   #cause: SilenceCause | undefined;
   #notedCause: SilenceCause | undefined;
+  readonly #causes = new CauseHistory();
   /** See `SilenceFacts`. */
   #diagnosis: string | undefined;
   /** When to ask the server again for each; never while it is being asked. */
@@ -265,7 +266,7 @@ export class OwnedLog implements Ownership {
   #findCause(): SilenceCause | undefined {
     const { store, lease, silence } = this.#owned;
     if (silence.silenceMs(this.#unconfirmedMs) < maxSilenceMs) return undefined;
-    return causeOfSilence({
+    return this.#causes.causeAt(this.found.url.ports.nowMs(), {
       isCommitLate: store.busyMs >= maxSilenceMs,
       hasBeaten: lease.hasBeaten,
       trouble: store.trouble || lease.trouble,

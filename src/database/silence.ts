@@ -51,6 +51,7 @@ export interface SilenceCause {
   readonly recovery: string;
   /** A cause is noted when this changes. The errors of single tries do not change it. */
   readonly kind: string;
+  readonly blamesDatabase: boolean;
 }
 
 const timedOut = /timeout|has not answered for \d+ ms$/i;
@@ -62,13 +63,34 @@ export function causeOfSilence({ isCommitLate, hasBeaten, trouble, diagnosis }: 
       ? "although the database answers: this machine or the database's is overloaded"
       : "because its thread is slow to start: this machine is overloaded";
     const text = `the heartbeat of this process is late, ${why}`;
-    return { text, recovery: "the heartbeat of this process is on time again", kind: "heartbeat" };
+    return {
+      text,
+      recovery: "the heartbeat of this process is on time again",
+      kind: "heartbeat",
+      blamesDatabase: false,
+    };
   }
   if (isUnexplained && diagnosis === "") {
     const text =
       "a commit of the log is late, although the database answers: its disk, the network or a machine is overloaded";
-    return { text, recovery: "the commits of the log are on time again", kind: "commit" };
+    return { text, recovery: "the commits of the log are on time again", kind: "commit", blamesDatabase: false };
   }
   const text = `the database of the log does not answer (PostgreSQL: ${diagnosis || trouble || "no reason is known yet"})`;
-  return { text, recovery: "the database of the log answers again", kind: `database ${diagnosis ?? ""}` };
+  return { text, recovery: "the database of the log answers again", kind: diagnosis ?? "", blamesDatabase: true };
+}
+
+/** A database that has just come back answers new connections before the heartbeat has reconnected. That moment still belongs to its outage. */
+export class CauseHistory {
+  #outage: SilenceCause | undefined;
+  #outageSeenMs = -Infinity;
+
+  causeAt(nowMs: number, facts: SilenceFacts): SilenceCause {
+    const cause = causeOfSilence(facts);
+    const outage = nowMs - this.#outageSeenMs < maxSilenceMs ? this.#outage : undefined;
+    if (!cause.blamesDatabase) return outage ?? cause;
+    // A reason that is no longer known is not worth a note.
+    this.#outage = { ...cause, kind: cause.kind || (outage?.kind ?? "") };
+    this.#outageSeenMs = nowMs;
+    return this.#outage;
+  }
 }

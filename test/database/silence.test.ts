@@ -1,7 +1,14 @@
 /** Goal: the database is blamed for a silence only if it is the cause. Method: the clock and the words of silence.ts, with made-up times and facts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { causeOfSilence, maxSilenceMs, sampleMs, SilenceClock, type SilenceFacts } from "#maceken/database/silence.js";
+import {
+  CauseHistory,
+  causeOfSilence,
+  maxSilenceMs,
+  sampleMs,
+  SilenceClock,
+  type SilenceFacts,
+} from "#maceken/database/silence.js";
 
 /** Nothing is confirmed from time 0 on. Returns the silence that counts after samples with these pauses. */
 function silenceAfter(pausesMs: readonly number[]): number {
@@ -48,4 +55,13 @@ test("each cause has its own words", () => {
     ],
   ];
   for (const [facts, words] of cases) assert.match(causeOfSilence({ ...usual, ...facts }).text, words);
+});
+
+test("the moment after an outage is not blamed on the heartbeat, unless that stays late", () => {
+  const history = new CauseHistory();
+  const facts: SilenceFacts = { isCommitLate: false, hasBeaten: true, trouble: "", diagnosis: "a replica is missing" };
+  const outage = history.causeAt(0, facts);
+  assert.equal(history.causeAt(250, { ...facts, diagnosis: undefined }).kind, outage.kind);
+  assert.equal(history.causeAt(500, { ...facts, diagnosis: "" }).recovery, "the database of the log answers again");
+  assert.match(history.causeAt(250 + maxSilenceMs, { ...facts, diagnosis: "" }).text, /^the heartbeat/);
 });

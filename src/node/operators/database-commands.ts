@@ -118,13 +118,13 @@ function requestIn(text: string): unknown {
   }
 }
 
-export type Delivery = { readonly answer: unknown } | { readonly whyNotSent: string };
+export type SentCommand = { readonly answer: unknown } | { readonly whyNotSent: string };
 
 /**
  * Sends one request to the process that owns the node's log. Throws the MaceKenError that the node answers with, or MK_NODE_SILENT if it is not
  * known whether the request was carried out. Further errors: those of connecting to the database.
  */
-export function sendThroughDatabase(log: string, node: string, request: unknown): Promise<Delivery> {
+export function sendThroughDatabase(log: string, node: string, request: unknown): Promise<SentCommand> {
   const url = parseLogUrl(log);
   return withSession(url, 0, async (session) => {
     const id = randomUUID();
