@@ -1,8 +1,8 @@
 # Alerts for Prometheus: add this file to `rule_files`. Each names the command that shows more.
 # Name the scrape job `maceken`, and include the standbys. A Rejection does not count as a failure.
 # Severity `page`: a process is down or nobody runs the node; requests, handlers or effects keep failing; the disk, the database
-# or its replica is slow; the archive fails or is behind.
-# Severity `ticket`: a standby is missing or behind; a peer is away; there are dead letters, slow handlers or untracked writes;
+# or its replica is slow; the archive fails or is behind; a part is down or cut off; the parts run different versions.
+# Severity `ticket`: a part hangs; a standby is missing or behind; a peer is away; there are dead letters, slow handlers or untracked writes;
 # old turns cannot be removed from the archive.
 groups:
   - name: maceken
@@ -20,6 +20,26 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations: { summary: "No process runs {{ $labels.name }}: start one. `maceken status DIR` and the notes of a standby say why it does not take over" }
+      # No machine gets an answer from the part. `for` is longer than a restart or a move.
+      - alert: MaceKenPartDown
+        expr: max by (job, name, part) (maceken_part_up) == 0
+        for: 30s
+        labels: { severity: page }
+        annotations: { summary: "Part {{ $labels.part }} of {{ $labels.name }} does not answer, so requests for its keys fail: `maceken status DIR` says why" }
+      # The next three have no `for`, because a node reports these troubles only when they have lasted for some seconds.
+      # `maceken run` replaces a part that hangs. If that does not help, MaceKenPartDown pages.
+      - alert: MaceKenPartHangs
+        expr: max by (job, name) (max_over_time(maceken_parts_missing{cause="hung"}[5m])) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "A part of {{ $labels.name }} hangs, or did in the last five minutes: the node's notes name its process" }
+      - alert: MaceKenPartsCutOff
+        expr: max by (job, name, instance) (maceken_parts_missing{cause=~"unreachable|unknown"}) > 0
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} cannot reach some parts of {{ $labels.name }}: `maceken status NAME --log URL` shows what each part sees, and why" }
+      - alert: MaceKenVersionsMixed
+        expr: max by (job, name) (maceken_versions_mixed) == 1
+        labels: { severity: page }
+        annotations: { summary: "The parts of {{ $labels.name }} run different versions, so messages between them are held back: `maceken status DIR` says how to finish the deployment" }
       - alert: MaceKenRequestsFail
         expr: >-
           sum by (job, instance) (increase(maceken_http_answers_total{outcome="failed"}[10m])) > 3

@@ -1,5 +1,6 @@
 /** A page of metrics with everything that a node can have on it, for the reference and for tests. */
 import { Histogram, Histograms } from "#maceken/base/histogram.js";
+import type { NodePart } from "#maceken/base/part.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
@@ -9,8 +10,9 @@ import { partsMetricsText } from "#maceken/observe/state/part-metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
 /** One that has not begun. */
-export function newKernel(): Kernel {
+export function newKernel(part?: NodePart): Kernel {
   return new Kernel({
+    part,
     name: "bank",
     app: new AppDefinition({ version: 1 }),
     peering: noPeers,
@@ -42,7 +44,15 @@ export function metricsPage(): string {
 
 /** What a node with parts adds. */
 export function partsPage(): string {
-  return partsMetricsText("carts", [{ part: 3, isUp: true, text: "", standbys: 1 }]);
+  const parts = { missingParts: [], seesOtherVersion: false, heldMessages: 0 };
+  const page = metricsText(newKernel({ node: "carts", index: 3, count: 4 }), {
+    unanswered: 0,
+    isHeldBack: false,
+    parts,
+  });
+  const ofEveryNode = new Set(metricsPage().match(/\b(?:maceken|process)_\w+/g));
+  const added = page.split("\n").filter((line) => !ofEveryNode.has(/\b(?:maceken|process)_\w+/.exec(line)?.[0] ?? ""));
+  return partsMetricsText("carts", [{ part: 3, isUp: true, text: added.join("\n"), standbys: 1 }]);
 }
 
 /** What a node shows while it is a standby. */

@@ -176,10 +176,7 @@ export const errorCodes = {
     "Start the peer that the message names, or remove it with `maceken peers forget DIR NAME`; --outbox-quota raises the limit. Then the same call succeeds.",
     true,
   ),
-  MK_HELD_BACK: code(
-    "Try again after a moment. If it persists, fix the cause that the message names, such as a full disk or too little memory.",
-    true,
-  ),
+  MK_HELD_BACK: code("Try again after a moment. If it persists, fix the cause that the message names.", true),
   MK_SUSPENDED_FULL: code(
     "Try again later: too many calls are suspended on this node. `maceken calls ls DIR` shows what they are waiting for.",
     true,

@@ -23,19 +23,25 @@ export type Command =
 
 export type Question = DashboardRequest | Command;
 
+interface ErrorBody {
+  readonly code: string;
+  readonly message: string;
+  readonly remedy?: string;
+  readonly details?: { readonly standby?: string } | null;
+}
+
 /** An error that the node has answered. */
 export class AnsweredError extends Error {
   readonly code: string;
   readonly remedy: string;
+  /** The name of the node, if the answer only says that this process is a healthy standby of it. */
+  readonly standby: string | undefined;
 
-  constructor({
-    code,
-    message,
-    remedy,
-  }: { readonly code: string; readonly message: string; readonly remedy?: string }) {
+  constructor({ code, message, remedy, details }: ErrorBody) {
     super(message);
     this.code = code;
     this.remedy = remedy ?? "";
+    this.standby = details?.standby;
   }
 }
 
@@ -72,7 +78,7 @@ export async function askNode<T>(question: Question): Promise<T> {
   const answer = (await response.json().catch(() => undefined)) as unknown;
   if (response.ok && answer !== undefined) return answer as T;
   throw new AnsweredError(
-    (answer as AnsweredError | undefined) ?? {
+    (answer as ErrorBody | undefined) ?? {
       code: "",
       message: `the answer has status ${response.status} and is not from a node`,
     },

@@ -82,6 +82,7 @@ function Page() {
   }, [answer, title]);
   if (error instanceof AnsweredError && error.code === "MK_UNAUTHENTICATED")
     return <Login error={error} again={again} />;
+  if (error instanceof AnsweredError && error.standby !== undefined) return <Standby error={error} />;
   if (answer === undefined)
     return <main>{error === undefined ? <p class="soft">Asking the node …</p> : <Trouble error={error} />}</main>;
   const turn = query.get("turn");
@@ -197,6 +198,24 @@ function useSilence(
   const waitedMs = Date.now() - (pending.sinceMs ?? Date.now());
   if (waitedMs < silentMs) return undefined;
   return `The node has not answered for ${spanText(waitedMs)}: a handler may be running all this time, or its process is suspended.`;
+}
+
+/** The page of a process that waits to take over. It turns into the node's page when that happens. */
+function Standby({ error: { standby, message, remedy } }: { readonly error: AnsweredError }) {
+  const text = `${message[0]!.toUpperCase()}${message.slice(1)}.`;
+  useEffect(() => announce(text), [text]);
+  return (
+    <>
+      <header>
+        <h1>{shown(standby!)}</h1>
+        <p class="pill">standby</p>
+      </header>
+      <main>
+        <p class="fine">{shown(text)}</p>
+        <p>{remedy}</p>
+      </main>
+    </>
+  );
 }
 
 const wrongToken = "This is not the node's token.";

@@ -118,6 +118,8 @@ export class Driver {
       acceptsJson: parts?.acceptsJson,
       command: parts?.command,
       ticketSecret: parts?.ticketSecret,
+      process: parts?.process,
+      causeOfAbsence: parts?.causeOfAbsence,
       write: (connection, bytes) => void transport.write(connection, bytes),
       close: (connection) => {
         transport.close(connection);

@@ -9,7 +9,7 @@ import { writeArguments, writeMessageValue } from "../codec/message-writer.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { Writer } from "../codec/writer.ts";
 import type { Caller, ExternalRequest, Repetition } from "../kernel/contract/kernel-input.ts";
-import { passedFrame } from "../protocol/frame.ts";
+import { frameType, passedFrame } from "../protocol/frame.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
 
@@ -17,7 +17,7 @@ export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
 
 /** Each is followed by a number: that of a request, unless it says otherwise. */
 export const passed = {
-  /** The sender takes requests, and its process began after this turn. Its secret for tickets follows. */
+  /** The sender takes requests, and its process began after this turn. Its secret for tickets and its process follow. */
   ready: 1,
   request: 2,
   /** An operator's command, as JSON. */
@@ -29,6 +29,8 @@ export const passed = {
   leaving: 6,
   /** Each request that the sender has taken is answered, or waits in its stored state, whose last turn is this. */
   left: 7,
+  /** The sender has heard nothing for this many checks. The parts that it suspects follow. Version 0.3.0 ignores it. */
+  heartbeat: 8,
 } as const;
 
 const flag = {
@@ -57,6 +59,13 @@ export function beginFrame(writer: Writer, kind: number, number: number): number
 
 export function endFrame(writer: Writer, at: number): void {
   writer.patchU32(at, writer.length - at - 4);
+}
+
+/** The kernel of any version answers it at once. */
+export function writePing(writer: Writer): void {
+  const at = writer.leaveRoom(4);
+  writer.u8(frameType.ping);
+  endFrame(writer, at);
 }
 
 /** Errors: MK_VALUE_NOT_SENDABLE. */

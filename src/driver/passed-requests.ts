@@ -4,7 +4,8 @@
  * so K10 holds as in one process, and nothing here is stored.
  *
  * When a connection ends, requests with a key and reads are sent again. Others must not run twice: they fail, unless the
- * other part has stopped cleanly and has said which ones it took.
+ * other part has stopped cleanly and has said which ones it took. For that reason nothing is sent to a part that is
+ * suspected of hanging (part-contact.ts): requests wait here, for it or for the process that replaces it.
  */
 import { MaceKenError } from "../base/error.ts";
 import { mostParts, nameOfPart, type NodePart } from "../base/part.ts";
@@ -16,6 +17,7 @@ import type { Kernel } from "../kernel/kernel.ts";
 import { heldBackOutcome } from "../kernel/requests/client-requests.ts";
 import { passedFrame } from "../protocol/frame.ts";
 import { unreadable } from "../turn/state/payload.ts";
+import { PartContact, readProcess, writeProcess } from "./part-contact.ts";
 import {
   beginFrame,
   endFrame,
@@ -24,12 +26,18 @@ import {
   readOutcome,
   readRequest,
   writeOutcome,
+  writePing,
   writeRequest,
 } from "./passed-frames.ts";
 import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
 
 /** Requests wait for a part that is away, until it has been away for this long. */
 const patienceMs = 10_000;
+
+const absentPartAdvice = {
+  remedy:
+    "Try again after a moment. If it persists, `maceken status` shows what is wrong with that part, and what to do.",
+};
 
 /** The numbers of a part's own requests stay below this, so that its index fits beside them. */
 export const mostRequestNumber = 2 ** 53 / mostParts;
@@ -67,6 +75,7 @@ type Answer = readonly [number, Outcome<unknown>];
 /** What is between this part and another one, over all their connections. */
 interface Link {
   readonly index: number;
+  readonly contact: PartContact;
   /** This part's requests, by number. */
   readonly waiting: Map<number, Waiting>;
   /** Answers for which there was no connection. */
@@ -114,6 +123,7 @@ export class PassedRequests {
     this.#recoveredTurn = ports.kernel.durable;
     this.#links = Array.from({ length: part.count }, (_, index) => ({
       index,
+      contact: new PartContact(),
       waiting: new Map(),
       answers: [],
       leftAtTurn: 0,
@@ -141,6 +151,15 @@ export class PassedRequests {
     return line?.phase === "ready" ? undefined : this.#ports.scheduler.nowMs() - awaySinceMs;
   }
 
+  contactWith(index: number): PartContact {
+    return this.#links[index]!.contact;
+  }
+
+  /** Whether this process has told the other parts that it takes no more requests. */
+  get isLeaving(): boolean {
+    return this.#isLeaving;
+  }
+
   /** Empty if it is not known. */
   ticketSecretOf(index: number): string {
     return this.#links[index]?.ticketSecret ?? "";
@@ -160,10 +179,12 @@ export class PassedRequests {
     const link = this.#links[index]!;
     const waiting: Waiting = { asked, place: unsent };
     link.waiting.set(number, waiting);
-    if (++this.#waiting > this.#ports.kernel.limits.maxWaitingRequests)
-      this.#refuse(link, number, asked, `${this.#waiting - 1} requests wait for other parts`);
-    else if (link.line?.phase === "ready") this.#send(link.line, number, waiting);
-    else this.#watchAbsence(link);
+    const { maxWaitingRequests } = this.#ports.kernel.limits;
+    // Each part keeps its share, so that the requests for one that hangs do not crowd out those for the others.
+    if (++this.#waiting > maxWaitingRequests && link.waiting.size > maxWaitingRequests / this.#part.count)
+      this.#refuse(link, number, asked, `${link.waiting.size - 1} requests wait for ${this.#nameOf(link)}`);
+    else if (link.line?.phase !== "ready") this.#watchAbsence(link);
+    else if (!link.contact.isSuspected) this.#send(link.line, number, waiting);
   }
 
   #send(line: Line, number: number, waiting: Waiting): void {
@@ -189,8 +210,8 @@ export class PassedRequests {
     this.#ports.answered(number, outcome);
   }
 
-  #refuse(link: Link, number: number, asked: Asked, why: string): void {
-    this.#settle(link, number, heldBackOutcome(typeof asked === "string" ? {} : asked, why));
+  #refuse(link: Link, number: number, asked: Asked, why: string, advice?: typeof absentPartAdvice): void {
+    this.#settle(link, number, heldBackOutcome(typeof asked === "string" ? {} : asked, why, advice));
   }
 
   #nameOf({ index }: Link): string {
@@ -198,7 +219,9 @@ export class PassedRequests {
   }
 
   #lose(link: Link, number: number): void {
-    const error = new MaceKenError("MK_CLIENT_STOPPED", `${this.#nameOf(link)} went away before it answered`, {
+    const cause = this.#ports.causeOfAbsence?.(link.index);
+    const what = cause === undefined ? "went away before it answered" : `${cause}, and has not answered`;
+    const error = new MaceKenError("MK_CLIENT_STOPPED", `${this.#nameOf(link)} ${what}`, {
       remedy: "The request may have run. Send requests with an Idempotency-Key: they survive this.",
     });
     this.#settle(link, number, { ok: false, error });
@@ -211,7 +234,7 @@ export class PassedRequests {
     const giveUp = (): void => {
       link.patience = undefined;
       link.answers = [];
-      this.#giveUp(link, `${this.#nameOf(link)} is away`);
+      this.#giveUp(link, `${this.#nameOf(link)} ${this.#ports.causeOfAbsence?.(link.index) ?? "is away"}`);
     };
     if (leftMs > 0) link.patience = scheduler.after(leftMs, giveUp);
     else giveUp();
@@ -219,7 +242,7 @@ export class PassedRequests {
 
   #giveUp(link: Link, why: string): void {
     for (const [number, { asked, place }] of link.waiting)
-      if (place === unsent) this.#refuse(link, number, asked, why);
+      if (place === unsent) this.#refuse(link, number, asked, why, absentPartAdvice);
       else this.#lose(link, number);
   }
 
@@ -286,6 +309,7 @@ export class PassedRequests {
     if (this.#isLeaving) return;
     const at = beginFrame(output, passed.ready, this.#recoveredTurn);
     output.string(this.#ports.ticketSecret?.() ?? "");
+    if (this.#ports.process !== undefined) writeProcess(output, this.#ports.process);
     endFrame(output, at);
     this.#ports.wantsFlush();
   }
@@ -297,6 +321,7 @@ export class PassedRequests {
     this.#lines.delete(connection);
     link.line = undefined;
     if (phase === "greeting") return;
+    link.contact.lost(phase === "ready" ? "away" : "left");
     if (phase === "ready") link.awaySinceMs = this.#ports.scheduler.nowMs();
     else link.answers = link.answers.concat(line.answers);
     for (const [number, waiting] of link.waiting) {
@@ -312,7 +337,10 @@ export class PassedRequests {
 
   /** Handles the frames of a connection that are meant for this, and returns the others. */
   others(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
-    if (!this.#lines.has(connection) || !frames.some(isPassed)) return frames;
+    const line = this.#lines.get(connection);
+    if (line === undefined) return frames;
+    line.link.contact.isHeard = true;
+    if (!frames.some(isPassed)) return frames;
     for (const frame of frames) if (isPassed(frame)) this.hear(connection, frame);
     return frames.filter((frame) => !isPassed(frame));
   }
@@ -334,7 +362,10 @@ export class PassedRequests {
     switch (kind) {
       case passed.ready:
         link.ticketSecret = reader.string();
+        link.contact.met(readProcess(reader));
         return this.#ready(line, number);
+      case passed.heartbeat:
+        return this.#heartbeat(line, number, reader);
       case passed.request:
       case passed.command:
         if (this.#isLeaving) return;
@@ -353,6 +384,7 @@ export class PassedRequests {
         return this.#changed();
       case passed.leaving:
         line.phase = "leaving";
+        link.contact.lost("left");
         link.awaySinceMs = this.#ports.scheduler.nowMs();
         for (const waiting of link.waiting.values()) if (waiting.place > number) waiting.place = unsent;
         return this.#watchAbsence(link);
@@ -400,6 +432,46 @@ export class PassedRequests {
       this.#ports.write(connection, output.copy());
       output.reset();
     }
+  }
+
+  // ---- heartbeats
+
+  /** Call it at regular times: judges the contact with each part, and sends each a heartbeat. */
+  checkContacts(): void {
+    const { node, index: own } = this.#part;
+    const others = this.#links.toSpliced(own, 1);
+    for (const { index, contact, line } of others) {
+      const wasSuspected = contact.isSuspected;
+      contact.check(line?.phase === "ready", this.#ports.kernel.peers.isPaused(nameOfPart(node, index)));
+      if (wasSuspected && !contact.isSuspected) this.#sendHeld(line!);
+    }
+    const suspects = others.filter(({ contact }) => contact.isSuspected);
+    for (const { contact, line } of others) {
+      if (line?.phase !== "ready") continue;
+      const at = beginFrame(line.output, passed.heartbeat, contact.silentChecks);
+      for (const { index } of suspects) line.output.uint(index);
+      endFrame(line.output, at);
+      if (!contact.sendsHeartbeats) writePing(line.output);
+    }
+    this.flush();
+  }
+
+  #heartbeat(line: Line, silentChecks: number, reader: Reader): void {
+    if (line.phase !== "ready") return;
+    const { contact } = line.link;
+    const suspects: number[] = [];
+    while (reader.remaining > 0) suspects.push(reader.uint());
+    const wasSuspected = contact.isSuspected;
+    contact.sendsHeartbeats = true;
+    contact.suspects = suspects;
+    contact.heardHeartbeat(silentChecks);
+    if (wasSuspected && !contact.isSuspected) this.#sendHeld(line);
+  }
+
+  /** Sends the requests that have waited while the part was suspected. */
+  #sendHeld(line: Line): void {
+    for (const [number, waiting] of [...line.link.waiting])
+      if (waiting.place === unsent) this.#send(line, number, waiting);
   }
 
   // ---- the end

@@ -11,6 +11,7 @@ import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { HostPort, Transport } from "../transport/transport.ts";
+import type { PartProcess } from "./part-contact.ts";
 
 /** The handle of a scheduled action. Only the scheduler that created it looks inside. */
 export type Scheduled = object;
@@ -64,6 +65,10 @@ export interface PartPorts {
   readonly acceptsJson?: AcceptsAnswer | undefined;
   /** With which this part signs the tickets of live questions. The other parts are told, so that they accept them. */
   readonly ticketSecret?: (() => string) | undefined;
+  /** How this process introduces itself to the other parts. */
+  readonly process?: PartProcess | undefined;
+  /** Why a part does not answer, in words that follow its name, such as "hangs". Undefined if that is not known. */
+  readonly causeOfAbsence?: ((index: number) => string | undefined) | undefined;
   /** Runs an operator's command. Default: it is refused. */
   readonly command?: ((text: string, answer: (outcome: Outcome<unknown>) => void) => void) | undefined;
 }

@@ -15,10 +15,10 @@ const handshakeTimeoutMs = 5_000;
 const ciphers = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
 /**
- * Errors that are not reported, because the other side only went away: a killed peer, a health check, an unplugged
- * cable.
+ * Errors that are not reported, because the other side only went away or fell silent: a killed or suspended peer, a
+ * health check, an unplugged cable.
  */
-const wentAway: ReadonlySet<string> = new Set(["ECONNRESET", "EPIPE", "ETIMEDOUT"]);
+const wentAway: ReadonlySet<string> = new Set(["ECONNRESET", "EPIPE", "ETIMEDOUT", "ERR_TLS_HANDSHAKE_TIMEOUT"]);
 
 export function tlsWire({ keyPem, certificatePem }: NodeIdentity): Wire {
   const own = { key: keyPem, cert: certificatePem, ciphers, minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;

@@ -68,7 +68,29 @@ for (const release of releases()) {
     await Promise.all([old.kill(), lines.process.kill("SIGTERM")]);
   });
 
-  if (release.hasParts) continue;
+  if (release.hasParts) {
+    test(`a part of ${release.version} talks with a new one, which misses it only while it hangs`, async () => {
+      const program = `import { app, startNode } from "maceken";
+import { Line } from "./line.ts";
+const [part, data] = process.argv.slice(2);
+const node = await startNode({ app: app({ version: 1 }).keyed(() => new Line()), name: "lines", part, data });
+for (const key of ["ann", "eve"]) await node.client(key).state();
+setTimeout(() => console.log("idle for long enough"), 6_000);
+`;
+      assert.notEqual(partOf("ann", 2), partOf("eve", 2));
+      const [own, other] = [newest, older].map((installation, index) => {
+        writeFiles(installation.directory, { "part.mjs": program });
+        const folder = join(data, `${release.version}-mixed`);
+        return installation.start("--import", "maceken/register", "part.mjs", `${index}/2`, folder);
+      });
+      await Promise.all([own!.until(/idle/), other!.until(/idle/)]);
+      assert.doesNotMatch(own!.stderr + other!.stderr, /hangs|MK_/);
+      other!.child.kill("SIGSTOP");
+      await own!.until(/part 1 of lines hangs/, "stderr");
+      await Promise.all([own!.kill("SIGKILL"), other!.kill("SIGKILL")]);
+    });
+    continue;
+  }
   test(`${release.version} refuses the data of a node in parts`, async () => {
     const kept = releases().find(({ hasParts }) => hasParts)!;
     const copy = unpackData(kept.path("parts"), join(data, `${release.version}-boxes`));

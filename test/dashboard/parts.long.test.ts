@@ -74,7 +74,7 @@ test("one page shows all parts, and leads to the views and buttons of each", { s
 
   await last.kill("SIGKILL");
   await click("main nav a", "Part 3");
-  await shows(/1 part away.*part 3 cannot be reached/s);
+  await shows(/1 part away.*part 3 (cannot be reached|has no process)/s);
   await click("header a", "Overview");
   await shows(/Part 3 does not answer.*Part 3\s+no answer/s);
 });

@@ -11,6 +11,7 @@ import { logTables } from "#maceken/database/tables.js";
 import { commandsTable } from "#maceken/node/operators/database-commands.js";
 import { placesTable } from "#maceken/node/places/database-places.js";
 import { machineTables } from "#maceken/node/places/machines-table.js";
+import { viewsTable } from "#maceken/node/places/views-table.js";
 import { partsTable } from "#maceken/node/places/parts-table.js";
 import { startNode } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
@@ -85,7 +86,7 @@ test("without the package pg, the error has the line to type", async () => {
 });
 
 test("the page about missing tables has the statements", () => {
-  for (const statements of [logTables, commandsTable, placesTable, partsTable, machineTables])
+  for (const statements of [logTables, commandsTable, placesTable, partsTable, machineTables, viewsTable])
     assert.ok(readDocument("docs/errors/MK_DATABASE_TABLE.md").includes(statements), statements);
 });
 

@@ -52,6 +52,10 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     // One of its two processes is gone.
     ['maceken_info{instance="a",name="n"}', "1x30 _x30", "MaceKenStandbyMissing"],
     ['maceken_part_standbys{instance="a",name="p",part="3"}', "1x30 0x30", "MaceKenPartStandbyMissing"],
+    ['maceken_part_up{instance="a",name="p",part="3"}', "1x30 0x30", "MaceKenPartDown"],
+    ['maceken_parts_missing{instance="a",name="p",part="0",cause="hung"}', "0x47 1 0x12", "MaceKenPartHangs"],
+    ['maceken_parts_missing{instance="a",name="p",part="0",cause="unreachable"}', "0x49 1x10", "MaceKenPartsCutOff"],
+    ['maceken_versions_mixed{instance="a",name="p",part="0"}', "0x49 1x10", "MaceKenVersionsMixed"],
     ['maceken_archive_behind_seconds{instance="a"}', "0+60x60", "MaceKenArchiveBehind"],
     ['maceken_archive_failing{instance="a"}', "1x60", "MaceKenArchiveFails"],
     ['maceken_archive_uncleaned{instance="a"}', "1x240", "MaceKenArchiveGrows"],
@@ -103,6 +107,13 @@ test("each alert fires when it should, and none for a healthy node", { skip }, (
     ['maceken_info{instance="b",name="p.3",part="3"}', "_x21 1x40"],
     ['maceken_part_standbys{instance="a",name="p",part="3"}', "1x20"],
     ['maceken_part_standbys{instance="b",name="p",part="3"}', "_x21 0 1x40"],
+    ['maceken_part_up{instance="a",name="p",part="3"}', "1x20 0 1x39"],
+    ['maceken_part_up{instance="b",name="p",part="3"}', "1x20 0 1x39"],
+    ['maceken_parts_missing{instance="a",name="p",part="0",cause="starting"}', "0x20 1 0x39"],
+    ['maceken_parts_missing{instance="a",name="p",part="0",cause="hung"}', "0x60"],
+    ['maceken_versions_mixed{instance="a",name="p",part="0"}', "0x60"],
+    // A standby of that part does not answer for it.
+    ['maceken_part_up{instance="c",name="p",part="3"}', "0x60"],
     // A failover of the database, which is over after a minute.
     ['maceken_http_answers_total{instance="a",outcome="ok"}', "0+100x60"],
     ['maceken_http_answers_total{instance="a",outcome="unavailable"}', "0x20 100x40"],

@@ -24,10 +24,15 @@ export interface NodeAnswer<T> {
   readonly holder?: LockOwner;
 }
 
-/** If the directory has to be read, `app` is loaded first, so that its classes are known. */
-export async function ask<T>(path: string, request: ControlRequest, app?: string): Promise<NodeAnswer<T>> {
+/** If the directory has to be read, `app` is loaded first, so that its classes are known. `timeoutMs`: for a running node's answer. */
+export async function ask<T>(
+  path: string,
+  request: ControlRequest,
+  app?: string,
+  timeoutMs?: number,
+): Promise<NodeAnswer<T>> {
   const { directory } = demandDirectory(new NodeDisk(), path);
-  const { answer, holder } = await reach(directory, request).catch(async (error: unknown) => {
+  const { answer, holder } = await reach(directory, request, timeoutMs).catch(async (error: unknown) => {
     if (!hasEnded(error)) throw error;
     // The node has just ended, so read its state from disk.
     return { answer: undefined, holder: await lockOwner(directory) };
@@ -154,11 +159,12 @@ function silent(holder: LockOwner, path: string, directory: string): MaceKenErro
 async function reach(
   directory: string,
   request: ControlRequest,
+  timeoutMs?: number,
 ): Promise<{ readonly answer: unknown; readonly holder: LockOwner | undefined }> {
   // One without a process ID is in another container, where nobody here will reach it.
   const { answer, owner } = await untilReached(
     directory,
-    () => callControl(directory, request),
+    () => callControl(directory, request, timeoutMs),
     ({ pid }) => pid !== null,
   );
   return { answer, holder: owner };

@@ -16,7 +16,8 @@ import { ask, type NodeAnswer, type Done, operate, type Order } from "./ask.ts";
 export interface AskedPart {
   /** Undefined for a node in one piece. */
   readonly index: number | undefined;
-  ask<T>(request: ControlRequest, app?: string): Promise<NodeAnswer<T>>;
+  /** `timeoutMs`: for the answer of a process on this machine. */
+  ask<T>(request: ControlRequest, app?: string, timeoutMs?: number): Promise<NodeAnswer<T>>;
   operate<T>(action: (order: Order) => Promise<T>): Promise<Done<T>>;
 }
 
@@ -173,7 +174,7 @@ export async function allPages<T extends Numbered>(
 function partAt(directory: string, index?: number): AskedPart {
   return {
     index,
-    ask: (request, app) => ask(directory, request, app),
+    ask: (request, app, timeoutMs) => ask(directory, request, app, timeoutMs),
     operate: (action) => operate(directory, action),
   };
 }

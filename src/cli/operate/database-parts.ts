@@ -28,12 +28,12 @@ export async function partsWithLog(log: string, names: readonly string[]): Promi
     };
     return {
       index,
-      async ask<T>(request: ControlRequest, app?: string): Promise<NodeAnswer<T>> {
+      async ask<T>(request: ControlRequest, app?: string, timeoutMs?: number): Promise<NodeAnswer<T>> {
         const answer = await passOn(request).catch((error: unknown) => {
           if (!hasCode(error, "MK_NODE_SILENT")) throw error;
         });
         if (answer !== undefined) return { answer: answer as T, running: true, unknownClasses: [] };
-        return withDirectory(name, log, (directory) => ask<T>(directory, request, app));
+        return withDirectory(name, log, (directory) => ask<T>(directory, request, app, timeoutMs));
       },
       async operate<T>(action: (order: Order) => Promise<T>): Promise<Done<T>> {
         if ((await passOn({ command: "status" })) === undefined)

@@ -1,16 +1,28 @@
-/** `maceken status` for a node in parts: the totals, a line for each part and, with --log, one for each machine. */
+/** `maceken status` for a node in parts: the totals, a line for each part and, with --log, one for each machine, and the troubles between the parts. */
 import { hostname } from "node:os";
-import { delay } from "../../base/timers-node.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { span } from "../../base/span.ts";
+import { delay, wallMs } from "../../base/timers-node.ts";
 import type { LogOwner } from "../../database/read-copy.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
+import {
+  causeWords,
+  type MissedPart,
+  missedParts,
+  type MissingPart,
+  mixedVersions,
+  partsInWords,
+  type PartView,
+} from "../../observe/state/missing-parts.ts";
 import type { Machine } from "../../node/places/machines-table.ts";
 import type { NodeInParts } from "../command/each-part.ts";
 import { table } from "../command/output.ts";
-import type { AskedNode } from "./asked-node.ts";
+import type { NodeAnswer } from "./ask.ts";
+import type { AskedNode, AskedPart } from "./asked-node.ts";
 
 /** The fields of a part's answer that are used here. */
-interface Figures {
+interface Figures extends Partial<PartView> {
   readonly name?: string;
   readonly part?: number;
   readonly version?: number;
@@ -43,12 +55,23 @@ export interface PartsStatus {
   readonly totals: Figures;
   readonly parts: readonly PartStatus[];
   readonly machines?: readonly Machine[];
+  /** Whether the parts run, or have stored, different versions of the app. */
+  readonly versionsMixed: boolean;
+  /** What the running parts report about those that do not answer them. */
+  readonly missingParts: readonly MissedPart[];
 }
+
+type PartAnswer = NodeAnswer<Figures> & { readonly part: number };
+
+const statusRequest = { command: "status" } as const;
+/** A part that does not answer is asked several times, so that the wait ends as soon as the others report it. */
+const tryTimeoutMs = 2_000;
+const maxTries = 5;
 
 export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promise<PartsStatus> {
   const { name, log } = whole;
   const [answered, machines] = await Promise.all([
-    node.each(async ({ ask, index }) => ({ part: index!, ...(await ask<Figures>({ command: "status" })) })),
+    askParts(node),
     log === undefined
       ? undefined
       : import("../../node/places/machines-table.ts").then((table) => table.machinesOf(log, name)),
@@ -57,6 +80,7 @@ export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promis
     .map((_, i) => i)
     .filter((i) => !answered.some(({ part, running }) => part === i && running));
   const owners = log === undefined ? undefined : await livingOwners(log, whole.places, unasked);
+  const views = unasked.length === 0 ? [] : await laterViews(node, whole, answered);
   const parts = node.parts.map((_, part): PartStatus => {
     const { answer, running = false, holder } = answered.find((each) => each.part === part) ?? {};
     const owner = owners?.[part];
@@ -69,9 +93,15 @@ export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promis
       ...(running || other !== undefined ? { host: owner?.host ?? hostname() } : {}),
       ...(followers === undefined ? {} : { standbys: followers.map(({ host }) => host) }),
       ...(answer ?? { problem: node.failures.get(part)!.message }),
+      ...(views[part] === undefined || (!running && other === undefined) ? {} : { missingParts: views[part] }),
     };
   });
-  const { part: _, ...totals } = merged(
+  const {
+    part: _,
+    missingParts: __,
+    seesOtherVersion: ___,
+    ...totals
+  } = merged(
     answered.map(({ answer }) => answer),
     { name: () => name, version: leastValue, uptimeMs: leastValue, pid: firstValue, address: firstValue },
   );
@@ -82,7 +112,53 @@ export async function statusOfParts(node: AskedNode, whole: NodeInParts): Promis
   // Other nodes know the node by these of part 0.
   if (answered[0]!.part !== 0) for (const field of ["key", "incarnation"] as const) delete totals[field];
   if (!parts[0]!.running) delete totals.address?.listen;
-  return { totals, parts, ...(machines === undefined ? {} : { machines }) };
+  const versionsMixed = new Set(parts.flatMap(({ version }) => version ?? [])).size > 1;
+  const missingParts = missedParts(parts.map((each) => each.missingParts));
+  return { totals, parts, ...(machines === undefined ? {} : { machines }), versionsMixed, missingParts };
+}
+
+function askParts(node: AskedNode): Promise<PartAnswer[]> {
+  /** The first part that has answered itself. */
+  let witness: AskedPart | undefined;
+  return node.each(async (part) => {
+    for (let tries = 1; ; tries++)
+      try {
+        const answer = await part.ask<Figures>(statusRequest, undefined, tryTimeoutMs);
+        if (answer.running) witness ??= part;
+        return { part: part.index!, ...answer };
+      } catch (error) {
+        if (!(error instanceof MaceKenError) || error.code !== "MK_NODE_SILENT" || tries === maxTries) throw error;
+        const missing = witness && (await missedBy(witness));
+        if (missing?.some((each) => each.part === part.index)) throw error;
+      }
+  });
+}
+
+/** Undefined if the part does not say. */
+async function missedBy(part: AskedPart): Promise<readonly MissingPart[] | undefined> {
+  try {
+    return (await part.ask<Figures>(statusRequest, undefined, tryTimeoutMs)).answer.missingParts;
+  } catch (error) {
+    if (!(error instanceof MaceKenError)) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * By part, the parts that it misses now: the wait for a silent part may have taken seconds. A part that cannot be asked
+ * from here has published its view in the database.
+ */
+async function laterViews(
+  node: AskedNode,
+  { log, places }: NodeInParts,
+  answered: readonly PartAnswer[],
+): Promise<(readonly MissingPart[] | undefined)[]> {
+  const published =
+    log === undefined ? undefined : await (await import("../../node/places/views-table.ts")).viewsOf(log, places);
+  const views = places.map((name) => published?.get(name)?.missing);
+  const running = answered.filter((each) => each.running).map(({ part }) => node.parts[part]!);
+  await node.each(async (part) => void (views[part.index!] = await missedBy(part)), running);
+  return views;
 }
 
 /** By part. The row of a part still names a process that was killed, so those in `unasked` have to show that they live. */
@@ -119,11 +195,12 @@ export function runningText({ parts }: PartsStatus): string {
   return `${count + unasked} of ${parts.length} parts${rest}`;
 }
 
-export function partsText({ parts, machines = [] }: PartsStatus): string {
+export function partsText(status: PartsStatus): string {
+  const { parts, machines = [], missingParts } = status;
   const hasStandbys = parts[0]!.standbys !== undefined;
   const partRows = parts.map((each) => [
     each.part,
-    stateOf(each),
+    stateOf(each, missingParts),
     each.pid ?? each.holder?.pid ?? "-",
     each.host ?? "-",
     ...[each.version, each.keyedServices, each.durable, each.deadLetters].map((figure) => figure ?? "?"),
@@ -139,10 +216,48 @@ export function partsText({ parts, machines = [] }: PartsStatus): string {
     ...[owns, follows, starts].map(list),
   ]);
   const machineHead = ["MACHINE", "PROCESS", "STATE", "VERSION", "PARTS", "STANDBY OF", "STARTS"];
-  return `\n${table(hasStandbys ? [...head, "STANDBY"] : head, partRows)}${machines.length === 0 ? "" : `\n${table(machineHead, machineRows)}`}`;
+  return `\n${table(hasStandbys ? [...head, "STANDBY"] : head, partRows)}${machines.length === 0 ? "" : `\n${table(machineHead, machineRows)}`}${attentionText(status)}`;
 }
 
-function stateOf({ running, holder, problem, heldBack = null }: PartStatus): string {
+interface Notice {
+  readonly what: string;
+  readonly why: string;
+  readonly remedy: string;
+}
+
+function attentionOf({ parts, totals, missingParts }: PartsStatus): Notice[] {
+  const notices = missingParts.map(
+    ({ part, cause, why, remedy, sinceMs, seenFrom }): Notice => ({
+      what: `part ${part} ${causeWords[cause]}`,
+      why: `${why}; seen from ${partsInWords(seenFrom)} for ${span(Math.max(0, wallMs() - sinceMs))}`,
+      remedy,
+    }),
+  );
+  const versions = parts.map(({ version }) => version);
+  const mixed = mixedVersions(versions, totals.heldMessages ?? 0);
+  return mixed === undefined ? notices : [...notices, { what: "versions are mixed", ...mixed }];
+}
+
+/** For the line `needs attention`; undefined if nothing does. The end of the output has the details. */
+export function attentionSummary(status: PartsStatus): string | undefined {
+  return (
+    attentionOf(status)
+      .map(({ what }) => what)
+      .join("; ") || undefined
+  );
+}
+
+function attentionText(status: PartsStatus): string {
+  const lines = attentionOf(status).map(({ what, why, remedy }) => `${what}: ${why}\n  remedy: ${remedy}\n`);
+  return lines.length === 0 ? "" : `\n${lines.join("")}`;
+}
+
+function stateOf(
+  { part, running, holder, problem, heldBack = null }: PartStatus,
+  missed: readonly MissedPart[],
+): string {
+  const isHung = missed.some((each) => each.part === part && each.cause === "hung");
+  if (isHung && !running) return "hangs";
   if (problem !== undefined) return "unknown";
   if (running) return heldBack === null ? "runs" : "refuses requests";
   return holder === undefined ? "stopped" : "not asked";

@@ -2,6 +2,7 @@
 import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
+import { causeWords, type MissingPart } from "../../observe/state/missing-parts.ts";
 import { type AskedNode, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
@@ -13,6 +14,7 @@ export const command: CommandSpec = {
     "Asks the node if it is running; otherwise reads the directory from disk.",
     "The data id (`incarnation` in JSON) is new whenever the node starts with an empty or a restored directory.",
     "Of a node with parts it shows the totals, a line for each part and, with --log, a line for each machine.",
+    "It ends with the cause and the remedy if parts hang, have no process, cannot reach each other, or run different versions.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
@@ -23,14 +25,16 @@ export const command: CommandSpec = {
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const isJson = input.flags["json"] === true;
   if (node.whole !== undefined) {
-    const { partsText, runningText, statusOfParts } = await import("./status-parts.ts");
+    const { attentionSummary, partsText, runningText, statusOfParts } = await import("./status-parts.ts");
     const status = await statusOfParts(node, node.whole);
     const { totals, ...rest } = status;
     if (isJson) return printJson({ running: status.parts.every(({ running }) => running), ...totals, ...rest });
     // The table has these for each part.
     const { pid: _, uptimeMs: __, ...figures } = totals;
     const isAnyRunning = status.parts.some(({ running }) => running);
-    return print(figuresText(runningText(status), figures, isAnyRunning) + partsText(status));
+    const needsAttention = attentionSummary(status);
+    const shown = needsAttention === undefined ? figures : { needsAttention, ...figures };
+    return print(figuresText(runningText(status), shown, isAnyRunning) + partsText(status));
   }
   const { answer, running, holder } = await node.parts[0]!.ask<object>({ command: "status" });
   if (isJson) return printJson({ running, ...(holder === undefined ? {} : { holder }), ...answer });
@@ -61,7 +65,8 @@ function words(name: string): string {
 
 function show(value: unknown): string {
   if (value === null) return "no";
-  if (Array.isArray(value)) return value.join(", ") || "none";
+  if (Array.isArray(value)) return value.map(show).join(", ") || "none";
+  if (isMissingPart(value)) return `part ${value.part} ${causeWords[value.cause]} (${value.why})`;
   if (isHostPort(value)) return showHostPort(value);
   if (typeof value === "object" && value !== null && Object.values(value).every(isHostPort))
     return (
@@ -70,6 +75,10 @@ function show(value: unknown): string {
         .join(", ") || "none"
     );
   return typeof value === "object" && value !== null ? JSON.stringify(value) : String(value);
+}
+
+function isMissingPart(value: unknown): value is MissingPart {
+  return typeof value === "object" && value !== null && "cause" in value && "part" in value;
 }
 
 function isHostPort(value: unknown): value is HostPort {

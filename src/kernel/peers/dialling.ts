@@ -80,11 +80,11 @@ export class Dialling {
     this.dial(peer, delayMs);
   }
 
-  /** `isPart`: the peer is a part of this node. These start together, and move. */
+  /** `isPart`: the peer is a part of this node. node/parts/part-watch.ts reports those. */
   failed(peer: string, reason: string, nowMs: number, isPart = false): void {
     const { count, sinceMs } = this.#failures.get(peer) ?? { count: 0, sinceMs: nowMs };
     this.#failures.set(peer, { count: count + 1, sinceMs, reason });
-    if (count + 1 === (isPart ? 10 : 1) * notedFailures)
+    if (count + 1 === notedFailures && !isPart)
       this.#note({ level: "warn", message: `${peer} cannot be reached: ${reason}` });
   }
 

@@ -59,6 +59,8 @@ export type Reach =
 export class Peers {
   /** Whether there is a connection. Without one, `flush` and `becameDurable` have nothing to do. */
   hasWork = false;
+  /** By name, the version of the app that each other part of this node had on its last connection. */
+  readonly partVersions = new Map<string, number>();
   readonly #kernel: PeerPorts;
   readonly #emit: (effect: KernelEffect) => void;
   readonly #sessions = new Map<number, Session>();
@@ -317,6 +319,7 @@ export class Peers {
   #meetPart(session: Session, count: number, version: number): void {
     const { options, state } = this.#kernel;
     if (count !== options.part!.count) throw partsDiffer(session.peer!, count, options.part!.count);
+    this.partVersions.set(session.peer!, version);
     session.isHeldBack = version < state.version;
     this.#touchSession(session);
     if (session.isHeldBack)
@@ -451,6 +454,12 @@ export class Peers {
     const failing = this.#dialling.failing(peer);
     if (failing !== undefined) return { state: "unreachable", sinceMs: failing.sinceMs, reason: failing.reason };
     return { state: this.#dialling.isResting(peer) ? "resting" : "away" };
+  }
+
+  /** Whether this node does not read the peer's connection, because too many of its messages wait here. */
+  isPaused(peer: string): boolean {
+    const session = this.#open.get(peer);
+    return session !== undefined && this.#pressure.isPaused(session);
   }
 
   /** The channel's marks have moved, so its session may have something to write. */

@@ -181,9 +181,10 @@ function refuse(
 export function heldBackOutcome(
   { key, session }: Pick<ExternalRequest, "key" | "session">,
   why: string,
+  advice?: { readonly remedy: string },
 ): Outcome<never> {
   const certainlyDidNotRun = key === undefined && session === undefined;
-  return { ok: false, error: new MaceKenError("MK_HELD_BACK", why, { certainlyDidNotRun }) };
+  return { ok: false, error: new MaceKenError("MK_HELD_BACK", why, { certainlyDidNotRun, ...advice }) };
 }
 
 /**

@@ -363,6 +363,10 @@ export class Standby implements Predecessor {
     return this.ageMs < closeMs;
   }
 
+  get isHealthyStandby(): boolean {
+    return this.isClose && this.#owner !== undefined && !this.#isAbandoned;
+  }
+
   /** Answers an operator's command. */
   async #answer(request: unknown, { executed, options }: Kernel): Promise<unknown> {
     if ((request as { command?: unknown } | null)?.command !== "status")

@@ -43,6 +43,8 @@ export interface Predecessor {
   readonly ageMs?: number;
   /** Whether this process could take over at once. */
   readonly isClose?: boolean;
+  /** Whether it is close, and the process that it follows is running. */
+  readonly isHealthyStandby?: boolean;
   /** Reads what the other process may be changing: if it looks damaged, again. */
   read<T>(action: () => T): Promise<T>;
   /** Loads the node, and resolves when it is this process's. Errors: those of a start. */

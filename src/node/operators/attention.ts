@@ -11,6 +11,7 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import { canRetry } from "../../kernel/operations.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
+import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
@@ -178,6 +179,8 @@ async function awayPeers(kernel: Kernel): Promise<Attention[]> {
     const waiting = kernel.channels.get(peer)?.outbox.length ?? 0;
     const isListed = kernel.options.peering.listed.has(peer);
     if (reach.state === "connected" || reach.state === "resting") return;
+    // The page of the whole node reports its own parts, with the cause (whole-node.ts).
+    if (reach.state !== "refused" && isOwnPart(kernel, peer)) return;
     if (reach.state === "away" && waiting === 0 && !isListed) return;
     if (found.length === mostOfKind) return void more++;
     const messages = waiting === 0 ? "" : `; ${waiting} ${waiting === 1 ? "message waits" : "messages wait"} for it`;

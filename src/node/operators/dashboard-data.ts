@@ -1,4 +1,5 @@
 /** What a node tells its dashboard (src/dashboard), beside the answers to an operator's commands. Only types. */
+import type { PartView } from "../../observe/state/missing-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
 import type { TurnInWords } from "../../observe/log/turn-words.ts";
 
@@ -52,6 +53,8 @@ export interface Overview {
   readonly heapBytes: number;
   /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
   readonly dashboards?: Readonly<Record<string, string>> | undefined;
+  /** Only in the share of one part: what it sees of the others. */
+  readonly partView?: PartView | undefined;
   /** Of a node with parts. The figures above are then the totals of those that have answered. */
   readonly parts?: readonly PartSummary[];
   /** Of a node with parts in a database, as long as that answers. */

@@ -110,7 +110,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
   const { state, counters, executed, durable } = kernel;
   const atMs = wallMs();
   const attention = await attentionOf(options, atMs);
-  const { log, turnTimes, slowTurns = 0 } = options.figures();
+  const { log, turnTimes, slowTurns = 0, parts } = options.figures();
   let messages = 0;
   await inSlices(kernel.channels.outboxes(), ({ length }) => void (messages += length));
   return {
@@ -145,6 +145,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
     },
     heapBytes: process.memoryUsage().heapUsed,
     dashboards: options.dashboards,
+    partView: parts,
   };
 }
 

@@ -4,12 +4,21 @@
  */
 import { hostname } from "node:os";
 import { MaceKenError } from "../../base/error.ts";
-import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
+import { causeWords } from "../../observe/state/missing-parts.ts";
+import type { OtherParts } from "../parts/other-parts.ts";
+import { waitUntil } from "../process/node-time.ts";
 
 export type PartRequest =
-  | { readonly command: "of part"; readonly part: number; readonly request: unknown; readonly waitMs?: number }
+  | {
+      readonly command: "of part";
+      readonly part: number;
+      readonly request: unknown;
+      readonly waitMs?: number;
+      /** The request only reads figures, so it is given up as soon as the part's heartbeats stop. */
+      readonly isUrgent?: boolean;
+    }
   /** With `machine`, only a part on that machine has a text. */
   | { readonly command: "own metrics"; readonly machine?: string }
   | { readonly command: "own dashboard"; readonly question: unknown };
@@ -24,7 +33,7 @@ export interface PartShare {
 export interface PartTarget {
   readonly kernel: Kernel;
   readonly driver?: Pick<Driver, "passed">;
-  readonly parts?: { ask(index: number, request: unknown): Promise<unknown> } | undefined;
+  readonly parts?: Pick<OtherParts, "ask" | "missing" | "isSilent"> | undefined;
   readonly http?: { ownMetrics(): Promise<string>; ownAnswer(question: unknown): Promise<string> };
 }
 
@@ -34,8 +43,8 @@ export const thisMachine = `${process.ppid}@${hostname()}`;
 /** Less than the command line waits. */
 const defaultWaitMs = 8_000;
 const mostWaitMs = 60_000;
-const whereItIs =
-  "It may be starting or moving. `maceken status` shows where each part runs, and the node's notes say why one does not.";
+const whereItIs = "It may be starting or moving. `maceken status` shows where each part runs.";
+const silenceCheckMs = 50;
 
 /** Errors: MK_USAGE, those of the command, MK_NODE_NOT_RUNNING if it was not sent, MK_NODE_SILENT if it may have been done. */
 export async function answerAsPart(target: PartTarget, asked: PartRequest): Promise<unknown> {
@@ -47,29 +56,42 @@ export async function answerAsPart(target: PartTarget, asked: PartRequest): Prom
 
 async function passOn(
   { kernel, driver, parts }: PartTarget,
-  { part, request, waitMs = defaultWaitMs }: Extract<PartRequest, { readonly command: "of part" }>,
+  { part, request, waitMs = defaultWaitMs, isUrgent }: Extract<PartRequest, { readonly command: "of part" }>,
 ): Promise<unknown> {
   const { node, index, count } = kernel.options.part!;
-  const isPassedTwice = (request as { readonly command?: unknown } | null)?.command === "of part";
+  const command = (request as { readonly command?: unknown } | null)?.command;
+  const isPassedTwice = command === "of part";
   if (!Number.isInteger(part) || part < 0 || part >= count || isPassedTwice || !(waitMs > 0 && waitMs <= mostWaitMs))
     throw new MaceKenError("MK_USAGE", `the request has to name one part of ${node}, from 0 to ${count - 1}`, {
       remedy: "Use the same version of maceken as the node.",
     });
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    const error = new MaceKenError("MK_NODE_SILENT", `part ${part} has not answered for ${waitMs / 1000} s`, {
-      remedy: "A handler may be running all this time, or its process is suspended or cut off.",
-    });
-    timer = setTimeout(() => reject(error), waitMs).unref();
-  });
+  /** Names the cause if it is known. */
+  const failure = (code: "MK_NODE_SILENT" | "MK_NODE_NOT_RUNNING", what: string, remedy: string): MaceKenError => {
+    const missing = parts!.missing(part);
+    if (missing === undefined) return new MaceKenError(code, `part ${part} ${what}`, { remedy });
+    const message = `part ${part} ${causeWords[missing.cause]}: ${missing.why}`;
+    return new MaceKenError(code, message, { remedy: missing.remedy });
+  };
+  const silence = (what: string): MaceKenError =>
+    failure("MK_NODE_SILENT", what, "A handler may be running all this time, or its process is suspended or cut off.");
+  const isSilent = (): boolean =>
+    part !== index && parts!.isSilent(part) && (isUrgent === true || parts!.missing(part) !== undefined);
+  if (isSilent()) throw silence("has stopped answering");
+  // Any other command may still be carried out, so its answer is worth the whole wait.
+  const isGivenUp = (): boolean => (isUrgent === true || command === "status") && isSilent();
+  let isSettled = false;
+  const late = async (): Promise<never> => {
+    await waitUntil(() => isSettled || isGivenUp(), waitMs, silenceCheckMs);
+    throw silence(isGivenUp() ? "has stopped answering" : `has not answered for ${waitMs / 1000} s`);
+  };
   try {
-    return await Promise.race([parts!.ask(part, request), late]);
+    return await Promise.race([parts!.ask(part, request), late()]);
   } catch (error) {
     const { code, message } = error as MaceKenError;
     if (code === "MK_CLIENT_STOPPED") throw new MaceKenError("MK_NODE_SILENT", message, { remedy: whereItIs });
     if (code !== "MK_HELD_BACK" || part === index || driver!.passed?.awayMs(part) === undefined) throw error;
-    throw new MaceKenError("MK_NODE_NOT_RUNNING", `part ${part} cannot be reached`, { remedy: whereItIs });
+    throw failure("MK_NODE_NOT_RUNNING", "cannot be reached", whereItIs);
   } finally {
-    clearTimeout(timer);
+    isSettled = true;
   }
 }

@@ -7,6 +7,7 @@ import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
 import { Hits } from "../../observe/state/hits.ts";
 import { firstValue, leastValue, merged } from "../../observe/state/merged.ts";
+import { causeWords, missedParts, mixedVersions, partsInWords } from "../../observe/state/missing-parts.ts";
 import { partsMetricsText } from "../../observe/state/part-metrics.ts";
 import { demandWord } from "../../observe/words/word-match.ts";
 import type { Machine } from "../places/machines-table.ts";
@@ -84,7 +85,8 @@ export class WholeNode {
   }
 
   async #ask(part: number, request: PartRequest, waitMs: number): Promise<PartShare> {
-    return (await this.#options.control({ command: "of part", part, request, waitMs })) as PartShare;
+    const isUrgent = waitMs === figuresMs;
+    return (await this.#options.control({ command: "of part", part, request, waitMs, isUrgent })) as PartShare;
   }
 
   #askAll(request: PartRequest, waitMs: number): Promise<Share[]> {
@@ -154,7 +156,7 @@ export class WholeNode {
       };
     });
     const heaps = new Map(parts.map(({ runs }) => [`${runs?.pid}@${runs?.host}`, runs?.heapBytes ?? 0]));
-    const whole = merged(
+    const { partView: _, ...whole } = merged(
       answers.filter((answer) => answer !== undefined),
       {
         version: leastValue,
@@ -222,14 +224,7 @@ function attentionOfParts(
 ): Attention[] {
   const all = new Map<string, Attention>();
   const add = (notice: Attention): void => void all.set(notice.what, notice);
-  const silent = shares.flatMap((share, part) => (share instanceof MaceKenError ? [{ part, error: share }] : []));
-  for (const { part, error } of silent)
-    add({
-      level: "bad",
-      what: `Part ${part} does not answer`,
-      why: `${error.message}; its keys are missing in all figures here, and messages for them wait`,
-      remedy: error.remedy,
-    });
+  for (const notice of troublesBetweenParts(own, shares, answers)) add(notice);
   for (const { pid, host, isLost } of machines)
     if (isLost)
       add({
@@ -238,8 +233,9 @@ function attentionOfParts(
         why: "it has stopped writing to the database, so other machines take its parts",
         remedy: "Start `maceken run` there again, or on another machine.",
       });
-  // Each other part says so too.
-  const known = new Set(silent.map(({ part }) => `${nameOfPart(own.node, part)} is away`));
+  // Parts of version 0.3.0 list a part that is away among their peers.
+  const silent = [...shares.keys()].filter((part) => shares[part] instanceof MaceKenError);
+  const known = new Set(silent.map((part) => `${nameOfPart(own.node, part)} is away`));
   for (const [part, answer] of answers.entries())
     for (const { next, ...notice } of answer?.attention ?? []) {
       if (known.has(notice.what)) continue;
@@ -251,6 +247,38 @@ function attentionOfParts(
     }
   const sorted = [...all.values()].sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
   return sorted.length <= mostNotices ? sorted : shortened(sorted);
+}
+
+/** The parts that this one cannot ask, those that only other parts miss, and mixed versions. */
+function troublesBetweenParts(
+  own: NodePart,
+  shares: readonly Share[],
+  answers: readonly (Overview | undefined)[],
+): Attention[] {
+  const views = answers.map((answer) => answer?.partView);
+  const found: Attention[] = [];
+  for (const [part, share] of shares.entries()) {
+    if (!(share instanceof MaceKenError)) continue;
+    const missing = views[own.index]?.missingParts.find((each) => each.part === part);
+    found.push({
+      level: "bad",
+      what: `Part ${part} does not answer`,
+      why: `${share.message}; its keys are missing in all figures here, and messages for them wait`,
+      remedy: share.remedy,
+      ...(missing === undefined ? {} : { sinceMs: missing.sinceMs }),
+    });
+  }
+  for (const { part, cause, why, remedy, sinceMs, seenFrom } of missedParts(views.map((view) => view?.missingParts))) {
+    if (shares[part] instanceof MaceKenError) continue;
+    const what = `Part ${part} ${causeWords[cause]}, as seen from ${partsInWords(seenFrom)}`;
+    found.push({ level: "bad", what, why, remedy, sinceMs });
+  }
+  const heldMessages = views.reduce((sum, view) => sum + (view?.heldMessages ?? 0), 0);
+  const versions = answers.map((answer) => answer?.version);
+  const mixed = mixedVersions(versions, heldMessages);
+  if (mixed !== undefined && views.some((view) => view?.seesOtherVersion))
+    found.push({ level: "bad", what: "Versions are mixed", ...mixed });
+  return found;
 }
 
 /** Notices name keys, so one cause may give hundreds. Those that differ in their remedy have other causes, and come first. */

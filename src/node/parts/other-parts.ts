@@ -1,23 +1,47 @@
-/** What a process that runs one part of a node asks of the others, and answers them, beside messages and requests. Loaded only in a part. */
+/**
+ * What a process that runs one part of a node asks of the others, and answers them, beside messages and requests. It
+ * also runs the watch over them (part-watch.ts). Loaded only in a part.
+ */
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { clearInterval, setInterval, wallMs } from "../../base/timers-node.ts";
+import type { OwnedLog } from "../../database/owned-log.ts";
 import type { Driver } from "../../driver/driver.ts";
+import type { PartProcess } from "../../driver/part-contact.ts";
 import type { PartPorts } from "../../driver/ports.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import {
+  causeWords,
+  heldMessagesOf,
+  type MissingPart,
+  type PartView,
+  versionsOfParts,
+} from "../../observe/state/missing-parts.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { LiveParts } from "../http/http-live.ts";
 import { ticketSecret } from "../live/tickets.ts";
 import { lostInJson } from "../http/http-answer.ts";
 import { defaultHttpLimits } from "../http/http-limits.ts";
 import { waitUntil } from "../process/node-time.ts";
+import { ownersInDatabase, ownersInDirectory } from "./part-owners.ts";
+import { checkEveryMs, PartWatch } from "./part-watch.ts";
 
 /** Commands and listeners wait for a part that has been away for less than this, as at a start or in a move. */
 const patienceMs = 2_000;
 
 export interface OwnPart {
   readonly driver: Driver;
+  readonly kernel: Kernel;
   readonly directory: string;
+  readonly storage: { readonly log: OwnedLog | undefined };
+  readonly options: { onNote(note: Note): void };
+  readonly isReady: boolean;
+  /** Whether a parent has started this process, and shares its output with it. */
+  readonly isSupervised: boolean;
   commands(): Promise<(request: unknown) => Promise<unknown>>;
 }
 
@@ -25,11 +49,66 @@ export class OtherParts implements PartPorts, LiveParts {
   readonly part: NodePart;
   readonly #own: () => OwnPart;
   #ticketSecret: string | undefined;
+  #watch: PartWatch | undefined;
 
   constructor(part: NodePart, own: () => OwnPart) {
     this.part = part;
     this.#own = own;
   }
+
+  get process(): PartProcess {
+    const { storage, isSupervised } = this.#own();
+    const { pid, ppid } = process;
+    return { id: storage.log?.owner ?? String(pid), output: `${isSupervised ? ppid : pid}@${hostname()}` };
+  }
+
+  /** Call it when this part is ready. Returns the function that ends the watch. */
+  startWatch(): () => void {
+    const own = this.#own();
+    const { driver, kernel, storage, directory, options, isSupervised } = own;
+    const passed = driver.passed!;
+    const watch = new PartWatch({
+      part: this.part,
+      output: this.process.output,
+      host: hostname(),
+      isSupervised,
+      findOwners: storage.log === undefined ? ownersInDirectory(directory) : ownersInDatabase(storage.log, this.part),
+      contactWith: (index) => passed.contactWith(index),
+      reachOf: (index) => kernel.peers.reachOf(nameOfPart(this.part.node, index)),
+      versions: () => versionsOfParts(kernel, this.part),
+      heldMessages: () => heldMessagesOf(kernel),
+      wallMs,
+      onNote: (note) => void (own.isReady && options.onNote(note)),
+    });
+    this.#watch = watch;
+    const timer = setInterval(() => {
+      if (!own.isReady || passed.isLeaving || driver.failure !== undefined) return;
+      passed.checkContacts();
+      void watch.check();
+    }, checkEveryMs).unref();
+    return () => clearInterval(timer);
+  }
+
+  /** What this part sees of the others; undefined until it is ready. */
+  get view(): PartView | undefined {
+    return this.#watch?.view;
+  }
+
+  /** Why a part does not answer; undefined if it does, or has only just stopped doing so. */
+  missing(index: number): MissingPart | undefined {
+    return this.#watch?.missing(index);
+  }
+
+  /** Whether the connection with a part is open, but its heartbeats have stopped. */
+  isSilent(index: number): boolean {
+    const { passed } = this.#own().driver;
+    return passed !== undefined && passed.awayMs(index) === undefined && passed.contactWith(index).isSuspected;
+  }
+
+  readonly causeOfAbsence = (index: number): string | undefined => {
+    const missing = this.missing(index);
+    return missing && causeWords[missing.cause];
+  };
 
   /** Runs an operator's command in any part, also in this one. Errors: those of the command, MK_HELD_BACK if the part is away. */
   async ask(index: number, request: unknown): Promise<unknown> {
@@ -67,8 +146,10 @@ export class OtherParts implements PartPorts, LiveParts {
   lackOf(service: string): string | undefined {
     const { passed } = this.#own().driver;
     const index = passed?.otherPartOf(service);
-    const isAway = index !== undefined && (passed!.awayMs(index) ?? 0) > patienceMs;
-    return isAway ? `${nameOfPart(this.part.node, index)} is away` : undefined;
+    if (index === undefined) return undefined;
+    const isAway = (passed!.awayMs(index) ?? 0) > patienceMs;
+    const cause = this.causeOfAbsence(index) ?? (isAway ? "is away" : undefined);
+    return cause && `${nameOfPart(this.part.node, index)} ${cause}`;
   }
 
   readonly ticketSecret = (): string =>

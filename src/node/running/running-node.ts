@@ -116,6 +116,7 @@ export class RunningNode {
         effectTries: effects.tries,
         pausedEffects: this.isReady ? [...(kernel.state.paused ?? [])] : [],
         log: driver.log,
+        parts: parts?.view,
       }),
       onRefused: (error) => this.noteRefused(error),
       onNote: options.onNote,
@@ -123,7 +124,7 @@ export class RunningNode {
       access: options.access,
       log: options.storage.log,
       dashboard: () => {
-        if (this.#phase === "starting") throw new MaceKenError("MK_HELD_BACK", "the node is not ready");
+        if (this.#phase === "starting") throw whileStarting(old, options);
         const control: Commands = async (request) => (await this.commands())(request);
         return { effects, watch, control, directory: kernel.options.durable ? storage.directory : undefined };
       },
@@ -171,7 +172,8 @@ export class RunningNode {
   status(): object {
     const heldBack = this.driver.heldBack ?? null;
     const parent = hasParent() && { parentPid: process.ppid };
-    return { address: this.address, heldBack, pid: process.pid, ...parent, uptimeMs: Math.round(performance.now()) };
+    const uptimeMs = Math.round(performance.now());
+    return { address: this.address, heldBack, ...this.parts?.view, pid: process.pid, ...parent, uptimeMs };
   }
 
   /** Opens the socket for commands, from operators and from a process that takes over. */
@@ -198,6 +200,10 @@ export class RunningNode {
     return this.driver.log;
   }
 
+  get isSupervised(): boolean {
+    return hasParent();
+  }
+
   get isReady(): boolean {
     return this.#phase === "ready";
   }
@@ -218,6 +224,7 @@ export class RunningNode {
     const { old } = this.storage;
     this.#isKeyQuoted = quotedKeys(this.kernel.state);
     this.#phase = "ready";
+    if (this.parts !== undefined) this.#parts.opened.closeWith(this.parts.startWatch());
     const addresses = { services: this.address.http, operators: this.address.admin };
     await old?.begun(await this.http.loaded, addresses, this);
     this.takenOver.push(...(old?.takenOver ?? []));
@@ -312,6 +319,16 @@ export class RunningNode {
     await this.#parts.opened.close();
     this.options.onTakenOver();
   }
+}
+
+/** The dashboard's answer in a process that does not have the node. The page shows a standby as healthy by its details. */
+function whileStarting(old: NodeStorage["old"], { kernel }: CheckedOptions): MaceKenError {
+  const why = old?.lack ?? "the node is not ready";
+  if (old?.isHealthyStandby !== true) return new MaceKenError("MK_HELD_BACK", why);
+  return new MaceKenError("MK_HELD_BACK", why, {
+    details: { standby: kernel.name },
+    remedy: "The dashboard of that process shows the node. This one shows it as soon as it has taken over.",
+  });
 }
 
 /** Returns what closes the socket. The start does not wait for it, and a failure is only noted: a node without it is better than none. */

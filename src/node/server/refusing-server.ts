@@ -1,5 +1,5 @@
 /**
- * Answers the connections that the parent cannot give to a part: probes as a standby does, and all else with 503. Each connection is closed
+ * Answers the connections that the parent cannot give to a part: probes and the dashboard's page as a standby does, and all else with 503. Each connection is closed
  * after its answer, so that the next one can go to a part.
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -19,7 +19,12 @@ export async function refusingServer(
   why: () => string,
   isStandby: () => boolean,
 ): Promise<(port: HttpPort, handle: SocketHandle) => void> {
-  const refusal = (): MaceKenError => new MaceKenError("MK_HELD_BACK", why());
+  const standby = {
+    // The dashboard's page shows this error as a healthy state.
+    details: { standby: name },
+    remedy: "Ask a machine that runs a part. `maceken status` shows where each part runs.",
+  };
+  const refusal = (): MaceKenError => new MaceKenError("MK_HELD_BACK", why(), isStandby() ? standby : {});
   const probes = new AdminPages({
     name,
     notReady: why,
@@ -28,15 +33,21 @@ export async function refusingServer(
     ask: () => Promise.reject(refusal()),
   });
   const isProbe = (url: string): boolean => probes.has(pathOf(url));
-  const answerTo = (exchange: HttpExchange): HttpAnswer => {
+  const answerTo = (exchange: HttpExchange, port: HttpPort): HttpAnswer => {
     const { url, headers } = exchange;
-    if (isProbe(url)) return probes.answer(pathOf(url), exchange);
+    const isDashboard = port === "operators" && pathOf(url) === "/";
+    if (isProbe(url) || isDashboard) return probes.answer(pathOf(url), exchange);
     return errorAnswer(refusal(), { format: answerFormat(headers), maxDepth: 0, isRepeated: mayRepeat(headers) });
   };
-  const server = new HttpServer(
-    { handle: (exchange) => exchange.answer(answerTo(exchange), true), isProbe },
-    { limits: defaultHttpLimits, memory: new BodyMemory(defaultHttpLimits.maxBodiesBytes) },
-  );
-  await server.listenUnbound({ host: "", port: 0 });
-  return (_, handle) => void server.accept(0, handle);
+  const memory = new BodyMemory(defaultHttpLimits.maxBodiesBytes);
+  const serverFor = async (port: HttpPort): Promise<HttpServer> => {
+    const server = new HttpServer(
+      { handle: (exchange) => exchange.answer(answerTo(exchange, port), true), isProbe },
+      { limits: defaultHttpLimits, memory },
+    );
+    await server.listenUnbound({ host: "", port: 0 });
+    return server;
+  };
+  const servers = { services: await serverFor("services"), operators: await serverFor("operators") };
+  return (port, handle) => void servers[port].accept(0, handle);
 }

@@ -15,6 +15,7 @@ import type { MetricValue } from "../../service/metric-options.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { programStack } from "../words/program-frames.ts";
+import { causeWords, type PartView } from "./missing-parts.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
 export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", number>;
@@ -45,6 +46,8 @@ export interface DriverFigures {
   readonly answers?: AnswerCounts;
   /** Undefined until somebody has listened. */
   readonly live?: LiveFigures | undefined;
+  /** Undefined in a node in one piece. */
+  readonly parts?: PartView | undefined;
   /** Those that the program adds. */
   readonly program?: readonly ProgramMetric[];
 }
@@ -83,6 +86,8 @@ export function metricsText(kernel: Kernel, driver: DriverFigures): string {
     gauge("standby_age_seconds", "How old the state is that this standby knows.", driver.standbyAgeMs / 1000);
     return text + processText([]);
   }
+  gauge("app_version", "The version of the app that this process runs.", kernel.options.app.version);
+  if (driver.parts !== undefined) partMetrics(gauge, kernel.options.part!.node, driver.parts);
   gauge("turn_executed", "The last turn executed.", kernel.executed);
   gauge(
     "turn_durable",
@@ -214,6 +219,26 @@ function liveMetrics(counter: Metric, gauge: Metric, live: LiveFigures): void {
   counter("live_slow_runs", "Runs of live questions that took longer than 20 ms.", live.slowRuns);
   counter("live_seconds", "Time spent on asking live questions and sending their answers.", live.spentMs / 1000);
   counter("live_turned_away", "Listeners that were refused at a limit.", live.turnedAway);
+}
+
+function partMetrics(gauge: Metric, node: string, { missingParts, seesOtherVersion, heldMessages }: PartView): void {
+  const name = `name=${quoted(node)}`;
+  const missing = Object.keys(causeWords).map(
+    (cause): Sample => [`{${name},cause="${cause}"}`, missingParts.filter((each) => each.cause === cause).length],
+  );
+  gauge(
+    "parts_missing",
+    "Other parts that have not answered this one for some seconds, by cause: unreachable (the network), hung, stopped (no process), starting, or unknown.",
+    missing,
+  );
+  gauge("versions_mixed", "1 if another part has been running another version of the app for some seconds.", [
+    [`{${name}}`, Number(seesOtherVersion)],
+  ]);
+  gauge(
+    "version_held_messages",
+    "Messages that are held back until an older part runs this part's version of the app.",
+    [[`{${name}}`, heldMessages]],
+  );
 }
 
 function byOutcome(counts: Readonly<Record<string, number>>, labels = ""): Sample[] {
