@@ -3,6 +3,7 @@
  * is not disturbed.
  */
 import { installRuntime } from "../../async/install.ts";
+import { MaceKenError } from "../../base/error.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import { stopTracking } from "../../heap/changes/tracked-collections.ts";
 import { printView } from "../../observe/words/print-view.ts";
@@ -14,10 +15,11 @@ import { inPart, type NodeInParts, onlyForOnePart } from "../command/each-part.t
 import { withDirectory } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
+import { parseMoment, type TurnOrTime } from "../command/moment-option.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { evaluate } from "./query-expression.ts";
-import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { readDirectory, turnAt, whileRunning } from "../../observe/log/read-directory.ts";
 
 export const command: CommandSpec = {
   name: "query",
@@ -27,6 +29,7 @@ export const command: CommandSpec = {
     "printed as a table with a column for each field. Reads the last durable state from disk; changes are not kept.",
     "Private fields can be read. The command needs as much memory as the node, and delays none of its turns.",
     "Of a node with parts it reads all, one after the other, and evaluates the expression once.",
+    'Each part counts its own turns, so give --at a time then, such as "2026-12-01 14:00" or one that `maceken log` shows.',
     "It takes about 4 s for a million objects.",
   ].join("\n"),
   arguments: [
@@ -39,15 +42,19 @@ export const command: CommandSpec = {
       value: "FILE",
       help: "the app's module, so that methods and getters of its classes can be used",
     },
-    at: { type: "number", value: "TURN", help: "ask the state after this turn, as long as `maceken log` shows it" },
+    at: {
+      type: "string",
+      value: "TURN|TIME",
+      help: "ask the state after this turn, or at this time, as long as `maceken log` shows it",
+    },
     skip: { type: "number", value: "N", least: 0, help: "leave out the first N items" },
     limit: { type: "number", value: "N", help: "show at most N items; default 100 for a table, otherwise all" },
     csv: { type: "boolean", help: "print CSV; texts that a spreadsheet would run begin with an apostrophe" },
     json: { type: "boolean", help: "print JSON: dates, bigints and refs as texts" },
   },
   example: "maceken query ./bank-data 'bank.accounts.values().filter(({ balance }) => balance < 0)'",
-  run: (input) => run(input, () => servicesIn(input.arguments["DIR"]!, input.numbers["at"])),
-  runParts: (input, node) => run(input, () => servicesOfParts(node, input.numbers["at"])),
+  run: (input) => run(input, (at) => servicesIn(input.arguments["DIR"]!, at)),
+  runParts: (input, node) => run(input, (at) => servicesOfParts(node, at)),
 };
 
 const tableRows = 100;
@@ -57,17 +64,24 @@ const printedAtOnce = 1_000;
 
 type Services = Map<string, object>;
 
-async function servicesIn(directory: string, turn: number | undefined): Promise<Services> {
-  const { kernel } = await whileRunning(directory, () => readDirectory(directory, turn));
+async function servicesIn(directory: string, at: TurnOrTime | undefined): Promise<Services> {
+  const { kernel } = await whileRunning(directory, () =>
+    readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms))),
+  );
   return new Map(allServices(kernel.state));
 }
 
 /** Fails if a part cannot be read, because a count or a sum would be wrong without it. */
-async function servicesOfParts(node: NodeInParts, turn: number | undefined): Promise<Services> {
-  if (turn !== undefined) throw onlyForOnePart(node, "--at");
+async function servicesOfParts(node: NodeInParts, at: TurnOrTime | undefined): Promise<Services> {
+  if (at !== undefined && "turn" in at) {
+    const { message, remedy } = onlyForOnePart(node, "--at TURN");
+    throw new MaceKenError("MK_USAGE", message, {
+      remedy: `${remedy} For the whole node, give --at a time, as \`maceken log\` shows it.`,
+    });
+  }
   const all: Services = new Map();
   for (const [index, place] of node.places.entries()) {
-    const services = await withDirectory(place, node.log, (directory) => servicesIn(directory, undefined)).catch(
+    const services = await withDirectory(place, node.log, (directory) => servicesIn(directory, at)).catch(
       (error: unknown) => Promise.reject(inPart(index, error)),
     );
     for (const [name, service] of services) all.set(name, service);
@@ -77,13 +91,14 @@ async function servicesOfParts(node: NodeInParts, turn: number | undefined): Pro
 
 async function run(
   { arguments: given, values, numbers, flags }: CommandInput,
-  read: () => Promise<Services>,
+  read: (at: TurnOrTime | undefined) => Promise<Services>,
 ): Promise<number> {
   if (flags["csv"] === true && flags["json"] === true) throw usage(command, "use either --csv or --json");
+  const at = parseMoment(command, values["at"]);
   if (values["app"] !== undefined) await loadApp(values["app"]);
   installRuntime();
   stopTracking();
-  const result = evaluate(given["EXPRESSION"]!, await read());
+  const result = evaluate(given["EXPRESSION"]!, await read(at));
   const found = itemsOf(result);
   if (found === undefined) {
     if (flags["csv"] === true) await print(csvLine([result]));
@@ -99,10 +114,10 @@ async function run(
   const { columns, rows } = rowsOf(items, result instanceof Map);
   if (!isTable) {
     await print(csvLine(columns));
-    for (let at = 0; at < rows.length; at += printedAtOnce)
+    for (let first = 0; first < rows.length; first += printedAtOnce)
       await print(
         rows
-          .slice(at, at + printedAtOnce)
+          .slice(first, first + printedAtOnce)
           .map(csvLine)
           .join(""),
       );

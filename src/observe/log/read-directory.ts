@@ -7,9 +7,11 @@ import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { delay } from "../../base/timers-node.ts";
+import { Reader } from "../../codec/reader.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
-import { KernelLoader } from "../../kernel/kernel-loader.ts";
+import { KernelLoader, readSnapshotBeginning } from "../../kernel/kernel-loader.ts";
+import { turnsIn } from "../../kernel/records/record.ts";
 import { isUnfinished } from "../../log/reading/copy-directory.ts";
 import { readManifest, unfinished } from "../../log/disk/data-directory.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
@@ -18,6 +20,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
+import type { LogFollower } from "../../log/reading/log-follower.ts";
 import { verifyLog } from "../../log/reading/verify.ts";
 import { AppDefinition } from "../../service/app.ts";
 // The state may contain refs. Here, no program is loaded that would import the module that creates them.
@@ -92,6 +95,39 @@ export function readDirectory(path: string, upTo = Infinity): DirectoryState {
   const unknownClasses = loader.finishForInspection();
   kernel.durable = kernel.executed;
   return { kernel, nowMs: loader.nowMs, unknownClasses };
+}
+
+/** The last turn that had run at this node time. Errors: those of `readDirectory`, and MK_USAGE if the log begins later. */
+export function turnAt(path: string, ms: number): number {
+  const disk = new NodeDisk();
+  const { directory, manifest } = demandDirectory(disk, path);
+  let log = followFrom(disk, directory, manifest.salt, Infinity);
+  let { turn, now } = beginningOf(log);
+  while (now > ms) {
+    log = followFrom(disk, directory, manifest.salt, turn - 1);
+    if (log.snapshotTurn >= turn) throw beginsLater(ms, now);
+    ({ turn, now } = beginningOf(log));
+  }
+  for (const { bytes } of log.entries())
+    for (const next of turnsIn(bytes)) {
+      if (next.turn <= turn) continue;
+      now += next.elapsedMs;
+      if (now > ms && turn === 0) throw beginsLater(ms, now);
+      if (now > ms) return turn;
+      turn = next.turn;
+    }
+  return turn;
+}
+
+function beginningOf(log: LogFollower): { readonly turn: number; readonly now: number } {
+  const [first] = log.chunks();
+  return first === undefined ? { turn: 0, now: 0 } : readSnapshotBeginning(new Reader(first));
+}
+
+function beginsLater(wantedMs: number, firstMs: number): MaceKenError {
+  return new MaceKenError("MK_USAGE", `the log does not show the state at ${new Date(wantedMs).toISOString()}`, {
+    remedy: `It begins at ${new Date(firstMs).toISOString()}: --history-quota says how much is kept of older turns. Turns from before a restore or a growth are in the data that --keep-old has saved.`,
+  });
 }
 
 /** For the state of a node that does not run. With `part`, it writes the format of parts. */
