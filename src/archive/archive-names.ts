@@ -82,6 +82,15 @@ export function answersObjectName(last: number, number: number): string {
   return `answers-${digits(last)}-${digits(number)}`;
 }
 
+/** An empty object in the first line after a node has grown. `turn`: the last one of the log that it had before. */
+export function grownName(turn: number): string {
+  return `grown-${digits(turn)}`;
+}
+
+export function turnOfGrown({ name }: StoredObject): number {
+  return numbersIn(name)[0] ?? 0;
+}
+
 function numbersIn(name: string): number[] {
   return name.split("-").slice(1, -1).map(Number);
 }

@@ -14,6 +14,7 @@ export interface ThreadData {
   readonly keepMs: number | undefined;
   readonly name: string;
   readonly incarnation: string;
+  readonly grownAfterTurn: number | undefined;
   readonly directory: string;
   readonly also: readonly string[];
 }

@@ -10,14 +10,24 @@ import { listLogFiles } from "../log/disk/file-names.ts";
 import { frameHeaderBytes, getU48 } from "../log/format/group-format.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
-import { answersObjectOf, beforeGroup, lineOf, linesIn, logPieceOf, snapshotObjectOf } from "./archive-names.ts";
+import {
+  answersObjectOf,
+  beforeGroup,
+  grownName,
+  lineOf,
+  linesIn,
+  logPieceOf,
+  snapshotObjectOf,
+} from "./archive-names.ts";
 import { Cleaner, type CleanerPorts } from "./cleaner.ts";
 import { framesOfPiece } from "./log-pieces.ts";
-import { getChecked } from "./object-store.ts";
+import { getChecked, putChecked } from "./object-store.ts";
 import { costOf, type LinePorts, OpenLine } from "./open-line.ts";
 
 export interface ArchiveWriterPorts extends LinePorts, CleanerPorts {
   readonly incarnation: string;
+  /** If the node has grown within this incarnation: the last turn of the log that it had before. */
+  readonly grownAfterTurn?: number | undefined;
   /** A new line begins. `hasGap`: there is one of this incarnation, which could not be continued. */
   onLine(hasGap: boolean): void;
 }
@@ -66,10 +76,20 @@ export class ArchiveWriter {
     if (continued !== undefined) return continued;
     const { folder } = lineOf(name, nowMs(), incarnation);
     await store.makeFolder(folder);
+    const hasGap = mine !== undefined && (await this.#linkTo(mine.folder, folder));
     await takeSnapshot();
     const line = OpenLine.begin(this.#ports, folder, salt);
-    onLine(mine !== undefined);
+    onLine(hasGap);
     return line;
+  }
+
+  /** If the earlier line is from before the node grew, notes that in the new one. Returns whether turns are missing between the two. */
+  async #linkTo(earlier: string, folder: string): Promise<boolean> {
+    const { store, grownAfterTurn } = this.#ports;
+    if (grownAfterTurn === undefined) return true;
+    const lastTurn = (await store.list(earlier, "log-")).map(logPieceOf).at(-1)?.turn ?? 0;
+    if (lastTurn <= grownAfterTurn) await putChecked(store, folder, grownName(grownAfterTurn), new Uint8Array(0));
+    return lastTurn !== grownAfterTurn;
   }
 
   async #continue(folder: string, salt: number): Promise<OpenLine | undefined> {

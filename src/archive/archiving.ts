@@ -69,8 +69,9 @@ export class Archiving {
   }
 
   /** The node is ready, and its log is open. */
-  begin({ options, incarnation }: Kernel, directory: string, takeSnapshot: () => Promise<void>): void {
-    this.#node = { name: options.name, incarnation, directory, also: this.#also };
+  begin({ options, incarnation, state }: Kernel, directory: string, takeSnapshot: () => Promise<void>): void {
+    const grownAfterTurn = state.restoredWith?.grownAfterTurn;
+    this.#node = { name: options.name, incarnation, grownAfterTurn, directory, also: this.#also };
     this.#takeSnapshot = takeSnapshot;
     this.#start();
   }
@@ -96,7 +97,7 @@ export class Archiving {
       else
         this.#onNote({
           level: "warn",
-          message: `the archive in ${this.#location} has a gap: some turns were not archived before the node needed their space. \`maceken archive\` shows it`,
+          message: `the archive in ${this.#location} has a gap: some turns were not archived before the node needed their space, or before it grew. \`maceken archive\` shows it`,
         });
     });
     thread.on("error", (error) =>

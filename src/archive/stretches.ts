@@ -11,6 +11,7 @@ import {
   type Moment,
   type SnapshotObject,
   snapshotObjectOf,
+  turnOfGrown,
 } from "./archive-names.ts";
 import type { ObjectStore } from "./object-store.ts";
 
@@ -21,7 +22,12 @@ export interface Stretch extends ArchiveLine {
   readonly snapshots: readonly SnapshotObject[];
   /** Without a gap, and maybe with overlaps. */
   readonly pieces: readonly LogPiece[];
+  /** If it is the first since the node has grown and kept its incarnation: the last turn before that. */
+  readonly grownAfterTurn?: number;
 }
+
+/** The archives of parts that stop together end within this time. A part that ends earlier was idle, or its last turns are missing. */
+export const minLagMs = 1_000;
 
 /** In the order in which the turns ran. Errors: MK_ARCHIVE_UNAVAILABLE. */
 export async function stretchesIn(store: ObjectStore): Promise<Stretch[]> {
@@ -29,13 +35,24 @@ export async function stretchesIn(store: ObjectStore): Promise<Stretch[]> {
   for (const line of linesIn(await store.folders())) {
     const snapshots = (await store.list(line.folder, "snapshot-")).map(snapshotObjectOf);
     const pieces = (await store.list(line.folder, "log-")).map(logPieceOf);
+    const isSequel = found.some((each) => isSameIncarnation(each, line));
+    let grownAfterTurn = isSequel ? (await store.list(line.folder, "grown-")).map(turnOfGrown).at(0) : undefined;
     for (const run of runsOf(pieces)) {
       const to = run.at(-1)!;
       const within = snapshots.filter(
         ({ first, turn }) => first > run[0]!.first && first <= to.last + 1 && turn <= to.turn,
       );
       const [from] = within;
-      if (from !== undefined) found.push({ ...line, from, to, snapshots: within, pieces: run });
+      if (from === undefined) continue;
+      found.push({
+        ...line,
+        from,
+        to,
+        snapshots: within,
+        pieces: run,
+        ...(grownAfterTurn !== undefined && { grownAfterTurn }),
+      });
+      grownAfterTurn = undefined;
     }
   }
   return found;
@@ -62,7 +79,7 @@ export interface Gap {
 export function gapsBetween(stretches: readonly Stretch[]): Gap[] {
   return stretches.flatMap((next, at) => {
     const last = stretches.slice(0, at).findLast((each) => isSameIncarnation(each, next));
-    if (last === undefined || next.from.turn <= last.to.turn + 1) return [];
+    if (last === undefined || next.from.turn <= last.to.turn + 1 || next.grownAfterTurn === last.to.turn) return [];
     return [{ node: next.node, after: last.to, before: next.from }];
   });
 }

@@ -181,7 +181,7 @@ export async function claimLog(
     const claimed = seen.free === undefined ? undefined : await watch.claim(session, seen);
     if (claimed !== undefined) return claimed;
     if (!seen.isCareful && ports.nowMs() > untilMs) throw oneCopy(url);
-    if (seen.hasStirred && ports.nowMs() > livesMs) throw inUse(node, url, seen.owner);
+    if (seen.hasStirred && ports.nowMs() > livesMs) throw inUse(node, url, seen.owner, stopFirst);
     if (seen.free === undefined) await ports.delay(lookMs);
   }
 }
@@ -220,15 +220,16 @@ export function nameOfProcess(owner: string): string {
   return `process ${pid} on ${host}`;
 }
 
-export function inUse(node: string, { shown }: LogUrl, owner: string): MaceKenError {
+const becomeStandby =
+  "Stop that process, or start this one without --wait: it is then a standby, and takes over when the other has ended.";
+/** The remedy for a command that needs the log for itself. */
+export const stopFirst = "Stop the node on all machines, standbys first, and repeat the command.";
+
+export function inUse(node: string, { shown }: LogUrl, owner: string, remedy: string = becomeStandby): MaceKenError {
   return new MaceKenError(
     "MK_DIRECTORY_LOCKED",
     `the log of ${node} in ${shown} is in use by ${nameOfProcess(owner)}`,
-    {
-      details: processOf(owner),
-      remedy:
-        "Stop that process, or start this one without --wait: it is then a standby, and takes over when the other has ended.",
-    },
+    { details: processOf(owner), remedy },
   );
 }
 

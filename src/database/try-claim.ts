@@ -1,5 +1,5 @@
 /** Finds out whether a log could be claimed now, for a dry run. Changes nothing in the database. */
-import { inUse, leaseMs, lookMs, oneCopy, OwnerWatch, withSession } from "./claim.ts";
+import { inUse, leaseMs, lookMs, oneCopy, OwnerWatch, stopFirst, withSession } from "./claim.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./failures.ts";
 import { isCareful } from "./tables.ts";
@@ -25,9 +25,16 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
     const livesMs = url.ports.nowMs() + leaseMs / 2;
     for (let seen = await watch.look(session); seen.free === undefined; seen = await watch.look(session)) {
       if (!seen.isCareful) throw oneCopy(url);
-      if (seen.hasStirred && url.ports.nowMs() > livesMs) throw inUse(node, url, seen.owner);
+      if (seen.hasStirred && url.ports.nowMs() > livesMs) throw inUse(node, url, seen.owner, stopFirst);
       await url.ports.delay(lookMs);
     }
     return (await ask("SELECT name FROM maceken_files WHERE node = $1", node)).map(({ name }) => name as string);
   });
+}
+
+/** Whether a node has found that the database lacks commits of one of these logs. At least one of the logs must exist. */
+export async function hasLostCommits(text: string, nodes: readonly string[]): Promise<boolean> {
+  const query = "SELECT 1 FROM maceken_nodes WHERE node = ANY($1) AND lost > 0";
+  const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], answerMs));
+  return rows.length > 0;
 }

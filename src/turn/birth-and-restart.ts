@@ -107,14 +107,14 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
 }
 
 /** In the first turn of a restored part: only now can the values in these messages be decoded. */
-function takeArrivals(turn: ActiveTurn, { id, arrivals }: RestoredWith): void {
-  for (const { payload, origin } of arrivals) {
+function takeArrivals(turn: ActiveTurn, restored: RestoredWith): void {
+  for (const { payload, origin } of restored.arrivals) {
     // All parts look alike to a service, so the part's own name can stand for the sender's.
     const input = messageInput(turn.ports.nodeName, readPayload(payload), undefined, undefined, turn.ports.part);
     if (input.kind === "request") turn.addLocal({ request: { ...input.request, origin: origin! } });
     else if (input.kind === "outcome") turn.addLocal({ call: input.call, outcome: input.outcome });
   }
-  touch(turn.state).restoredWith = { id, arrivals: [], lastId: turn.nextId() };
+  touch(turn.state).restoredWith = { ...restored, arrivals: [], lastId: turn.nextId() };
 }
 
 /** Adds to an error which part of the start failed. MaceKen's own errors keep their code. */

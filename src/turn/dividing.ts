@@ -2,7 +2,8 @@
  * Makes the states of new parts out of the state of a node, or those of its old parts, for a restore. Each new part keeps its own
  * services and their pending work (work-owners.ts), so nothing runs twice or not at all (K9, K10). Calls between services that are
  * now in different parts become calls between these parts. Messages that were under way between old parts go straight to the part
- * that has their service (K3), so the new parts begin without channels to each other. Runs no code of the program.
+ * that has their service (K3), so the new parts begin without channels to each other. Part 0 keeps the channels to other nodes. If these
+ * go on, it also relays each open call between another node and a key that leaves part 0. Runs no code of the program.
  */
 import { type Address, nodeOfAddress } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -10,8 +11,17 @@ import { indexOfPart, nameOfPart } from "../base/part.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { removeLetter } from "./state/dead-letters.ts";
+import { isFinalCall, withFinalMark } from "./state/final-calls.ts";
 import { forgetKey } from "./state/kept-answers.ts";
-import { type Arrival, getOrCreateHistory, type NodeState, type Origin, type ReplyState } from "./state/node-state.ts";
+import {
+  type Arrival,
+  claim,
+  getOrCreateHistory,
+  type NodeState,
+  type Origin,
+  ReplyState,
+  type RestoredWith,
+} from "./state/node-state.ts";
 import { readPayload } from "./state/payload.ts";
 import { type DivisionPlan, heirOf, isLeaving, type WorkOwners } from "./work-owners.ts";
 
@@ -25,6 +35,8 @@ interface Calls {
   readonly answered: Set<number>;
 }
 
+type NodeOrigin = Extract<Origin, { kind: "node" }>;
+
 /** Call `learn` for each old part in order, then `deliver` or `lose` for each message between them, then `divide`. */
 export class Division {
   readonly #plan: DivisionPlan;
@@ -35,6 +47,8 @@ export class Division {
   /** By new part. */
   readonly #arrivals: readonly Arrival[][];
   readonly #lost: readonly { readonly node: string; readonly payload: Uint8Array }[][];
+  /** For each call of another node that part 0 relays: the number under which part 0 waits for the answer. */
+  readonly #relayed = new Map<Origin, number>();
 
   /** `id`: tells the parts of this restore from those of others. */
   constructor(plan: DivisionPlan, id: string) {
@@ -54,13 +68,14 @@ export class Division {
     const { callers, answered } = this.#calls[index]!;
     for (const [call, reply] of owners.replies) callers.set(call, owners.of(reply));
     for (const message of state.local.values()) if ("call" in message) answered.add(message.call);
-    for (const [origin, part] of owners.origins) {
+    for (const [origin, { part }] of owners.origins) {
       const from = this.#callerOf(origin, state);
       if (from !== undefined && origin.kind !== "external") this.#calls[from]!.servers.set(origin.call, part);
     }
     for (const { payload, origin } of state.restoredWith?.arrivals ?? []) {
-      const isAnswered = origin !== undefined && origin.kind !== "external" && origin.call !== 0;
-      this.#untaken.push([isAnswered ? this.#callerOf(origin, state) : undefined, index, payload.slice()]);
+      const hasSender =
+        origin !== undefined && (origin.kind === "node" || (origin.kind === "local" && origin.call !== 0));
+      this.#untaken.push([hasSender ? this.#callerOf(origin, state) : undefined, index, payload.slice()]);
     }
     if (index === this.#plan.before - 1) for (const message of this.#untaken.splice(0)) this.deliver(...message);
   }
@@ -75,7 +90,8 @@ export class Division {
       if (caller !== undefined) this.#arrivals[caller]!.push({ payload });
     } else if (message.kind === "request") {
       // The other node may have got it after the backup.
-      if (isLeaving(message)) return this.lose(to, nodeOfAddress(message.service as Address), payload);
+      if (isLeaving(message) && !this.#plan.keepsPeers)
+        return this.lose(to, nodeOfAddress(message.service as Address), payload);
       const part = heirOf(message.service, to, this.#plan);
       if (from !== undefined) this.#calls[from]!.servers.set(message.call, part);
       this.#arrivals[part]!.push({ payload, origin: this.#originIn(part, from, message.call) });
@@ -88,9 +104,9 @@ export class Division {
   }
 
   /** The old part that waits for this answer; undefined if it is for a client or another node, or is no longer expected. */
-  #callerOf(origin: Origin, { part, histories }: NodeState): number | undefined {
-    if (origin.kind !== "node") return origin.kind === "local" ? (part?.index ?? 0) : undefined;
-    return origin.begun === histories?.get(origin.node)?.begun ? this.#oldPart(origin.node) : undefined;
+  #callerOf(origin: Origin, state: NodeState): number | undefined {
+    if (origin.kind !== "node") return origin.kind === "local" ? (state.part?.index ?? 0) : undefined;
+    return isCurrent(origin, state) ? this.#oldPart(origin.node) : undefined;
   }
 
   #oldPart(name: string): number | undefined {
@@ -98,35 +114,49 @@ export class Division {
     return count === 1 ? undefined : indexOfPart({ node, index: 0, count }, name);
   }
 
+  /** Whether this is the name of a node other than the one that is divided. */
+  #isPeer(name: string): boolean {
+    return name !== "" && this.#oldPart(name) === undefined;
+  }
+
   /** Where the new part `server` sends the answer to a call of the old part `from`. */
   #originIn(server: number, from: number | undefined, call: number): Origin {
     const caller = from === undefined ? undefined : this.#calls[from]!.callers.get(call);
-    if (caller === undefined) return { kind: "local", call: 0 };
+    if (caller === undefined) {
+      // If the handler fails, later messages from the same part wait behind this one (K4).
+      const isFromOther = from !== undefined && from !== server % this.#plan.before;
+      return isFromOther
+        ? { kind: "node", node: nameOfPart(this.#plan.node, from), call: 0 }
+        : { kind: "local", call: 0 };
+    }
     return caller === server
       ? { kind: "local", call }
       : { kind: "node", node: nameOfPart(this.#plan.node, caller), call };
   }
 
   /**
-   * Returns a function that makes this state into that of a new part, inside a turn. It may be called for one part after the other: it
+   * Returns a function that makes this state into that of a new part, inside a turn. Call it for one part after the other, in order: it
    * replaces the tables, and leaves the program's objects as they are. `peers`: the nodes with which the old part has channels.
    */
   divide(state: NodeState, owners: WorkOwners, peers: readonly string[]): (turn: ActiveTurn, part: number) => void {
     const whole = { ...state } as NodeState;
     return (turn, part) => {
+      const { keepsPeers } = this.#plan;
       keepOwn(turn, whole, owners, part);
+      if (!keepsPeers) loseLeaving(turn);
+      else if (part === 0) this.#relayCalls(turn, whole, owners);
       const written = touch(state);
       written.part = { index: part, count: this.#plan.count };
       delete written.towardsParts;
-      written.restoredWith = { id: this.#id, arrivals: this.#arrivals[part]!, lastId: Infinity };
-      for (const [origin, server] of owners.origins) if (server === part) this.#redirect(origin, part, whole);
+      written.restoredWith = this.#restoredWith(turn, whole, part);
+      for (const [origin, server] of owners.origins) if (server.part === part) this.#redirect(origin, part, whole);
       for (const reply of owners.replies.values())
         if (owners.of(reply) === part) this.#expect(turn, reply, part, whole);
       for (const { node, payload } of this.#lost[part]!)
         turn.addLetter({ kind: "undelivered", node, payload }, "MK_PEER_LOST", 0);
       if (part === 0) written.histories = pick(whole.histories, (_, peer) => this.#oldPart(peer) === undefined);
       else {
-        // Other nodes are part 0's, and their calls end with the restore.
+        // Only part 0 talks with other nodes, so this part must never answer one directly.
         delete written.histories;
         for (const peer of peers)
           if (this.#oldPart(peer) === undefined)
@@ -135,10 +165,43 @@ export class Division {
     };
   }
 
+  #restoredWith({ turnNumber }: ActiveTurn, { restoredWith: earlier }: NodeState, part: number): RestoredWith {
+    const restored: RestoredWith = { id: this.#id, arrivals: this.#arrivals[part]!, lastId: Infinity };
+    if (!this.#plan.keepsPeers || part > 0) return restored;
+    // A node that grows twice without a start has written no log in between.
+    const hasStarted = earlier?.lastId !== Infinity;
+    return { ...restored, grownAfterTurn: (hasStarted ? undefined : earlier.grownAfterTurn) ?? turnNumber - 1 };
+  }
+
+  /** In part 0: stores what it would have stored if it had passed on each open call between a peer and another part (routes.ts). */
+  #relayCalls(turn: ActiveTurn, whole: NodeState, owners: WorkOwners): void {
+    const { node: own } = this.#plan;
+    for (const reply of owners.replies.values()) {
+      const { call, node, what } = reply;
+      const caller = owners.of(reply);
+      if (caller === 0 || !this.#isPeer(node) || this.#calls[0]!.answered.has(call)) continue;
+      // The peer answers with the number that the call has had from the beginning.
+      relay(turn, new ReplyState(call, node, what), { kind: "node", node: nameOfPart(own, caller), call });
+    }
+    for (const [origin, { part, what }] of owners.origins) {
+      if (part === 0 || origin.kind !== "node" || !this.#isPeer(origin.node)) continue;
+      if (origin.call === 0 || !isCurrent(origin, whole)) continue;
+      const id = turn.nextId();
+      const call = isFinalCall(origin) ? withFinalMark(id) : id;
+      this.#relayed.set(origin, call);
+      const address = what.includes("/") ? what : `${own}/${what}`;
+      relay(turn, new ReplyState(call, nameOfPart(own, part), address), { ...origin });
+    }
+  }
+
   /** In place, because a call and its deferred reply must keep the same origin. */
   #redirect(origin: Origin, part: number, whole: NodeState): void {
-    if (origin.kind === "external" || (origin.kind === "node" && this.#oldPart(origin.node) === undefined)) return;
-    const now = this.#originIn(part, this.#callerOf(origin, whole), origin.call);
+    if (origin.kind === "external") return;
+    const isOfPeer = origin.kind === "node" && this.#isPeer(origin.node);
+    if (isOfPeer && (part === 0 || !this.#plan.keepsPeers)) return;
+    const now: Origin = isOfPeer
+      ? { kind: "node", node: nameOfPart(this.#plan.node, 0), call: this.#relayed.get(origin) ?? 0 }
+      : this.#originIn(part, this.#callerOf(origin, whole), origin.call);
     const written = touch(origin) as { node?: string; begun?: number };
     delete written.node;
     delete written.begun;
@@ -148,10 +211,10 @@ export class Division {
   /** Notes from where the answer will come, or ends the call if none will. */
   #expect(turn: ActiveTurn, reply: ReplyState, part: number, whole: NodeState): void {
     const { call, node, what } = reply;
-    // The first turn of part 0 ends its calls to other nodes, as after any restore.
-    if (part === 0 && node !== "" && this.#oldPart(node) === undefined) return;
+    // After a restore, the first turn of part 0 ends its calls to other nodes.
+    if (part === 0 && this.#isPeer(node)) return;
     const { servers, answered } = this.#calls[whole.part?.index ?? 0]!;
-    const server = servers.get(call);
+    const server = this.#plan.keepsPeers && this.#isPeer(node) ? 0 : servers.get(call);
     const next = server === undefined || server === part ? "" : nameOfPart(this.#plan.node, server);
     if (next !== node) Object.assign(touch(reply), { node: next });
     if (node === "" || server !== undefined || answered.has(call)) return;
@@ -161,6 +224,17 @@ export class Division {
     );
     turn.addLocal({ call, outcome: { ok: false, error } });
   }
+}
+
+/** False if the channel has started again since the request came. */
+function isCurrent({ node, begun }: NodeOrigin, { histories }: NodeState): boolean {
+  return begun === histories?.get(node)?.begun;
+}
+
+/** The answer to `reply` is passed on to `origin`. */
+function relay({ state }: ActiveTurn, reply: ReplyState, origin: Origin): void {
+  claim(reply, { forward: origin });
+  state.calls.set(reply.call, reply);
 }
 
 /** Gives the state new tables, with what `whole` has for this part. Sessions of clients and paused effects are for all parts. */
@@ -188,6 +262,11 @@ function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: n
   delete written.grown;
   for (const key of whole.keys.keys()) if (owners.ofKey(key) !== part) forgetKey(state, key);
   for (const [id, letter] of whole.dead) if (owners.ofLetter(letter) !== part) removeLetter(state, id);
+}
+
+/** Messages that part 0 has yet to pass on become dead letters, because the other node may have got them after the backup. */
+function loseLeaving(turn: ActiveTurn): void {
+  const { state } = turn;
   for (const [id, message] of state.local) {
     if (!("request" in message) || !isLeaving(message.request)) continue;
     const { service, method, args, sender } = message.request;

@@ -31,6 +31,14 @@ export interface DivisionPlan {
   readonly count: number;
   /** The services that have no key. */
   readonly named: ReadonlySet<string>;
+  /** Whether the node keeps its incarnation, so that its channels to other nodes and the calls on them go on. */
+  readonly keepsPeers: boolean;
+}
+
+/** The new part that will answer a request. `what`: the handler, as far as it is known, for people. */
+export interface Server {
+  readonly part: number;
+  readonly what: string;
 }
 
 /** The new part for what the old part `index` has for this service. What is for none of its own keys stays in the part with its number. */
@@ -47,7 +55,7 @@ export class WorkOwners {
   /** The replies for which something waits, by call. */
   readonly replies = new Map<number, ReplyState>();
   /** Where the answers go that are still to be given, and which part gives each. */
-  readonly origins = new Map<Origin, number>();
+  readonly origins = new Map<Origin, Server>();
   /** How many objects that can change are used by services of several parts. Each of these parts gets a copy. */
   copied = 0;
   readonly #state: NodeState;
@@ -118,7 +126,7 @@ export class WorkOwners {
       const name = serviceIn(call.what);
       const known = findService(state, name) === undefined ? this.#ofOrigin(call.origin) : this.ofName(name);
       this.#place(call, call.what, known, name);
-      if (call.origin !== null) this.origins.set(call.origin, this.of(call));
+      if (call.origin !== null) this.origins.set(call.origin, { part: this.of(call), what: call.what });
     }
     for (const timer of state.timers.values()) this.#place(timer, `timer ${timer.id}`, this.#get(timer.service));
     const askers = new Map(Array.from(state.effects.values(), ({ call, service }) => [call, service]));
@@ -127,25 +135,30 @@ export class WorkOwners {
       // The answer to `this.turn.send` must not cross parts: only the service itself may call its private methods.
       const asker = askers.get(call) ?? (what.includes("/") ? undefined : serviceIn(what));
       this.#place(reply, what, service === null ? this.#ofOrigin(forward) : this.#get(service), asker);
-      if (forward !== null) this.origins.set(forward, this.of(reply));
+      if (forward !== null) this.origins.set(forward, { part: this.of(reply), what });
     }
     for (const letter of state.dead.values()) {
       if (!isHeldLetter(letter.input)) continue;
-      const { promise, origin, what = "" } = letter.input as LetterParts;
+      const { promise, origin, service, method, what = `${service}.${method}` } = letter.input as LetterParts;
       if (promise !== undefined) this.#place(promise, what, undefined, serviceIn(what));
-      if (origin !== undefined) this.origins.set(origin, this.ofLetter(letter));
+      if (origin !== undefined) this.origins.set(origin, { part: this.ofLetter(letter), what });
     }
-    for (const request of state.deferred.values()) this.origins.set(request.origin, this.ofRequest(request));
+    for (const request of state.deferred.values()) this.#placeRequest(request);
     for (const message of state.local.values())
-      if ("request" in message && !isLeaving(message.request))
-        this.origins.set(message.request.origin, this.ofMessage(message));
+      if ("request" in message && (this.#plan.keepsPeers || !isLeaving(message.request)))
+        this.#placeRequest(message.request);
+  }
+
+  #placeRequest(request: RequestMessage): void {
+    const { origin, service, method } = request;
+    this.origins.set(origin, { part: this.ofRequest(request), what: `${service}.${method}` });
   }
 
   /** `known`: the part, if the work itself says it. `name`: the service that decides if the work leads to none. */
   #place(work: object, what: string, known: number | undefined, name?: string): void {
     if (this.#get(work) !== undefined) return;
     const part = known !== undefined && known !== several ? known : (this.#nearest(work) ?? this.ofName(name));
-    this.#take(work, part);
+    this.#take(work, part, what);
     this.#takeAllBelow(work, part, what);
   }
 
@@ -171,16 +184,16 @@ export class WorkOwners {
       for (const child of storedChildren(object)) {
         const other = this.#get(child);
         if (other === undefined) {
-          this.#take(child, part);
+          this.#take(child, part, what);
           left.push(child);
         } else if (other !== part) this.#share(child, what);
       }
   }
 
-  #take(object: object, part: number): void {
+  #take(object: object, part: number, what: string): void {
     this.#set(object, part);
     if (object instanceof ReplyState && this.#isWaiting(object)) this.replies.set(object.call, object);
-    else if (object instanceof DeferredState && !object.settled) this.origins.set(object.origin, part);
+    else if (object instanceof DeferredState && !object.settled) this.origins.set(object.origin, { part, what });
   }
 
   #share(root: object, what: string): void {
@@ -236,6 +249,7 @@ export function isLeaving({ service }: { readonly service: string }): boolean {
 interface LetterParts {
   readonly kind: string;
   readonly service?: string;
+  readonly method?: string;
   readonly what?: string;
   readonly effect?: EffectState;
   readonly promise?: DurablePromise;

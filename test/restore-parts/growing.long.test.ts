@@ -258,23 +258,12 @@ test("a restore into a database that is interrupted does not start, and can be r
   await site.json("backup", "accounts", "--log", log, "backup");
   await addToAll(log, 2);
   const restore = ["restore", "backup", "accounts", "--log", log, "--parts", "4", "--keep-old", "old"];
-  // The command takes the error for an outage, and tries again until it is killed.
-  await server.run(
-    "CREATE SEQUENCE tries",
-    "CREATE FUNCTION fail() RETURNS trigger AS $$ BEGIN RAISE 'try %', nextval('tries'); END $$ LANGUAGE plpgsql",
-  );
   for (const [node, file] of [
     ["accounts.1", unfinishedName],
     ["accounts.1", manifestName],
     ["accounts", manifestName],
   ]) {
-    await server.run(`CREATE TRIGGER fail BEFORE INSERT OR UPDATE ON maceken_files FOR EACH ROW
-      WHEN (NEW.node = '${node}' AND NEW.name = '${file}') EXECUTE FUNCTION fail()`);
-    const restoring = site.folder.start(restore, { TMPDIR: site.folder.path });
-    const hasTried = async (): Promise<boolean> => (await server.run("SELECT FROM tries WHERE is_called")).length > 0;
-    await until(`the restore writes ${file} of ${node}`, hasTried, () => restoring.stderr);
-    await restoring.kill("SIGKILL");
-    await server.run("DROP TRIGGER fail ON maceken_files", "ALTER SEQUENCE tries RESTART");
+    await site.interruptAt(server, node!, file!, restore);
     for (const parts of [1, 2, 4])
       await assert.rejects(addToAll(log, parts), ({ code }) => /^MK_(COPY_UNFINISHED|PARTS_DIFFER)$/.test(code));
   }

@@ -6,6 +6,7 @@ import type { TestContext } from "node:test";
 import { startNode } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Folder } from "../cli/harness.ts";
+import type { PostgresServer } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 import { accountsApp, world } from "./accounts.ts";
 
@@ -63,6 +64,22 @@ export class Site {
     const { code, stdout, stderr } = await this.folder.run(...args);
     assert.notEqual(code, 0, stdout);
     return stderr;
+  }
+
+  /** Starts a command, and kills it when it tries to store this file of this node's log. */
+  async interruptAt(server: PostgresServer, node: string, file: string, args: readonly string[]): Promise<void> {
+    // The command takes the error for an outage, and tries again until it is killed.
+    await server.run(
+      "CREATE SEQUENCE tries",
+      "CREATE FUNCTION fail() RETURNS trigger AS $$ BEGIN RAISE 'try %', nextval('tries'); END $$ LANGUAGE plpgsql",
+      `CREATE TRIGGER fail BEFORE INSERT OR UPDATE ON maceken_files FOR EACH ROW
+        WHEN (NEW.node = '${node}' AND NEW.name = '${file}') EXECUTE FUNCTION fail()`,
+    );
+    const started = this.folder.start(args, { TMPDIR: this.folder.path });
+    const hasTried = async (): Promise<boolean> => (await server.run("SELECT FROM tries WHERE is_called")).length > 0;
+    await until(`the command writes ${file} of ${node}`, hasTried, () => started.stderr);
+    await started.kill("SIGKILL");
+    await server.run("DROP FUNCTION fail CASCADE", "DROP SEQUENCE tries");
   }
 }
 

@@ -14,6 +14,8 @@ export interface TargetDirectory {
   readonly disk: Disk;
   /** Call it for files that were written without `disk`. */
   keep(path: string): void;
+  /** Resolves when everything that was written so far is durable. */
+  store(): Promise<void>;
 }
 
 /** `acceptsLoss`: the action replaces the log, so the database may have lost commits of it. Errors: those of the start of a node on this log. */
@@ -26,7 +28,7 @@ export async function withTarget<T>(
   const { log } = input.values;
   if (log === undefined) {
     const directory = resolve(place);
-    return action({ directory, shown: directory, disk: new NodeDisk(), keep() {} });
+    return action({ directory, shown: directory, disk: new NodeDisk(), keep() {}, async store() {} });
   }
   const { findDatabase, OwnedLog } = await import("../../database/owned-log.ts");
   const found = await findDatabase(log, place, 0);
@@ -38,6 +40,7 @@ export async function withTarget<T>(
       shown: `the log of ${place} in ${found.url.shown}`,
       disk,
       keep: (path) => disk.adopt(path),
+      store: () => owned.store(),
     });
     await owned.store();
     if (acceptsLoss) await owned.acceptLoss();
@@ -48,4 +51,21 @@ export async function withTarget<T>(
   } finally {
     await owned.release();
   }
+}
+
+/** Owns the logs of all these nodes in the database `log` at once, so that no node can start on one of them during the action. */
+export function withTargets<T>(
+  input: CommandInput,
+  log: string,
+  names: readonly string[],
+  action: (targets: readonly TargetDirectory[]) => Promise<T>,
+  options: { readonly acceptsLoss?: boolean } = {},
+): Promise<T> {
+  const withRest = (owned: readonly TargetDirectory[]): Promise<T> => {
+    const name = names[owned.length];
+    if (name === undefined) return action(owned);
+    const next: CommandInput = { ...input, arguments: { DIR: name }, values: { log } };
+    return withTarget(next, (target) => withRest([...owned, target]), options);
+  };
+  return withRest([]);
 }

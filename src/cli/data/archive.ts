@@ -1,7 +1,8 @@
 /** `maceken archive`: what can be restored from an archive. Changes nothing. */
 import { openStore } from "../../archive/archive-location.ts";
 import { checkArchive } from "../../archive/check-archive.ts";
-import { gapsBetween, isSameIncarnation, type Stretch, stretchesIn, wholeNodeOf } from "../../archive/stretches.ts";
+import { type Period, periodsOf } from "../../archive/periods.ts";
+import { gapsBetween, minLagMs, type Stretch, stretchesIn, wholeNodeOf } from "../../archive/stretches.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
@@ -13,7 +14,8 @@ export const command: CommandSpec = {
   description: [
     "`maceken restore ARCHIVE DIR --at TURN|TIME` restores the state after any of these turns, or at any time in between.",
     "A restored node has another data id, and its turns are listed separately.",
-    "So are those of each part of a node. All parts are restored together, to a time.",
+    "So are those of each part of a node. All parts are restored together, to a time. The command says which times have",
+    "all parts, also before the node grew or was restored. The archive of an idle part ends with its last turn, so later times may do too.",
     "Several nodes can share an archive. It has their private keys: keep it as private as the data directories.",
     "S3 and compatible stores need `npm install @aws-sdk/client-s3`. Region, credentials and address come from ~/.aws/config, or",
     "from AWS_REGION, AWS_PROFILE, AWS_ENDPOINT_URL_S3 and the like. The node must be allowed to list the bucket, to get and put",
@@ -59,8 +61,7 @@ async function run(input: CommandInput): Promise<number> {
   else {
     if (stretches.length === 0) await print(`there is nothing to restore in ${store.shown}\n`);
     else await print(table(["NODE", "DATA ID", "FROM TURN", "TO TURN", "FROM", "TO", "LOG"], stretches.map(row)));
-    for (const { name, parts: count, from, to } of parts)
-      await print(`${name} has ${count} parts: they can be restored together to a time from ${from} to ${to}\n`);
+    for (const node of parts) await print(timesInWords(node));
     for (const { node, after, before } of gaps)
       await print(
         `gap: turns ${after.turn + 1} to ${before.turn - 1} of ${node} are missing, ${timeOf(after.ms)} to ${timeOf(before.ms)}\n`,
@@ -70,20 +71,54 @@ async function run(input: CommandInput): Promise<number> {
   return problems.length === 0 ? exitCode.ok : exitCodeOf(problems[0]);
 }
 
-/** For the latest incarnations: from when the archive has all parts, and when it has the last turn of any. */
-function nodesInParts(stretches: readonly Stretch[]): { name: string; parts: number; from: string; to: string }[] {
+/** The times at which the archive has all parts of a node. */
+interface Times {
+  readonly parts: number;
+  readonly from: string;
+  readonly to: string;
+  /** The part whose archive ends at `to`, and how far those of the others go. Absent if all end together. */
+  readonly endsFirst?: { readonly part: number; readonly others: string };
+}
+
+interface NodeTimes extends Times {
+  readonly name: string;
+  /** Before the node last grew or was restored; the oldest first. */
+  readonly earlier: readonly Times[];
+}
+
+/** The nodes that have parts, or had them. */
+function nodesInParts(stretches: readonly Stretch[]): NodeTimes[] {
   const names = [...new Set(stretches.map(({ node }) => node))];
-  const firstOfLatest = (name: string): Stretch => {
-    const latest = stretches.findLast(({ node }) => node === name)!;
-    return stretches.find((each) => isSameIncarnation(each, latest))!;
-  };
   return names.flatMap((name) => {
-    const parts = names.filter((each) => wholeNodeOf(each, names) === name);
-    if (parts.length < 2) return [];
-    const from = Math.max(...parts.map((part) => firstOfLatest(part).from.ms));
-    const to = Math.max(...stretches.filter(({ node }) => parts.includes(node)).map((each) => each.to.ms));
-    return [{ name, parts: parts.length, from: timeOf(from), to: timeOf(to) }];
+    if (!names.some((each) => each !== name && wholeNodeOf(each, names) === name)) return [];
+    const earlier = periodsOf(stretches, name)
+      .filter(({ isComplete }) => isComplete)
+      .map(timesOf);
+    const latest = earlier.pop();
+    return latest === undefined ? [] : [{ name, ...latest, earlier }];
   });
+}
+
+function timesOf({ parts }: Period): Times {
+  const fromMs = Math.max(...parts.map((own) => own[0]!.from.ms));
+  const ends = parts.map((own) => own.at(-1)!.to.ms);
+  const [firstEndMs, lastEndMs] = [Math.min(...ends), Math.max(...ends)];
+  const times: Times = { parts: parts.length, from: timeOf(fromMs), to: timeOf(Math.max(fromMs, firstEndMs)) };
+  if (lastEndMs - firstEndMs < minLagMs) return times;
+  return { ...times, endsFirst: { part: ends.indexOf(firstEndMs), others: timeOf(lastEndMs) } };
+}
+
+function timesInWords({ name, earlier, ...latest }: NodeTimes): string {
+  const inWords = ({ parts, from, to, endsFirst }: Times, isLatest: boolean): string => {
+    const what =
+      parts === 1
+        ? `${isLatest ? "is" : "was"} in one piece: it can be restored`
+        : `${isLatest ? "has" : "had"} ${parts} parts: they can be restored together`;
+    const line = `${name} ${what} to a time from ${from} to ${to}\n`;
+    if (endsFirst === undefined) return line;
+    return `${line}  The archive of part ${endsFirst.part} ends first. Later times, up to ${endsFirst.others}, are complete only for parts that were idle.\n`;
+  };
+  return [...earlier.map((each) => inWords(each, false)), inWords(latest, true)].join("");
 }
 
 function row(stretch: Stretch): (string | number)[] {

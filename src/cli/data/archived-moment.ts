@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
 import { fetchAnswers, fetchMoment } from "../../archive/fetch-moment.ts";
 import type { ObjectStore } from "../../archive/object-store.ts";
+import { periodsOf } from "../../archive/periods.ts";
 import {
   isSameIncarnation,
   type Stretch,
@@ -23,6 +24,7 @@ import { withLogErrors } from "../../log/disk/log-error.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
+import { parseMoment } from "../command/moment-option.ts";
 import { usage } from "../command/parse.ts";
 import { findCut } from "./parts-cut.ts";
 
@@ -35,8 +37,10 @@ export interface PeerMarks {
 
 export interface ArchivedMoment {
   readonly directory: string;
-  /** The last turn of this incarnation in the archive, and when it ran. */
+  /** The last turn of this incarnation in the archive, and when it ran. Part 0 includes the turns of parts that the node got by growing later. */
   readonly last: { readonly turn: number; readonly ms: number };
+  /** The time of the moment, if the archive of this log ends with it; otherwise Infinity. */
+  readonly completeUntilMs: number;
   /** The marks after the last turn. */
   readonly peers: ReadonlyMap<string, PeerMarks>;
   /** Call it when the state is known, before the directory is copied. */
@@ -71,7 +75,7 @@ export async function withArchived<T>(
   const store = openStore(place);
   const all = await stretchesIn(store);
   const name = nodeIn(command, all, input.values["name"]);
-  const wanted = wantedOf(command, input.values["at"]);
+  const wanted = parseMoment(command, input.values["at"]);
   const ofPart = (index: number): Stretch[] => all.filter(({ node }) => node === nameOfPart(name, index));
   // Refused before anything is written.
   stretchWith(ofPart(0), wanted, store.shown);
@@ -80,7 +84,7 @@ export async function withArchived<T>(
   // Only its owner may read it: it has the node's key.
   const below = mkdtempSync(join(parent, "maceken-restore-"));
   const fetchPart = (index: number, isEarly: boolean): Promise<ArchivedMoment> =>
-    fetchOne(store, ofPart(index), wanted, join(below, `part-${index}`), isEarly, index === 0);
+    fetchOne(store, all, nameOfPart(name, index), wanted, join(below, `part-${index}`), isEarly, index === 0);
   try {
     const moments = [await fetchPart(0, false)];
     const count = ofPart(1).length === 0 ? 1 : (readDirectory(moments[0]!.directory).kernel.state.part?.count ?? 1);
@@ -111,12 +115,14 @@ export async function withArchived<T>(
 /** `isEarly`: begins with the snapshot before the nearest one, if there is one. `hasPeers`: whether other nodes talk with it. */
 async function fetchOne(
   store: ObjectStore,
-  stretches: readonly Stretch[],
+  all: readonly Stretch[],
+  node: string,
   wanted: Wanted,
   directory: string,
   isEarly: boolean,
   hasPeers: boolean,
 ): Promise<ArchivedMoment> {
+  const stretches = all.filter((each) => each.node === node);
   const stretch = stretchWith(stretches, wanted, store.shown);
   const newest = stretches.findLast((each) => isSameIncarnation(each, stretch))!;
   const before = stretch.snapshots.filter(({ ms }) => wanted === undefined || !("ms" in wanted) || ms <= wanted.ms);
@@ -128,10 +134,30 @@ async function fetchOne(
   const isLast = newest.to.turn === fetched.turn;
   return {
     directory,
-    last: newest.to,
+    last: withLaterParts(all, stretch, newest.to),
+    completeUntilMs: stretch.to.turn === fetched.turn ? fetched.ms : Infinity,
     peers: isLast || !hasPeers ? new Map() : await lastMarks(store, newest, dirname(directory)),
     complete: ({ state }) => fetchAnswers(store, stretch, fetched, state.answers?.files.keys() ?? [], disk, directory),
   };
+}
+
+/** Adds the turns that other parts have run since the node grew, if that was after `stretch` and within its incarnation. */
+function withLaterParts(
+  all: readonly Stretch[],
+  stretch: Stretch,
+  last: ArchivedMoment["last"],
+): ArchivedMoment["last"] {
+  let { turn, ms } = last;
+  for (const { parts } of periodsOf(all, stretch.node)) {
+    const first = parts[0]![0]!;
+    if (first.beganMs <= stretch.beganMs || !isSameIncarnation(first, stretch)) continue;
+    for (const own of parts.slice(1).filter(({ length }) => length > 0)) {
+      const end = own.at(-1)!.to;
+      turn += end.turn - own[0]!.from.turn;
+      ms = Math.max(ms, end.ms);
+    }
+  }
+  return { turn, ms };
 }
 
 async function lastMarks(store: ObjectStore, stretch: Stretch, parent: string): Promise<Map<string, PeerMarks>> {
@@ -153,14 +179,4 @@ function nodeIn(command: CommandSpec, stretches: readonly Stretch[], name: strin
   if (name !== undefined && !all.includes(name))
     throw usage(command, `the archive has no node ${name}, only ${names.join(", ") || "nothing"}`);
   return name ?? names[0] ?? "";
-}
-
-function wantedOf(command: CommandSpec, at: string | undefined): Wanted {
-  if (at === undefined) return undefined;
-  if (/^\d+$/.test(at)) return { turn: Number(at) };
-  // Without a time, JavaScript takes a day for one of Greenwich.
-  const ms = Date.parse(/^\d{4}-\d\d-\d\d$/.test(at) ? `${at}T00:00` : at);
-  if (!/^\d{4}-\d\d-\d\d/.test(at) || Number.isNaN(ms))
-    throw usage(command, `--at ${JSON.stringify(at)} is neither a turn nor a time such as "2026-12-01 14:00"`);
-  return { ms };
 }

@@ -3,7 +3,7 @@
  * interrupted backup is never mistaken for a complete one.
  */
 import { existsSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/copy-directory.ts";
 import { lockDirectory, type DirectoryLock } from "../../log/disk/directory-lock-node.ts";
@@ -104,9 +104,10 @@ export function copyLog(
   to: string,
   isRunning: boolean,
 ): Promise<Copied> {
-  const also = [identityName];
+  // A part that a restore has made gets its key at its first start.
+  const also = manifest.meta.length > 0 || existsSync(join(from, identityName)) ? [identityName] : [];
   const copy = (): Copied => {
-    demandOnlyOurs(disk, to, also);
+    demandOnlyOurs(disk, to, [identityName]);
     const made = (turn: number): Manifest => ({ ...manifest, backup: { turn, wallMs: Date.now() } });
     return copyDirectory(disk, { from, to, salt: manifest.salt, also, manifest: made });
   };

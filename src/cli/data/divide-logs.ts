@@ -71,20 +71,21 @@ export class LogDivider {
   readonly #division: Division;
   #loaded: Loaded | undefined;
 
-  constructor(logs: readonly OldLog[], count: number) {
+  /** `keepsPeers`: the node keeps its incarnation (growth.ts). */
+  constructor(logs: readonly OldLog[], count: number, keepsPeers: boolean) {
     this.#logs = logs;
-    this.#plan = { node: logs[0]!.manifest.name, before: logs.length, count, named: this.#named };
+    this.#plan = { node: logs[0]!.manifest.name, before: logs.length, count, named: this.#named, keepsPeers };
     this.#division = new Division(this.#plan, newIncarnation());
     this.facts = { keys: Array<number>(count).fill(0), underWay: 0, lost: 0, doubled: 0, copied: 0 };
   }
 
-  /** Reads all logs, and writes nothing. `look` sees each state. Errors: MK_USAGE, MK_PARTS_DIFFER, and those of reading a log. */
-  async read(look: (kernel: Kernel, index: number) => void): Promise<void> {
+  /** Reads all logs, and writes nothing. `look` sees each state, and the time of its last turn. Errors: MK_USAGE, MK_PARTS_DIFFER, and those of reading a log. */
+  async read(look: (kernel: Kernel, index: number, nowMs: number) => void): Promise<void> {
     const { node, before } = this.#plan;
     const ends: (ChannelEnd | undefined)[][] = [];
     let restoredWith: string | undefined;
     for (const [index, log] of this.#logs.entries()) {
-      const { kernel, owners } = this.#load(index);
+      const { kernel, loader, owners } = this.#load(index);
       const { state, channels } = kernel;
       if (index === 0) restoredWith = state.restoredWith?.id;
       else if (state.restoredWith?.id !== restoredWith)
@@ -97,7 +98,7 @@ export class LogDivider {
         );
       await log.archived?.complete(kernel);
       demandAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
-      look(kernel, index);
+      look(kernel, index, loader.nowMs);
       this.#division.learn(state, owners);
       for (const name of state.keyed!.keys()) this.facts.keys[owners.ofName(name)]!++;
       this.facts.copied += owners.copied;
@@ -172,7 +173,7 @@ export class LogDivider {
 
   /** Writes the logs of all new parts below this directory, after `read`. They have no manifests yet. */
   write(below: string): ReadyLog[] {
-    const { before, count } = this.#plan;
+    const { before, count, keepsPeers } = this.#plan;
     const written: ReadyLog[] = [];
     // The last one is still loaded.
     for (let index = before - 1; index >= 0; index--) {
@@ -188,7 +189,8 @@ export class LogDivider {
           what: "become a part",
           run() {
             divide(activeTurn("a restore"), part);
-            touch(state).incarnation = laterThan(newIncarnation(), [incarnation]);
+            // Peers know only part 0. The others count the same turns, so the keys of their effects need another beginning.
+            if (part > 0 || !keepsPeers) touch(state).incarnation = laterThan(newIncarnation(), [incarnation]);
           },
         });
         written[part] = withLogErrors(() => this.#store(kernel, log, part, join(below, `part-${part}`)));
@@ -199,7 +201,7 @@ export class LogDivider {
   }
 
   #store(kernel: Kernel, { directory: from, manifest }: OldLog, part: number, directory: string): ReadyLog {
-    const { node, before: count } = this.#plan;
+    const { node, before: count, keepsPeers } = this.#plan;
     const isOtherNode = ({ peer }: Channel): boolean =>
       count === 1 || indexOfPart({ node, index: 0, count }, peer) === undefined;
     const snapshot = new KernelSnapshot(kernel, part === 0 ? [...kernel.channels.all()].filter(isOtherNode) : []);
@@ -216,7 +218,12 @@ export class LogDivider {
     for (const file of files) copyFile(this.#disk, join(from, file), join(directory, file));
     // A part without a key makes one at its first start.
     const meta = part === 0 ? manifest.meta : new Uint8Array(0);
-    return { directory, manifest: { ...manifest, name: nameOfPart(node, part), meta }, also };
+    return {
+      directory,
+      manifest: { ...manifest, name: nameOfPart(node, part), meta },
+      also,
+      ...(keepsPeers && { incarnation: kernel.incarnation }),
+    };
   }
 }
 

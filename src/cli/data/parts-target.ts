@@ -16,7 +16,8 @@ import { unfinishedName } from "../../log/disk/manifest.ts";
 import { isUnfinished, markFinished, markUnfinished } from "../../log/reading/copy-directory.ts";
 import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
 import type { CommandInput } from "../command/command.ts";
-import { type TargetDirectory, withTarget } from "../command/target-directory.ts";
+import { type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
+import { type GrowthPlan, markReplaced } from "./growth.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
 import {
   clearTarget,
@@ -34,8 +35,8 @@ import {
 export interface PartsTarget {
   /** Where the data that are there will be kept; undefined if there are none. */
   readonly replaced: string | undefined;
-  /** One log makes a node in one piece. Errors: those of `writeTarget`. */
-  write(logs: readonly ReadyLog[]): Promise<WrittenParts>;
+  /** One log makes a node in one piece. `growth`: given if the node keeps its incarnation. Errors: those of `writeTarget` and of `growth`. */
+  write(logs: readonly ReadyLog[], growth?: GrowthPlan): Promise<WrittenParts>;
 }
 
 export interface WrittenParts extends TargetReport {
@@ -72,20 +73,18 @@ async function inDirectory(input: CommandInput, name: string): Promise<PartsTarg
   const planned = plan();
   return {
     replaced: planned,
-    async write(logs) {
+    async write(logs, growth) {
       ensureDirectory(disk, directory);
       const locks: DirectoryLock[] = [];
       try {
         for (const each of inUse()) locks.push(await lockDirectory(each));
         const replaced = plan();
         const before = readParts(directory)?.count ?? 1;
-        if (replaced !== undefined)
-          await keepParts(disk, replaced, name, before, async (index, to) => {
-            const from = before === 1 ? directory : partDirectory(directory, index);
-            if (existsSync(from)) withLogErrors(() => keepReplaced(from, to));
-          });
+        const old = before === 1 ? [directory] : Array.from({ length: before }, (_, i) => partDirectory(directory, i));
+        await growth?.confirm(directory, replaced === undefined ? [] : old);
+        if (replaced !== undefined) keepParts(disk, replaced, name, old);
         withLogErrors(() => {
-          markUnfinished(disk, directory);
+          markReplaced(disk, directory, growth);
           rmSync(join(directory, partsName), { force: true });
           disk.syncDirectoryNow(directory);
           clearTarget(disk, directory);
@@ -126,8 +125,7 @@ async function inDatabase(input: CommandInput, log: string, name: string, count:
     throw new MaceKenError("MK_USAGE", `the database has a node ${taken}, and a part of ${name} needs this name`, {
       remedy: "Restore into another database.",
     });
-  const isInterrupted = files[0]!.includes(unfinishedName) && !hasNode(files[0]!);
-  const replaced = !isInterrupted && files.some(hasNode) ? placeOfReplaced(input, name, new NodeDisk()) : undefined;
+  const replaced = holdsNode(files) ? placeOfReplaced(input, name, new NodeDisk()) : undefined;
   const withPart = <T>(index: number, action: (target: TargetDirectory) => T): Promise<T> =>
     withTarget(
       { ...input, arguments: { DIR: names[index]! } },
@@ -139,16 +137,24 @@ async function inDatabase(input: CommandInput, log: string, name: string, count:
     );
   return {
     replaced,
-    async write(logs) {
-      if (replaced !== undefined)
-        await keepParts(new NodeDisk(), replaced, name, before, (index, to) =>
-          withPart(index, ({ directory }) => keepReplaced(directory, to)),
-        );
-      for (const index of names.keys())
-        await withPart(index, ({ disk, directory }) => {
-          clearTarget(disk, directory);
-          if (index >= count) markFinished(disk, directory);
-        });
+    async write(logs, growth) {
+      const clear = ({ disk, directory }: TargetDirectory, index: number): void => {
+        clearTarget(disk, directory);
+        if (index >= count) markFinished(disk, directory);
+      };
+      const replaceOld = async (targets: readonly TargetDirectory[]): Promise<void> => {
+        const old = targets.map(({ directory }) => directory);
+        const first = targets[0]!;
+        await growth?.confirm(first.directory, holdsNode(old.map((each) => new NodeDisk().list(each))) ? old : []);
+        if (replaced !== undefined) keepParts(new NodeDisk(), replaced, name, old);
+        withLogErrors(() => markReplaced(first.disk, first.directory, growth));
+        for (const [index, target] of targets.entries()) {
+          withLogErrors(() => clear(target, index));
+          await target.store();
+        }
+      };
+      await withTargets(input, log, names.slice(0, before), replaceOld, { acceptsLoss: growth?.isInPlace !== true });
+      for (let index = before; index < count; index++) await withPart(index, (target) => clear(target, index));
       await replacePartsInDatabase(log, name, count);
       const written = [];
       let shown = "";
@@ -162,19 +168,21 @@ async function inDatabase(input: CommandInput, log: string, name: string, count:
   };
 }
 
-/** Makes a backup of the old data in `place`. `keep` copies one part. */
-async function keepParts(
-  disk: Disk,
-  place: string,
-  name: string,
-  count: number,
-  keep: (index: number, to: string) => Promise<void>,
-): Promise<void> {
-  if (count === 1) return keep(0, place);
-  withLogErrors(() => markUnfinished(disk, place));
-  for (let index = 0; index < count; index++) await keep(index, partDirectory(place, index));
-  finishParts(disk, place, name, count);
-  withLogErrors(() => disk.syncDirectoryNow(dirname(place)));
+/** `files`: the names in each part's log. */
+function holdsNode(files: readonly (readonly string[])[]): boolean {
+  const isInterrupted = files[0]!.includes(unfinishedName) && !hasNode(files[0]!);
+  return !isInterrupted && files.some(hasNode);
+}
+
+/** Makes a backup of the old data in `place`. `old`: the directory of each part. */
+function keepParts(disk: Disk, place: string, name: string, old: readonly string[]): void {
+  withLogErrors(() => {
+    if (old.length === 1) return keepReplaced(old[0]!, place);
+    markUnfinished(disk, place);
+    for (const [index, from] of old.entries()) if (existsSync(from)) keepReplaced(from, partDirectory(place, index));
+    finishParts(disk, place, name, old.length);
+    disk.syncDirectoryNow(dirname(place));
+  });
 }
 
 function finishParts(disk: Disk, directory: string, name: string, count: number): void {

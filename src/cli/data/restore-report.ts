@@ -79,6 +79,13 @@ export interface Restored extends TargetReport {
   readonly before?: OldParts;
   /** Objects that keys of several parts had in common. */
   readonly copiedObjects?: number;
+  /** The part whose archive ends well before those of the others, and the times at which they end. */
+  readonly endsFirst?: { readonly part: number; readonly at: string; readonly others: string };
+  /** This and the rest only for a node that gets more parts: whether its peers see only a delay, and if not, the reason. */
+  readonly keepsIncarnation?: boolean;
+  readonly whyRestored?: string;
+  /** The place whose data have become a backup because of --retire. */
+  readonly retired?: string;
 }
 
 interface OldParts {
@@ -99,11 +106,19 @@ export function report(restored: Restored): string {
     old.length === 1 ? [`turn ${turn}`, "that turn"] : [`its parts' turns ${old.join(", ")}`, "these"];
   const place = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
   const turns = lostTurns === 1 ? "1 more turn" : `${lostTurns} more turns`;
-  const lines = [
-    `${name} as of ${moment}${at === null ? "" : `, ${at}`}${place}`,
-    `Everything that ${name} did after ${that} is lost${lostTurns === 0 ? "" : `: the archive has ${turns}, until ${until}`}.`,
-    ...partsInWords(restored),
-  ];
+  const { keepsIncarnation = false, whyRestored, endsFirst, retired } = restored;
+  const lines = [`${name} as of ${moment}${at === null ? "" : `, ${at}`}${place}`];
+  if (whyRestored !== undefined) lines.push(`This is a restore, and ${name} gets a new data id: ${whyRestored}.`);
+  lines.push(
+    keepsIncarnation
+      ? `This is no restore: ${name} was stopped cleanly and has not run since, so it keeps its data id. Its peers see only a delay, and calls go on.`
+      : `Everything that ${name} did after ${that} is lost${lostTurns === 0 ? "" : `: the archive has ${turns}, until ${until}`}.`,
+  );
+  if (endsFirst !== undefined)
+    lines.push(
+      `WARNING: the archive of part ${endsFirst.part} ends at ${endsFirst.at}, and another part's goes on to ${endsFirst.others}. Unless part ${endsFirst.part} was idle, its later turns are lost too, and are not counted here.`,
+    );
+  lines.push(...partsInWords(restored));
   if (peers.length > 0)
     lines.push(
       "These peers notice it at the next contact. Calls without an answer fail with MK_PEER_LOST on both sides:",
@@ -119,7 +134,11 @@ export function report(restored: Restored): string {
     lines.push(
       `The data that ${directory === undefined ? "are there would be" : "were there are"} kept as a backup, with the node's private key, in ${replaced}`,
     );
-  if (directory !== undefined)
+  if (retired !== undefined)
+    lines.push(
+      `The data in ${retired} ${directory === undefined ? "would become" : "are now"} a backup, on which no node starts.`,
+    );
+  if (directory !== undefined && !keepsIncarnation)
     lines.push(
       "Never start the old directory again, nor a second copy restored from this backup: two nodes would have the same key.",
       "Before you let clients in, compare with what has happened since, and see that no number is given twice: node_modules/maceken/docs/guide/data.md#restore-a-system",

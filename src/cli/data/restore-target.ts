@@ -40,6 +40,8 @@ export interface ReadyLog {
   readonly manifest: Manifest;
   /** The files of its key. */
   readonly also: readonly string[];
+  /** The incarnation in its state, if it keeps that. Otherwise its first start gives it a new one. */
+  readonly incarnation?: string;
 }
 
 /** Errors: MK_DIRECTORY_LOCKED, MK_DIRECTORY_NOT_EMPTY, MK_DIRECTORY_UNUSABLE, and those of a database. */
@@ -77,7 +79,7 @@ export function fillTarget(
   log: ReadyLog,
 ): { readonly bytes: number; readonly incarnation: string } {
   const { backup: _, ...manifest } = log.manifest;
-  const restoredAs = newIncarnation();
+  const restoredAs = log.incarnation ?? newIncarnation();
   const made = (): Manifest => ({ ...manifest, born: true, restoredAs });
   const { bytes } = copyDirectory(disk, {
     from: log.directory,

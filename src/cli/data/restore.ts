@@ -1,5 +1,6 @@
 /**
- * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new incarnation.
+ * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new incarnation,
+ * unless it only grows (growth.ts).
  * Everything is read and checked before anything is written. The manifest is written last, so an interrupted restore is
  * never mistaken for the directory of a node.
  */
@@ -36,6 +37,9 @@ export const command: CommandSpec = {
     "Everything that the node did later is lost. Its peers notice this at the next contact: calls between them and the node",
     "that have no answer yet fail with MK_PEER_LOST. Never start the old directory again: peers refuse it from then on.",
     "All parts of a node are restored together, to one time. With --parts, the node gets more of them; never fewer.",
+    "Growing is no restore if the node was stopped cleanly, BACKUP was made after that, and the node has not run since: it keeps",
+    "its data id, and its peers see only a delay. To prove that, DIR must have the node's data, or --retire must name them.",
+    "The output says which of the two it is, also with --dry-run (`keepsIncarnation` with --json).",
     "After a database was restored to an earlier time, --log alone, without BACKUP and DIR, does the same for all nodes in it.",
     "Restoring from an archive needs room for the state twice, beside the new directory.",
     "Times are the node's own. If its machine's clock was ever wrong, they can be minutes off, even after it was corrected:",
@@ -62,6 +66,11 @@ export const command: CommandSpec = {
       value: "PATH",
       help: "replace the node's data in DIR, after saving them as this backup; with --log, default NAME-old-TIME",
     },
+    retire: {
+      type: "string",
+      value: "DIR|URL",
+      help: "grow into an empty place: the node's data are in this directory or database, and become a backup there",
+    },
     "dry-run": {
       type: "boolean",
       help: "only say what would be lost, what peers would notice, and whether DIR would be refused",
@@ -81,6 +90,8 @@ async function run(input: CommandInput): Promise<number> {
     throw usage(command, "--keep-old needs BACKUP and DIR");
   const count = countOf(input.values["parts"]);
   if (count !== undefined && backup === undefined) throw usage(command, "--parts needs BACKUP");
+  if (input.values["retire"] !== undefined && (count === undefined || directory === undefined))
+    throw usage(command, "--retire needs BACKUP, DIR and --parts");
   if (backup === undefined && log !== undefined && !isDry) return renewed(log, input.flags["json"] === true);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
@@ -160,6 +171,8 @@ async function restore(input: CommandInput, found: readonly Source[], count = fo
   if (input.values["log"] !== undefined && target !== manifest.name)
     throw usage(command, `this is a backup of ${manifest.name}: with --log, DIR must be that name`);
   if (target !== undefined && input.values["log"] === undefined) demandNoPart(resolve(target));
+  if (input.values["retire"] !== undefined && count <= sources.length)
+    throw usage(command, `--retire is for a node that grows: give --parts a number above ${sources.length}`);
   const locks: DirectoryLock[] = [];
   try {
     // Nobody may write to the source while it is read.

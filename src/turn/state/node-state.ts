@@ -94,6 +94,8 @@ export interface RestoredWith {
   readonly arrivals: readonly Arrival[];
   /** Messages to itself up to this number are older than any message of another part. Infinity before that turn. */
   readonly lastId: number;
+  /** In part 0, if the node has grown and kept its incarnation: the last turn of the log that it had before. */
+  readonly grownAfterTurn?: number;
 }
 
 /** A message that was under way between parts at the time of a backup. `origin`: of a request. */

@@ -1,0 +1,235 @@
+/**
+ * Decides whether a node that gets more parts keeps its incarnation, so that its peers see only a delay. That needs proof that nothing is
+ * set back (K3, K6), and that only one copy of the data can run afterwards: the backup ends with a clean stop, the node's own data end with
+ * the same turns, and these data become a backup before the new ones can start. They are in the target, or in the place that --retire names.
+ * Anything else is a restore.
+ */
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { readManifest, writeManifest } from "../../log/disk/data-directory.ts";
+import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
+import { type Disk, writeWholeFile } from "../../log/disk/disk.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
+import { unfinishedName } from "../../log/disk/manifest.ts";
+import { readDirectory } from "../../observe/log/read-directory.ts";
+import { uniquePartOf } from "../../protocol/incarnation.ts";
+import type { CommandInput } from "../command/command.ts";
+import { partsAt } from "../command/each-part.ts";
+import { withDirectory } from "../command/log-option.ts";
+import { withTargets } from "../command/target-directory.ts";
+import { type LogEnd, readLogEnd } from "./log-end.ts";
+import type { PartsCut } from "./parts-cut.ts";
+import type { RestoreSource } from "./restore-report.ts";
+
+export interface GrowthPlan {
+  /** Of the ends of all old parts. */
+  readonly fingerprint: string;
+  /** Whether the target has the node's data. */
+  readonly isInPlace: boolean;
+  /** The place that --retire names, for people. */
+  readonly shown: string;
+  /**
+   * Call it when the target is locked, before it is changed: repeats the proof, and carries out --retire. `top`: the directory that has
+   * the target's marker. `old`: the logs that the target has. Errors: MK_DIRECTORY_LOCKED, and those of writing a log.
+   */
+  confirm(top: string, old: readonly string[]): Promise<void>;
+}
+
+/** The logs of a node: data directories, or with `log` their names in that database. */
+interface NodeLogs {
+  readonly log: string | undefined;
+  readonly places: readonly string[];
+}
+
+/**
+ * Changes nothing. `hasData`: whether the target has data of the node. Errors: MK_USAGE if --retire is given and the node cannot keep its
+ * incarnation, and those of reading a log or a database.
+ */
+export async function planGrowth(
+  input: CommandInput,
+  sources: readonly RestoreSource[],
+  cut: PartsCut,
+  hasData: boolean,
+): Promise<{ readonly growth?: GrowthPlan; readonly whyRestored?: string }> {
+  const { retire, log } = input.values;
+  const target = input.arguments["DIR"];
+  const { name } = sources[0]!.manifest;
+  const ends = sources.map(({ directory }) => readLogEnd(directory));
+  const fingerprint = ends.map((end) => end.fingerprint).join(" ");
+  const oldLog = retire?.includes("://") === true ? retire : undefined;
+  const shown = oldLog === undefined ? resolve(retire ?? ".") : await shownDatabase(oldLog, name);
+  const isResumed = !hasData && target !== undefined && (await readIfThere(target, log, readMarker)) === fingerprint;
+  const retired =
+    retire === undefined || isResumed ? undefined : await logsAt(oldLog === undefined ? retire : name, oldLog);
+
+  const findObstacle = async (): Promise<string | undefined> => {
+    if (!ends.every(({ isClean }) => isClean)) return "the backup does not end with a clean stop of the node";
+    if (sources.some(awaitsIncarnation)) return "the backup is of restored data on which the node has not run yet";
+    if (!cut.fits || cut.turns.some((turn, index) => turn !== cut.lastTurns[index]))
+      return "the parts in the backup end at different times";
+    if (isResumed)
+      return (await hasAnyRun(await logsAt(target, log), ends))
+        ? "a part has run since this command was interrupted"
+        : undefined;
+    if (retired !== undefined)
+      return hasData ? "DIR already has data of this node" : whyDifferent(retired, fingerprint, shown);
+    if (target === undefined || !hasData)
+      return "the node may have run since the backup, and neither DIR nor --retire has its data to show that it has not";
+    return whyDifferent(await logsAt(target, log), fingerprint, log === undefined ? resolve(target) : "the database");
+  };
+  const obstacle = await findObstacle();
+  if (obstacle !== undefined && retire !== undefined)
+    throw new MaceKenError("MK_USAGE", `${name} cannot grow without being restored: ${obstacle}`, {
+      remedy:
+        "Start the node and stop it cleanly, make a new backup, and give an empty DIR. Or leave --retire out, and accept a restore.",
+    });
+  if (obstacle !== undefined) return { whyRestored: obstacle };
+
+  const confirm = async (top: string, old: readonly string[]): Promise<void> => {
+    if (hasData) return assertUnchanged(name, old, fingerprint);
+    if (old.length > 0 || (isResumed && readMarker(top) !== fingerprint)) throw changedMeanwhile(name);
+    if (retired !== undefined) await retireLogs(input, retired, sources, cut.turns, fingerprint);
+  };
+  return { growth: { fingerprint, isInPlace: hasData, shown, confirm } };
+}
+
+/**
+ * Marks a target as an unfinished copy. If the node grows, the marker has the fingerprint of the data that are replaced, so that an
+ * interrupted command can be repeated. Throws DiskErrors.
+ */
+export function markReplaced(disk: Disk, directory: string, growth: GrowthPlan | undefined): void {
+  const marker = join(directory, unfinishedName);
+  const text = growth?.fingerprint ?? "";
+  const found = readMarker(directory);
+  if (found === text) return;
+  if (found !== undefined) disk.unlink(marker);
+  writeWholeFile(disk, marker, [Buffer.from(text)]);
+  disk.syncDirectoryNow(directory);
+}
+
+function readMarker(directory: string): string | undefined {
+  const marker = join(directory, unfinishedName);
+  return existsSync(marker) ? readFileSync(marker, "utf8") : undefined;
+}
+
+/** Whether an earlier restore has left it to the next start to give the data a new incarnation. */
+function awaitsIncarnation({ directory, manifest: { restoredAs } }: RestoreSource): boolean {
+  if (restoredAs === undefined) return false;
+  return uniquePartOf(restoredAs) !== uniquePartOf(readDirectory(directory).kernel.incarnation);
+}
+
+async function shownDatabase(log: string, name: string): Promise<string> {
+  const { parseLogUrl } = await import("../../database/log-url.ts");
+  return `the log of ${name} in ${parseLogUrl(log).shown}`;
+}
+
+async function logsAt(place: string, log: string | undefined): Promise<NodeLogs> {
+  return { log, places: (await partsAt(place, log))?.places ?? [place] };
+}
+
+/** Undefined if these are a node's own data, and have the fingerprint. `shown`: their place, for people. */
+async function whyDifferent(
+  { log, places }: NodeLogs,
+  fingerprint: string,
+  shown: string,
+): Promise<string | undefined> {
+  const found: (string | undefined)[] = [];
+  for (const place of places) found.push(await readIfThere(place, log, ownFingerprint));
+  if (found.includes(undefined)) return `${shown} has no complete data on which the node could start`;
+  if (found.join(" ") !== fingerprint)
+    return `the data in ${shown} do not end where the backup ends, so the node has run or was changed since`;
+  if (log === undefined) return undefined;
+  const { hasLostCommits } = await import("../../database/try-claim.ts");
+  return (await hasLostCommits(log, places)) ? "the database has lost commits of the node" : undefined;
+}
+
+/** In a database, an interrupted command leaves parts that can start: old ones that it has not cleared, and new ones that are complete. */
+async function hasAnyRun({ log, places }: NodeLogs, ends: readonly LogEnd[]): Promise<boolean> {
+  const fingerprintIfStarted = (directory: string): string | undefined =>
+    readManifest(new NodeDisk(), directory)?.restoredAs === undefined ? ownFingerprint(directory) : undefined;
+  for (const [index, place] of places.entries()) {
+    const found = await readIfThere(place, log, fingerprintIfStarted);
+    if (found !== undefined && found !== ends[index]?.fingerprint) return true;
+  }
+  return false;
+}
+
+/** The errors with which reading says that a log is missing, incomplete or damaged. */
+const unreadable = /^MK_(FILE_NOT_FOUND|DIRECTORY_(FOREIGN|FORMAT)|COPY_UNFINISHED|LOG_(DAMAGED|READ_FAILED))$/;
+
+function isUnreadable(error: unknown): boolean {
+  return error instanceof MaceKenError && unreadable.test(error.code);
+}
+
+/** Undefined if the database has no such log. */
+async function readIfThere(
+  place: string,
+  log: string | undefined,
+  read: (directory: string) => string | undefined,
+): Promise<string | undefined> {
+  try {
+    return await withDirectory(place, log, async (directory) => read(directory));
+  } catch (error) {
+    if (isUnreadable(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Undefined for a backup, and for a log that cannot be read. */
+function ownFingerprint(directory: string): string | undefined {
+  try {
+    const { fingerprint, isBackup } = readLogEnd(directory);
+    return isBackup ? undefined : fingerprint;
+  } catch (error) {
+    if (isUnreadable(error)) return undefined;
+    throw error;
+  }
+}
+
+function assertUnchanged(name: string, directories: readonly string[], fingerprint: string): void {
+  if (directories.map(ownFingerprint).join(" ") !== fingerprint) throw changedMeanwhile(name);
+}
+
+function changedMeanwhile(name: string): MaceKenError {
+  return new MaceKenError(
+    "MK_DIRECTORY_LOCKED",
+    `another process has changed the data of ${name} during this command`,
+    {
+      remedy:
+        "The command has changed nothing. Make sure that no supervisor starts the node, and begin again with a new backup.",
+    },
+  );
+}
+
+/** Turns the node's data into a backup, where they are. `sources` are locked already, and end with `turns`. */
+async function retireLogs(
+  input: CommandInput,
+  { log, places }: NodeLogs,
+  sources: readonly RestoreSource[],
+  turns: readonly number[],
+  fingerprint: string,
+): Promise<void> {
+  const retire = (logs: readonly { readonly disk: Disk; readonly directory: string }[]): void => {
+    assertUnchanged(
+      sources[0]!.manifest.name,
+      logs.map(({ directory }) => directory),
+      fingerprint,
+    );
+    for (const [index, { disk, directory }] of logs.entries()) {
+      const backup = { turn: turns[index]!, wallMs: Date.now() };
+      withLogErrors(() => writeManifest(disk, directory, { ...readManifest(disk, directory)!, backup }));
+    }
+  };
+  if (log !== undefined) return withTargets(input, log, places, async (targets) => retire(targets));
+  const locked = sources.map(({ directory }) => realpathSync(directory));
+  const directories = places.map((place) => realpathSync(place));
+  const locks: DirectoryLock[] = [];
+  try {
+    for (const directory of directories) if (!locked.includes(directory)) locks.push(await lockDirectory(directory));
+    retire(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
+  } finally {
+    for (const lock of locks) await lock.release();
+  }
+}

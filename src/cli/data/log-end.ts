@@ -1,0 +1,40 @@
+/** Describes how a log ends, so that two logs can be checked for having the same turns. Loads no heap, and changes nothing. */
+import { createHash } from "node:crypto";
+import { KernelLoader } from "../../kernel/kernel-loader.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { LogFollower } from "../../log/reading/log-follower.ts";
+import { demandDirectory, demandSound, kernelWithoutApp } from "../../observe/log/read-directory.ts";
+
+export interface LogEnd {
+  /** Equal for a log and its backup, as long as no turn is added to the log. */
+  readonly fingerprint: string;
+  /** Whether the last process has stopped cleanly. */
+  readonly isClean: boolean;
+  readonly isBackup: boolean;
+}
+
+/** Errors: those of reading a log. Damage is an error, because it may hide later turns. */
+export function readLogEnd(path: string): LogEnd {
+  const disk = new NodeDisk();
+  const { directory, manifest } = demandDirectory(disk, path);
+  demandSound(disk, directory, manifest, path);
+  const kernel = kernelWithoutApp(manifest);
+  const loader = new KernelLoader(kernel, { skipsHeap: true });
+  const log = new LogFollower(disk, directory, manifest.salt);
+  const snapshotHash = createHash("sha256");
+  for (const chunk of log.chunks()) {
+    loader.snapshotChunk(chunk);
+    snapshotHash.update(chunk);
+  }
+  let lastEntry: Uint8Array | undefined;
+  for (const { bytes } of log.entries()) {
+    loader.records(bytes);
+    lastEntry = bytes;
+  }
+  // Copies of a directory that have run separately differ in the times or the content of their last records.
+  const hash = lastEntry === undefined ? snapshotHash : createHash("sha256").update(lastEntry);
+  const { name, salt, restoredAs, backup } = manifest;
+  const { ended, beganAt } = kernel.ledger;
+  hash.update(JSON.stringify([name, salt, restoredAs, kernel.executed, beganAt, loader.nowMs]));
+  return { fingerprint: hash.digest("hex"), isClean: ended, isBackup: backup !== undefined };
+}
