@@ -5,19 +5,18 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { DevProcess } from "#maceken/cli/run/dev-process.js";
-import type { DevChildEvents } from "#maceken/cli/run/dev-child.js";
 
 const most = 5;
 const longestPauseMs = 10_000;
 
 /** Its processes, the last of which may be alive. */
 class Node {
-  readonly #processes: { readonly events: DevChildEvents; readonly save: number; isAsked: boolean }[] = [];
+  readonly #processes: { readonly events: any; readonly save: number; isAsked: boolean }[] = [];
   #isAlive = false;
   #isReady = false;
   #saves = 0;
   #closing: { isOver: boolean } | undefined;
-  readonly #dev = new DevProcess("none.ts", [], { line() {}, settled() {} }, (_, events) => {
+  readonly #dev = new DevProcess("none.ts", [], { line() {}, settled() {} }, (events) => {
     assert.ok(!this.#isAlive, "a second process");
     assert.ok(this.#closing === undefined, "a process after the end");
     const process = { events, save: this.#saves, isAsked: false };
@@ -38,7 +37,7 @@ class Node {
 
   #ended(code: number | null, signal: NodeJS.Signals | null): void {
     this.#isAlive = false;
-    this.#last.events.ended(code, signal);
+    this.#last.events.onEnd({ code: code ?? 137, signal, how: "" });
   }
 
   /** What can happen now. */
@@ -63,7 +62,7 @@ class Node {
               : {
                   ready: () => {
                     this.#isReady = true;
-                    this.#last.events.ready({ calls: [], initialisers: {} });
+                    this.#last.events.onMessage({ calls: [], initialisers: {} });
                   },
                 }),
             "ends cleanly": () => this.#ended(0, null),

@@ -43,6 +43,7 @@ test("parts that are stopped one after another start again, and no request fails
     await restarted(url, keys[index]!, pid);
   }
   await adders.check();
+  assert.match(parent.stderr, /part 1 has got a signal to stop: it starts again/);
   assert.equal((await parent.kill("SIGHUP")).code, exitCode.ok);
 });
 
@@ -73,7 +74,7 @@ test("a signal to all processes at once, as from a terminal, stops the node clea
   assert.deepEqual([code, withoutSlowTurns(stderr).split("\n").length], [exitCode.ok, 2], stderr);
 });
 
-test("--take-over deploys part by part without a failed request, and changes no part if one would refuse", async () => {
+test("--take-over deploys without a failed request, and changes no part if one would refuse", async () => {
   const folder = folderWith();
   const keys = keysOf(4);
   const old = await startParts(folder, "data", 4, "--admin", "0");
@@ -101,25 +102,7 @@ test("--take-over deploys part by part without a failed request, and changes no 
   assert.equal((await last.parent.kill("SIGTERM")).code, exitCode.ok);
 });
 
-test("the old parent goes on with all parts if the new one is killed halfway", async () => {
-  const folder = folderWith();
-  const keys = keysOf(2);
-  const old = await startParts(folder, "data", 2);
-  folder.write(
-    "counters.ts",
-    `if (process.argv[3] === "1/2") await new Promise(() => console.log("hangs"));\n${countersApp()}`,
-  );
-  const next = folder.start(runArguments("data", 2, "--http", "0", "--take-over"));
-  await next.until(/hangs/);
-  const { pid } = await about(old.url, keys[0]!);
-  assert.notEqual(pid, old.ready.pids[0]);
-  await next.kill("SIGKILL");
-  await restarted(old.url, keys[0]!, pid);
-  assert.equal((await about(old.url, keys[1]!)).pid, old.ready.pids[1]);
-  assert.equal((await old.parent.kill("SIGTERM")).code, exitCode.ok);
-});
-
-test("all parts get a new version or none does, and a part that needs a person ends the node", async () => {
+test("all parts get a new version or none does when the node starts", async () => {
   const folder = folderWith();
   const keys = keysOf(2);
   const first = await startParts(folder, "data", 2);
@@ -130,18 +113,11 @@ test("all parts get a new version or none does, and a part that needs a person e
   assert.equal(refused.stderr.match(/MK_UPGRADE_FAILED: part 1: /g)?.length, 1, refused.stderr);
 
   folder.write("counters.ts", countersApp(1));
-  const { parent, url, ready } = await startParts(folder, "data", 2);
+  await (await startParts(folder, "data", 2)).parent.kill("SIGTERM");
   folder.write("counters.ts", countersApp(2));
-  process.kill(ready.pids[1]!, "SIGKILL");
-  await restarted(url, keys[0]!, ready.pids[0]!);
-  const { version, pid } = await about(url, keys[1]!);
-  assert.deepEqual([version, (await about(url, keys[0]!)).version], [2, 2]);
-
-  folder.write("counters.ts", countersApp(1));
-  process.kill(pid, "SIGKILL");
-  const { code, stderr } = await parent.ended;
-  assert.match(stderr, /"code":"MK_VERSION_LOWER","message":"part 1: /);
-  assert.equal(code, exitCode.appFailed);
+  const { parent, url } = await startParts(folder, "data", 2);
+  for (const key of keys) assert.equal((await about(url, key)).version, 2);
+  await parent.kill("SIGTERM");
 });
 
 test("a first start that is refused leaves the number of parts open", async () => {

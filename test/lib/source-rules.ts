@@ -43,6 +43,7 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   database: ["base", "kernel", "log", "driver"],
   archive: ["base", "codec", "kernel", "log"],
   node: nodeAndBelow,
+  cluster: [...nodeAndBelow, "node"],
   sim: driverAndBelow,
   check: [...kernelAndBelow, "log", "transport", "compile", "observe", "sim"],
   testing: [...nodeAndBelow, "node", "sim"],
@@ -50,7 +51,7 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   postgres: ["base", "codec", "service", "node", "library"],
   browser: ["service"],
   dashboard: ["base", "observe", "node"],
-  cli: [...nodeAndBelow, "node", "sim", "testing", "check", "library", "index"],
+  cli: [...nodeAndBelow, "node", "cluster", "sim", "testing", "check", "library", "index"],
   index: ["base", "heap", "async", "service", "node"],
 };
 

@@ -3,8 +3,10 @@
  * load for a random time, and take a part over by the rules of a standby.
  */
 import assert from "node:assert/strict";
-import { Stepper } from "#maceken/cli/parts/machines-steps.js";
-import { lostMs, type MachineState } from "#maceken/node/places/machines-table.js";
+import { Stepper } from "#maceken/cluster/rules/stepper.js";
+import { deploymentSteps } from "#maceken/cluster/rules/deployment-rules.js";
+import { deploymentAmong } from "#maceken/cluster/rules/deployment-views.js";
+import { type DeploymentStage, lostMs, type MachineState } from "#maceken/node/places/machines-table.js";
 
 const tickMs = 50;
 const leaseMs = 1_000;
@@ -14,7 +16,8 @@ interface Process {
   /** When it has loaded, or ended. */
   dueMs: number;
   hasSeenOwner: boolean;
-  readonly takesOver: boolean;
+  /** Set while it takes part in a deployment. */
+  stage: DeploymentStage | undefined;
 }
 
 export interface Parent {
@@ -36,6 +39,8 @@ interface Row {
 
 interface Log {
   owner: Process | undefined;
+  /** The process that has paused the owner. */
+  prepared?: Process | undefined;
   freeMs: number;
   wasStopped: boolean;
   version: number | undefined;
@@ -92,7 +97,9 @@ export class PlacementWorld {
 
   stateOf({ id, version, isLeaving, takesBack, processes }: Parent): MachineState {
     const [owns, follows, starts] = ["owning", "following", "starting"].map((state) => having(processes, state));
-    return { id, version, isLeaving, takesBack, owns: owns!, follows: follows!, starts: starts! };
+    const staged = [...processes].filter(([, { stage, state }]) => stage !== undefined && state !== "stopping");
+    const stages = Object.fromEntries(staged.map(([index, { stage }]) => [index, stage!]));
+    return { id, version, isLeaving, takesBack, stages, owns: owns!, follows: follows!, starts: starts! };
   }
 
   #between(least: number, most: number): number {
@@ -100,6 +107,7 @@ export class PlacementWorld {
   }
 
   #release(log: Log, process: Process, wasStopped: boolean): void {
+    if (log.prepared === process) log.prepared = undefined;
     if (log.owner === process) Object.assign(log, { owner: undefined, freeMs: this.#nowMs, wasStopped });
   }
 
@@ -112,8 +120,17 @@ export class PlacementWorld {
       parent.processes.delete(index);
       return this.#release(log, process, true);
     }
+    if (process.stage === "loading") process.stage = "loaded";
+    if (process.stage === "pausing" && log.prepared === undefined) {
+      log.prepared = process;
+      process.stage = "prepared";
+    }
+    if (process.stage !== undefined && process.stage !== "committed") return;
+    if (log.prepared === process) this.#handOver(log, index);
+    if (log.owner === process) process.stage = undefined;
     process.state = log.owner === process ? "owning" : "following";
-    const mayTake = !process.hasSeenOwner || version === parent.version || process.takesOver;
+    if (log.prepared !== undefined) return;
+    const mayTake = !process.hasSeenOwner || version === parent.version;
     if (log.owner !== undefined || !(log.wasStopped || (mayTake && this.#nowMs - log.freeMs > leaseMs))) return;
     if (log.version !== undefined) {
       this.counts.moves++;
@@ -122,6 +139,11 @@ export class PlacementWorld {
     Object.assign(log, { owner: process, version: parent.version });
     // On a busy machine the first turn may take long, and the process looks like one that loads.
     if (this.#random() < 0.1) Object.assign(process, { state: "starting", dueMs: this.#nowMs + 7_000 });
+  }
+
+  #handOver(log: Log, index: number): void {
+    for (const { processes } of this.parents) if (processes.get(index) === log.owner) processes.delete(index);
+    Object.assign(log, { owner: undefined, prepared: undefined, freeMs: this.#nowMs, wasStopped: true });
   }
 
   /** Publishes and reads in one round, and acts in the next. */
@@ -146,16 +168,27 @@ export class PlacementWorld {
     const view = { machines, versions: this.versions, signs, own, stopping: having(processes, "stopping") };
     const steps = parent.stepper.next(view, this.#nowMs);
     if (steps === undefined) return;
-    const start = (index: number, takesOver: boolean): void => {
+    const start = (index: number, deploys: boolean): void => {
       const dueMs = this.#nowMs + this.#between(300, 2_500);
-      processes.set(index, { state: "starting", dueMs, hasSeenOwner: false, takesOver });
+      processes.set(index, { state: "starting", dueMs, hasSeenOwner: false, stage: deploys ? "loading" : undefined });
       this.counts.starts++;
     };
     for (const index of steps.start) {
       assert.ok(!processes.has(index));
       start(index, false);
     }
-    for (const index of steps.force) start(index, true);
+    const deployment = { ...deploymentAmong(own, steps.machines, steps.parts), isOverdue: false };
+    for (const { index, action } of deploymentSteps(deployment)) {
+      const process = processes.get(index)!;
+      if (action === "abort") {
+        this.#release(this.logs[index]!, process, true);
+        start(index, true);
+      } else if (action !== "wait") process.stage = action === "open" ? "pausing" : "committed";
+    }
+    for (const index of steps.deploy) {
+      if (processes.has(index)) this.#release(this.logs[index]!, processes.get(index)!, true);
+      start(index, true);
+    }
     const last = steps.parts.filter(({ index, target }) => own.isLeaving && !target && own.owns.includes(index));
     for (const index of [...steps.stop, ...[...steps.give, ...last].map((part) => part.index)]) {
       Object.assign(processes.get(index)!, { state: "stopping", dueMs: this.#nowMs + this.#between(0, 300) });

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { installRuntime } from "../../async/install.ts";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { installLoader } from "../../compile/loader/loader.ts";
+import { installLoader, type LoaderOptions } from "../../compile/loader/loader.ts";
 import { AppDefinition, notAnApp } from "../../service/app.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { buildUrl } from "../../base/package-place-node.ts";
@@ -50,8 +50,8 @@ export function namedApps(command: { readonly name: string }, texts: readonly st
 }
 
 /** Errors: MK_FILE_NOT_FOUND, MK_FILE_FAILED, MK_COMPILE_FAILED, MK_APP_INVALID. */
-export async function loadApp(file: string): Promise<AppDefinition> {
-  const found = await loadDefault(file);
+export async function loadApp(file: string, options?: LoaderOptions): Promise<AppDefinition> {
+  const found = await loadDefault(file, options);
   if (found instanceof AppDefinition) return found;
   if (found === undefined) throw new MaceKenError("MK_APP_INVALID", `${file} has no default export`);
   if (isOfAnotherCopy(found, AppDefinition)) {
@@ -63,11 +63,11 @@ export async function loadApp(file: string): Promise<AppDefinition> {
 }
 
 /** The default export of a module, loaded through the compiler. Errors: MK_FILE_NOT_FOUND, MK_FILE_FAILED, MK_COMPILE_FAILED. */
-export async function loadDefault(file: string): Promise<unknown> {
+export async function loadDefault(file: string, options?: LoaderOptions): Promise<unknown> {
   const path = demandFile(file);
   // The loader must be installed before the module is imported.
   installRuntime();
-  installLoader();
+  installLoader(options);
   try {
     return ((await import(pathToFileURL(path).href)) as { default?: unknown }).default;
   } catch (error) {

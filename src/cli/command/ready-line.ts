@@ -1,7 +1,6 @@
 /** The lines that `maceken run` prints on stdout. Scripts wait for them, so their fields stay. */
 import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import type { CommandInput } from "./command.ts";
 import { printNow } from "./output.ts";
 
 export interface ReadyNode {
@@ -11,26 +10,26 @@ export interface ReadyNode {
   readonly turn: number;
   readonly address: { readonly [port in "listen" | "http" | "admin"]?: HostPort | undefined };
   /** Of a node in parts: the process of each; null if another machine has the part. */
-  readonly pids?: readonly (number | null)[];
+  readonly pids?: readonly (number | null)[] | undefined;
 }
 
 /** `isNew`: the data directory did not contain a node before. Printing that reveals a mistyped --data. */
 export function printReady(
   { name, key, turn, address: { listen, http, admin }, pids }: ReadyNode,
   isNew: boolean,
-  { values, flags }: CommandInput,
+  { json, data }: { readonly json: boolean; readonly data: string | undefined },
 ): void {
   const ms = Math.round(performance.now());
   // The time that Node itself needed before any of our code could run.
   const bootMs = Math.round(performance.nodeTiming.bootstrapComplete);
-  if (flags["json"] === true) {
+  if (json) {
     printNow(
       `${JSON.stringify({ ready: true, name, key, new: isNew, listen: listen ?? null, http: http ?? null, admin: admin ?? null, turn, ms, bootMs, pid: process.pid, parts: pids?.length, pids })}\n`,
     );
     return;
   }
   const words = [`maceken: ${name} ready`];
-  if (isNew) words.push(`a new node in ${values["data"] ?? "the database"}`);
+  if (isNew) words.push(`a new node in ${data ?? "the database"}`);
   if (pids !== undefined) {
     const here = pids.filter((pid) => pid !== null).length;
     words.push(here === pids.length ? `${here} parts` : `${here} of ${pids.length} parts here`);

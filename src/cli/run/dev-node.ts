@@ -2,13 +2,13 @@
  * One node of `maceken dev`, in a process of its own: `maceken run`, which also describes the node to the parent process,
  * and stops when the parent process asks it to or has ended.
  */
-import type { MaceNode } from "../../node/clients/mace-node.ts";
+import type { DevAccess } from "../../node/http/admin-access.ts";
 import { exitCodeOf } from "../command/exit-codes.ts";
 import { demandFile, loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { parseCommand } from "../command/parse.ts";
 import { describeForDev } from "./dev-description.ts";
-import { command, runNode } from "./run.ts";
+import { command, type ReadyForDev, runCommand, runCommandOf } from "./run.ts";
 import { stopRequested } from "./stop-request.ts";
 
 let isReady = false;
@@ -27,17 +27,16 @@ const stopOrdered = new Promise<undefined>((resolve) => {
 
 try {
   const [how, ...args] = process.argv.slice(2);
-  const { dashboards, onlyIfKeyed } = JSON.parse(how!) as { dashboards: object; onlyIfKeyed?: boolean };
-  const given = parseCommand(command, args);
-  const file = demandFile(given.arguments["APP"]!);
+  const { dashboards, onlyIfKeyed } = JSON.parse(how!) as DevAccess & { onlyIfKeyed?: boolean };
+  const given = runCommandOf(parseCommand(command, args));
+  const file = demandFile(given.file);
   const isWhole = onlyIfKeyed === true && (await loadApp(file)).perKey === undefined;
-  const input = isWhole ? { ...given, numbers: { ...given.numbers, parts: 1 } } : given;
-  // The parent of parts has no node, but what part 0 has said.
-  const ready = (node: object): void => {
+  const ofDev = { ...given, parts: isWhole ? 1 : given.parts, options: { ...given.options, dev: { dashboards } } };
+  const onReady = (ready: ReadyForDev): void => {
     isReady = true;
-    if (process.connected) process.send!("calls" in node ? node : describeForDev(node as MaceNode<object>, file));
+    if (process.connected) process.send!("node" in ready ? describeForDev(ready.node, file) : ready.description);
   };
-  process.exitCode = await runNode(input, Promise.race([stopRequested(), stopOrdered]), ready, { dev: { dashboards } });
+  process.exitCode = await runCommand(ofDev, Promise.race([stopRequested(), stopOrdered]), onReady);
 } catch (error) {
   printError(error, false);
   process.exitCode = exitCodeOf(error);

@@ -2,15 +2,19 @@
  * The process of one node of `maceken dev`. A node has one process at a time: when a file is saved, a new one starts as
  * soon as the last one has ended. One that was killed starts again, and one that has failed when its files change.
  */
+import { fileURLToPath } from "node:url";
+import { Child, type ChildEnd, type ChildOptions } from "../../cluster/process/child.ts";
+import { Supervisor } from "../../cluster/process/supervisor.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
-import { type DevChild, startDevChild } from "./dev-child.ts";
 import type { Ready } from "./dev-description.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { type Stats, unwatchFile, watchFile } from "node:fs";
 
-/** The pause before a process that was killed starts again. It doubles until the node is ready. */
-const leastPauseMs = 100;
-const mostPauseMs = 10_000;
+/** The backoff after a kill is reset when the node is ready. */
+const minBackoffMs = 100;
+const maxBackoffMs = 10_000;
+/** A node that is busy for longer is killed, which loses nothing. */
+const stopTimeoutMs = 3_000;
 
 /** The pause after `kill`: long enough to see on a page. */
 const shownPauseMs = 2_000;
@@ -55,63 +59,66 @@ export interface DevOutput {
   settled(lastCode: string | undefined): void;
 }
 
+type DevChild = Pick<Child<"stop", Ready>, "stop" | "kill">;
+
+interface DevRun {
+  readonly child: DevChild;
+  state: "starting" | "ready" | "ending";
+  /** The last error code that the process has printed. */
+  lastCode: string | undefined;
+}
+
 export class DevProcess {
   /** How to call the node, once it was ready. */
   calls: readonly string[] = [];
-  /** There is a process while this is "starting", "ready" or "ending". */
-  #state: "waiting" | "pausing" | "starting" | "ready" | "ending" = "waiting";
-  #child: DevChild | undefined;
   /** Set when no other process is to start. Called when the last one has ended. */
   #closed: (() => void) | undefined;
   readonly #file: string;
-  readonly #args: readonly string[];
   readonly #output: DevOutput;
-  readonly #startChild: typeof startDevChild;
+  readonly #supervisor: Supervisor<DevRun>;
   readonly #watch = new FileWatch(() => this.changed());
-  #pause: NodeJS.Timeout | undefined;
-  #pauseMs = leastPauseMs;
   #initialisers: Ready["initialisers"] = {};
 
-  /** `file`: the absolute path of the app's module. `args`: those of `maceken run`. */
-  constructor(file: string, args: readonly string[], output: DevOutput, startChild = startDevChild) {
+  /** `file`: the absolute path of the app's module. `args`: what dev-node.ts needs to know, as JSON, then those of `maceken run`. */
+  constructor(
+    file: string,
+    args: readonly string[],
+    output: DevOutput,
+    startChild = (options: ChildOptions<Ready>): DevChild => new Child(options),
+  ) {
     this.#file = file;
-    this.#args = args;
     this.#output = output;
-    this.#startChild = startChild;
+    this.#supervisor = new Supervisor({
+      minBackoffMs,
+      maxBackoffMs,
+      launch: (onEnd) => this.#launch((options) => startChild({ ...options, args, onEnd })),
+      delayAfter: (run, end, backoffMs) => this.#delayAfter(run, end, backoffMs),
+      onChange: () => this.#closed?.(),
+    });
   }
 
   /** Whether the node is ready, or has ended and waits for a change. */
   get isSettled(): boolean {
-    return this.#state === "ready" || this.#state === "waiting";
+    return !this.#supervisor.isWanted || this.#supervisor.process?.state === "ready";
   }
 
   start(): void {
-    clearTimeout(this.#pause);
-    this.#state = "starting";
-    this.#watch.watch(programFiles(this.#file));
-    let lastCode: string | undefined;
-    this.#child = this.#startChild(this.#args, {
-      line: (line) => {
-        lastCode = /^(MK_[A-Z_]+): /.exec(line)?.[1] ?? lastCode;
-        this.#output.line(line);
-      },
-      ready: (ready) => this.#ready(ready),
-      ended: (code, signal) => this.#ended(code, signal, lastCode),
-    });
+    this.#supervisor.start();
   }
 
   /** One of the node's files is not what the process has read. */
   changed(): void {
     if (this.#closed !== undefined) return;
-    if (this.#child === undefined) this.start();
-    else this.#end(this.#child);
+    if (this.#supervisor.process === undefined) this.start();
+    else end(this.#supervisor.process);
   }
 
   /** As `kill -9` does, but it stays away a little longer. */
   kill(): void {
-    if (this.#state !== "ready") return;
-    this.#pauseMs = shownPauseMs;
-    this.#child!.kill();
+    const run = this.#supervisor.process;
+    if (run?.state !== "ready") return;
+    this.#supervisor.resetBackoff(shownPauseMs);
+    run.child.kill();
   }
 
   /** Ends the process for good, and resolves when it has ended. */
@@ -119,27 +126,33 @@ export class DevProcess {
     return new Promise((resolve) => {
       this.#closed = resolve;
       this.#watch.watch(new Set());
-      clearTimeout(this.#pause);
-      if (this.#child === undefined) resolve();
-      else this.#end(this.#child);
+      this.#supervisor.release();
+      if (this.#supervisor.process === undefined) resolve();
+      else end(this.#supervisor.process);
     });
   }
 
-  #end(child: DevChild): void {
-    const before = this.#state;
-    this.#state = "ending";
-    if (before === "ready") child.stop();
-    // A start may take long, and nothing is lost.
-    else if (before === "starting") child.kill();
+  #launch(startChild: (options: Pick<ChildOptions<Ready>, "module" | "output" | "onMessage">) => DevChild): DevRun {
+    this.#watch.watch(programFiles(this.#file));
+    const child = startChild({
+      module: fileURLToPath(new URL("./dev-node.js", import.meta.url)),
+      output: (line) => {
+        run.lastCode = /^(MK_[A-Z_]+): /.exec(line)?.[1] ?? run.lastCode;
+        this.#output.line(line);
+      },
+      onMessage: (ready) => this.#ready(run, ready),
+    });
+    const run: DevRun = { child, state: "starting", lastCode: undefined };
+    return run;
   }
 
-  #ready({ calls, initialisers }: Ready): void {
+  #ready(run: DevRun, { calls, initialisers }: Ready): void {
     // It may have been sent before the process was killed.
-    if (this.#state !== "starting") return;
+    if (run.state !== "starting") return;
     this.#compare(initialisers);
     this.calls = calls;
-    this.#state = "ready";
-    this.#pauseMs = leastPauseMs;
+    run.state = "ready";
+    this.#supervisor.resetBackoff();
     this.#output.settled(undefined);
   }
 
@@ -153,26 +166,30 @@ export class DevProcess {
     this.#initialisers = initialisers;
   }
 
-  #ended(code: number | null, signal: NodeJS.Signals | null, lastCode: string | undefined): void {
-    const before = this.#state;
-    this.#child = undefined;
-    if (this.#closed !== undefined) return this.#closed();
-    if (before === "ending") return this.start();
+  #delayAfter({ state, lastCode }: DevRun, { code, signal }: ChildEnd, backoffMs: number): number | "never" {
+    if (state === "ending") return 0;
     // After a signal that asks it to stop, a node that was ready ends cleanly.
-    if (signal !== null || (before === "ready" && code === exitCode.ok)) {
-      this.#state = "pausing";
+    if (signal !== null || (state === "ready" && code === exitCode.ok)) {
       this.#output.line(`the process was ${signal === null ? "stopped" : `killed (${signal})`}: it starts again`);
-      this.#pause = setTimeout(() => this.start(), this.#pauseMs);
-      this.#pauseMs = Math.min(2 * this.#pauseMs, mostPauseMs);
-      return;
+      return backoffMs;
     }
-    this.#state = "waiting";
     const how = code === exitCode.ok ? "" : ` (exit code ${code})`;
     const next =
       code === exitCode.addressInUse
         ? "all nodes start again with other ports"
         : "it starts again when you save one of its files";
     this.#output.line(`the process has ended${how}: ${next}`);
+    // The output asks whether all nodes are settled, this one included.
+    this.#supervisor.release();
     this.#output.settled(lastCode);
+    return "never";
   }
+}
+
+function end(run: DevRun): void {
+  const before = run.state;
+  run.state = "ending";
+  if (before === "ready") run.child.stop("stop", stopTimeoutMs);
+  // A start may take long, and nothing is lost.
+  else if (before === "starting") run.child.kill();
 }

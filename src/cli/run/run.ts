@@ -2,29 +2,23 @@
  * `maceken run`: runs one node in the foreground. Mistakes that the command line alone reveals are refused before the
  * data directory is touched. One line on stdout says that the node is ready; notes go to stderr.
  */
+import { fileURLToPath } from "node:url";
 import { isName } from "../../base/address.ts";
-import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
-import { delay } from "../../base/timers-node.ts";
-import { keepCodeCache } from "../../compile/loader/code-cache-keeper.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import { demandPartCount } from "../../base/part.ts";
+import type { RunOptions, RunSettings } from "../../cluster/parts/launch.ts";
+import type { MaceNode } from "../../node/clients/mace-node.ts";
+import { notesToStderr } from "../../observe/words/notes.ts";
 import { parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
-import { demandFile, loadApp } from "../command/load-app.ts";
-import { notesToStderr } from "../../observe/words/notes.ts";
-import { programFrames } from "../../observe/words/program-frames.ts";
-import { printError } from "../command/output.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { demandFile } from "../command/load-app.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
+import { runNode } from "./run-node.ts";
 import { stopRequested } from "./stop-request.ts";
 
 const megabyte = 1024 * 1024;
 const mostMegabytes = 9_999_999;
-/** How long a standby may need to remove its copy of the data. */
-const longestEndMs = 5_000;
-/** By then the requests that have waited for the start are answered, and the cache gets their functions too. */
-const codeCacheAfterMs = 1_000;
 
 export const command: CommandSpec = {
   name: "run",
@@ -154,6 +148,10 @@ export const command: CommandSpec = {
       type: "boolean",
       help: "take the node over from the process that runs it; with --log, only as another version",
     },
+    hold: {
+      type: "boolean",
+      help: "with --parts: load and try a deployment, but change no part before this process gets SIGUSR2",
+    },
     "take-back": {
       type: "boolean",
       help: "let the app go on with data of a newer version; upgrade --dry-run --take-back tries it",
@@ -186,144 +184,134 @@ export const command: CommandSpec = {
 };
 
 function run(input: CommandInput): Promise<number> {
-  return runNode(input, stopRequested());
+  return runCommand(runCommandOf(input), stopRequested());
 }
 
-/** For a node whose parent process speaks for it: it prints no line when it is ready or drained. */
-export interface ChildNode {
-  onNote(note: Note): void;
-  /** The start waits for it. */
-  loaded(app: { readonly version: number }): Promise<void>;
-  /** The node goes on until it is stopped. */
-  drained(): void;
-  takenOver(): void;
+export interface RunCommand extends RunSettings {
+  readonly parts: number;
+  readonly hasSpare: boolean;
+  readonly isHeld: boolean;
 }
 
-/** Runs until `stopping` resolves, with a reason if there is one to print, or until the node fails. `hidden`: more options of the node. */
-export async function runNode(
-  input: CommandInput,
+/** What `maceken dev` learns when a node is ready: the node, or what a child that runs it has said about it. */
+export type ReadyForDev = { readonly node: MaceNode<object> } | { readonly description: object | undefined };
+
+/** Runs until `stopping` resolves, with a reason if there is one to print, or until the node fails. Returns the exit code. */
+export async function runCommand(
+  { parts, hasSpare, isHeld, ...settings }: RunCommand,
   stopping: Promise<string | undefined>,
-  onReady: (node: object) => void = () => {},
-  hidden: object = {},
-  child?: ChildNode,
+  onReady: (ready: ReadyForDev) => void = () => {},
 ): Promise<number> {
-  const json = input.flags["json"] === true;
+  const { json, options } = settings;
+  const onNote = notesToStderr(json);
+  const where = { json, data: options.data };
+  if (parts === 1 && !hasSpare)
+    return runNode(settings, {
+      stopping,
+      onNote,
+      onReady(node, isNew) {
+        printReady(node, isNew, where);
+        onReady({ node });
+      },
+      onDrained: async () => printDrained(json),
+      onTakenOver: () => onNote({ level: "info", message: "another process has taken over the node" }),
+    });
+  const held = isHeld ? new Promise((resolve) => process.on("SIGUSR2", resolve)) : undefined;
+  const { runParent } = await import("../../cluster/parent.ts");
+  return runParent({
+    launch: { ...settings, hasSpare, entry: fileURLToPath(new URL("./part-entry.js", import.meta.url)) },
+    count: parts,
+    stopping,
+    held,
+    blames: (code) => blamed.get(code),
+    onNote,
+    onReady(ready) {
+      printReady({ ...ready, name: options.name }, ready.isNew, where);
+      onReady(ready);
+    },
+    onDrained: () => printDrained(json),
+  });
+}
+
+/** The exit codes after which a supervisor should not start a node again. */
+const blamed = new Map<number, "data" | "program">([
+  [exitCode.logDamaged, "data"],
+  [exitCode.usage, "program"],
+  [exitCode.appFailed, "program"],
+]);
+
+/** Errors: MK_USAGE, MK_FILE_NOT_FOUND. */
+export function runCommandOf(input: CommandInput): RunCommand {
+  const { flags, numbers } = input;
   const file = input.arguments["APP"]!;
-  const name = input.values["name"]!;
+  const options = optionsOf(input);
+  demandFile(file);
+  const given = {
+    file,
+    json: flags["json"] === true,
+    options,
+    parts: demandPartCount(numbers["parts"] ?? 1, "--parts"),
+    hasSpare: flags["spare"] === true,
+    isHeld: flags["hold"] === true,
+  };
+  const conflict = conflictIn(given);
+  if (conflict !== undefined) throw usage(command, conflict);
+  return given;
+}
+
+function conflictIn({ options, parts, hasSpare, isHeld }: RunCommand): string | undefined {
+  const hasLog = options.log !== undefined;
+  if (hasSpare && hasLog)
+    return "--spare cannot be combined with --log: run the same command again, which is then a standby";
+  if (isHeld && (parts === 1 || !(hasLog || options.takeOver)))
+    return "--hold holds a deployment of a node in parts back: it needs --parts, and --take-over or --log";
+  if (parts === 1) return undefined;
+  if (options.standbyReads)
+    return "--standby-reads cannot be combined with --parts: a standby has only the keys of its own part";
+  if (hasLog && options.drainFrames)
+    return "--drain-calls cannot be combined with --parts and --log: one machine cannot tell when all parts are done";
+  if (hasLog && options.waitForDirectoryMs !== undefined)
+    return "--wait cannot be combined with --parts and --log: a machine follows parts for as long as it runs";
+  return undefined;
+}
+
+function optionsOf(input: CommandInput): RunOptions {
+  const { values, numbers, flags } = input;
+  const { listen, data, log } = values;
+  const name = values["name"]!;
   if (!isName(name))
     throw usage(command, `--name ${JSON.stringify(name)} is not a name: use letters, digits, '.', '_' and '-'`);
-  const { listen, data, log } = input.values;
   if ((data === undefined) === (log === undefined))
     throw usage(command, data === undefined ? "--data DIR is missing" : "give either --data or --log, not both");
   if (listen !== undefined) parseHostPort(listen, "--listen");
-  const http = httpAddress(input, "http");
-  const admin = httpAddress(input, "admin");
-  // Not an option: everybody on the machine can read a command line.
-  const adminToken = process.env["MACEKEN_ADMIN_TOKEN"];
-  const { archive, "keep-answers": keepAnswers, "keep-archive": keepArchive } = input.values;
-  const peers = peersOf(input.lists["peer"]!, name);
-  const {
-    "outbox-quota": outboxQuota,
-    "answers-quota": answersQuota,
-    "history-quota": historyQuota,
-    "max-message": maxMessage,
-    "max-turn-ms": maxTurnMs,
-    "http-keep-alive-ms": httpKeepAliveMs,
-    wait,
-  } = input.numbers;
-  demandFile(file);
-  if (child === undefined && ((input.numbers["parts"] ?? 1) > 1 || input.flags["spare"] === true)) {
-    const { runParts } = await import("../parts/parent.ts");
-    const entry = new URL("./part-entry.js", import.meta.url);
-    return runParts({ input, entry, http, admin, hidden, stopping, onReady });
-  }
-
-  catchStrays(json);
-  // Import our own modules first: once the loader's hooks are installed, each import takes longer.
-  const { startNode } = await import("../../node/start-node.ts");
-  const { nodeInternals } = await import("../../node/node.ts");
-  (await import("../../node/watching/watchdog.ts")).ownProcess(json);
-  const app = await loadApp(file);
-  await child?.loaded(app);
-  const onNote = child?.onNote ?? notesToStderr(json);
-  let fatal: ((code: number) => void) | undefined;
-  const failed = new Promise<number>((resolve) => (fatal = resolve));
-  const ending = new AbortController();
-  const starting = startNode({
-    ...hidden,
-    app: app as never,
-    signal: ending.signal,
-    followEdits: false,
+  const scaled = (option: string, unit: number): number | undefined => numbers[option] && numbers[option] * unit;
+  return {
     name,
-    ...(data === undefined ? {} : { data }),
-    ...(log === undefined ? {} : { log }),
-    ...(archive === undefined ? {} : { archive }),
-    ...(keepArchive === undefined ? {} : { keepArchive: keepArchive as "30 d" }),
-    peers,
-    accept: input.values["accept"] === "any" ? "any" : "listed",
-    ...(input.values["audit"] === undefined ? {} : { audit: input.values["audit"] as "full" }),
-    ...(outboxQuota === undefined ? {} : { outboxQuotaBytes: outboxQuota * megabyte }),
-    ...(answersQuota === undefined ? {} : { answersQuotaBytes: answersQuota * megabyte }),
-    ...(historyQuota === undefined ? {} : { historyQuotaBytes: historyQuota * megabyte }),
-    ...(maxMessage === undefined ? {} : { maxMessageBytes: maxMessage * megabyte }),
-    durable: input.flags["without-durability"] !== true,
-    drainFrames: input.flags["drain-calls"] === true,
-    insecurePlaintext: input.flags["insecure-plaintext"] === true,
-    onNote,
-    onFatal: (error) => {
-      printError(error, json);
-      fatal!(exitCodeOf(error));
-    },
-    ...(maxTurnMs === undefined ? {} : { maxTurnMs }),
-    ...(httpKeepAliveMs === undefined ? {} : { httpKeepAliveMs }),
-    ...(listen === undefined ? {} : { listen }),
-    ...(http === undefined ? {} : { http }),
-    ...(admin === undefined ? {} : { admin }),
-    ...(adminToken === undefined ? {} : { adminToken }),
-    ...(keepAnswers === undefined ? {} : { keepAnswers: keepAnswers as "7 d" }),
-    ...(wait === undefined ? {} : { waitForDirectoryMs: wait * 1000 }),
-    takeOver: input.flags["take-over"] === true,
-    takeBack: input.flags["take-back"] === true,
-    standbyReads: input.flags["standby-reads"] === true,
-    onTakenOver() {
-      if (child === undefined) onNote({ level: "info", message: "another process has taken over the node" });
-      child?.takenOver();
-      fatal!(exitCode.ok);
-    },
-  });
-  const mayWait = wait !== undefined || log !== undefined;
-  const node = await (mayWait ? Promise.race([starting, stopping.then(() => undefined)]) : starting);
-  if (node === undefined) {
-    ending.abort();
-    // It may still wait for the directory. If not, it ends as if it were killed, which loses nothing.
-    if (log !== undefined)
-      await Promise.race([starting.then((late) => late.stop()).catch(() => {}), delay(longestEndMs)]);
-    return exitCode.ok;
-  }
-  if (child === undefined) printReady(node, nodeInternals(node).isNew, input);
-  onReady(node);
-  setTimeout(keepCodeCache, codeCacheAfterMs, nodeInternals(node).isNew ? "birth" : "recovery");
-  // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
-  // does.
-  setInterval(() => {}, 2 ** 30);
-  const drained = input.flags["drain-calls"] === true ? [drain(nodeInternals(node).kernel, json, child)] : [];
-  const stopped = stopping.then((why) => {
-    if (why !== undefined) onNote({ level: "warn", message: why });
-    return exitCode.ok;
-  });
-  const code = await Promise.race([failed, stopped, ...drained]);
-  if (code === exitCode.ok) await node.stop();
-  return code;
-}
-
-const drainLookMs = 100;
-
-/** Resolves when no call is suspended any more. */
-async function drain({ state }: Kernel, json: boolean, child: ChildNode | undefined): Promise<number> {
-  while ((state.suspended?.size ?? 0) > 0) await delay(drainLookMs);
-  if (child !== undefined) return new Promise(() => child.drained());
-  printDrained(json);
-  return exitCode.ok;
+    data,
+    log,
+    archive: values["archive"],
+    keepArchive: values["keep-archive"] as RunOptions["keepArchive"],
+    listen,
+    http: httpAddress(input, "http"),
+    admin: httpAddress(input, "admin"),
+    httpKeepAliveMs: numbers["http-keep-alive-ms"],
+    peers: peersOf(input.lists["peer"]!, name),
+    accept: values["accept"] === "any" ? "any" : "listed",
+    audit: values["audit"] as RunOptions["audit"],
+    outboxQuotaBytes: scaled("outbox-quota", megabyte),
+    answersQuotaBytes: scaled("answers-quota", megabyte),
+    historyQuotaBytes: scaled("history-quota", megabyte),
+    keepAnswers: values["keep-answers"] as RunOptions["keepAnswers"],
+    maxMessageBytes: scaled("max-message", megabyte),
+    maxTurnMs: numbers["max-turn-ms"],
+    waitForDirectoryMs: scaled("wait", 1000),
+    takeOver: flags["take-over"] === true,
+    takeBack: flags["take-back"] === true,
+    standbyReads: flags["standby-reads"] === true,
+    drainFrames: flags["drain-calls"] === true,
+    insecurePlaintext: flags["insecure-plaintext"] === true,
+    durable: flags["without-durability"] !== true,
+  };
 }
 
 /** A port alone means loopback. To make the node reachable from other machines, the operator must name a host. */
@@ -350,32 +338,4 @@ function peersOf(list: readonly string[], own: string): Record<string, string | 
     peers[peer] = address;
   }
   return peers;
-}
-
-/**
- * Ends the process when the program throws an error outside of a turn, because the node can only keep its guarantees
- * while its process is sound.
- */
-function catchStrays(json: boolean): void {
-  process.on("uncaughtException", (error: unknown, origin) => {
-    if (isBug(error)) printError(error, json);
-    else {
-      const what =
-        origin === "unhandledRejection"
-          ? "a promise was rejected and nothing handled the rejection"
-          : "an error was thrown outside of a turn";
-      const shown =
-        error instanceof Error
-          ? `${nameAndMessageOf(error)}\n${programFrames(error.stack ?? "")}`.trimEnd()
-          : String(error);
-      // An error of our own says how to avoid it; the general remedy cannot.
-      const options = error instanceof MaceKenError ? { cause: error, remedy: error.remedy } : { cause: error };
-      printError(new MaceKenError("MK_UNCAUGHT", `${what}: ${shown}`, options), json);
-    }
-    process.exit(isBug(error) ? exitCode.bug : exitCode.uncaught);
-  });
-}
-
-function isBug(error: unknown): boolean {
-  return error instanceof Error && error.name === "AssertionFailure";
 }

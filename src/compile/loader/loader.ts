@@ -20,6 +20,8 @@ export interface LoaderOptions {
    * stays as it is.
    */
   readonly sourceMaps?: "program" | "all" | "none";
+  /** By path, text that is loaded in place of what the file has now. */
+  readonly keptSources?: Readonly<Record<string, string>> | undefined;
 }
 
 const installed = Symbol.for("maceken.loader");
@@ -39,6 +41,7 @@ export function installLoader(options: LoaderOptions = {}): void {
     dependencyMaps: options.sourceMaps === "all",
     // True if Node was started with --enable-source-maps.
     earlierMaps: (process as { sourceMapsEnabled?: boolean }).sourceMapsEnabled === true,
+    keptSources: options.keptSources,
   };
   const compiler = new SourceCompiler(new CompileCache(directory), settings);
   if (options.sourceMaps !== "none") process.setSourceMapsEnabled(true);

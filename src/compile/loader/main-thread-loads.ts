@@ -61,7 +61,7 @@ export function installMainThreadLoads(compiler: SourceCompiler, startHooks: () 
   async function load(url: URL): Promise<string | Buffer> {
     const filename = fileURLToPath(url);
     if (!isCompilable(filename) || isRuntimeFile(filename)) return readFileSync(url);
-    const source = readFileSync(filename, "utf8");
+    const source = compiler.sourceOf(filename, readFileSync(filename, "utf8"));
     const { format, code } = compiler.compile(filename, source, declaredFormat(filename), isRetired(url.href));
     // Node asks this object for the extension, if it does not know the format yet.
     Object.defineProperty(url, "pathname", { value: `${url.pathname}.${format === "module" ? "mjs" : "cjs"}` });

@@ -34,6 +34,8 @@ export interface SourceCompilerOptions {
   readonly dependencyMaps: boolean;
   /** Whether stack traces lead through the maps of earlier build steps to the sources, as with --enable-source-maps. */
   readonly earlierMaps: boolean;
+  /** By path, text that is compiled in place of what the file has now. */
+  readonly keptSources?: Readonly<Record<string, string>> | undefined;
 }
 
 export class SourceCompiler {
@@ -41,17 +43,25 @@ export class SourceCompiler {
   readonly #version: string;
   readonly #dependencyMaps: boolean;
   readonly #earlierMaps: boolean;
+  readonly #keptSources: SourceCompilerOptions["keptSources"];
   #compiler: Compiler | undefined;
 
-  constructor(cache: CompileCache, { version, dependencyMaps, earlierMaps }: SourceCompilerOptions) {
+  constructor(cache: CompileCache, { version, dependencyMaps, earlierMaps, keptSources }: SourceCompilerOptions) {
     this.#cache = cache;
     this.#version = version;
     this.#dependencyMaps = dependencyMaps;
     this.#earlierMaps = earlierMaps;
+    this.#keptSources = keptSources;
+  }
+
+  /** The text that counts for a file that has `found`. */
+  sourceOf(filename: string, found: string): string {
+    return this.#keptSources?.[filename] ?? found;
   }
 
   /** If `format` is undefined, the syntax decides. Throws MK_COMPILE_FAILED. */
-  compile(filename: string, source: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
+  compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
+    const source = this.sourceOf(filename, found);
     const classPath = classPathOf(filename);
     const isOwn = !isDependency(filename);
     const sourceMap = this.#dependencyMaps || isTypeScript(filename) || isOwn;

@@ -18,7 +18,7 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import { connectWithHandles, HandleChannel } from "./handle-channel.ts";
-import type { SocketHandle } from "../server/paused-connections.ts";
+import type { SocketHandle } from "../server/socket-internals.ts";
 import { controlLine, controlPaths, untilReached, errorOfNode } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 import { answerHanded, answerMessage, type FromNew, type FromOld, type RequestTaker } from "./conversation.ts";

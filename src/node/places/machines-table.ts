@@ -10,6 +10,16 @@ import { type LogUrl, parseLogUrl } from "../../database/log-url.ts";
 import { DatabaseSession, type Row } from "../../database/session.ts";
 import { answerMs as hintMs, hintTableError, rowsIfThere } from "./hint-tables.ts";
 
+/**
+ * How far the new process of a part has come in a deployment (cluster/rules/deployment-rules.ts).
+ * - "loaded": it has the state, and has tried its first turn on a copy.
+ * - "vacant": no old process runs the part. "locking": it loads that part, and keeps old processes out.
+ * - "pausing": it has asked the old process to pause.
+ * - "prepared": it has run its first turn on the last data, and has written nothing.
+ * - "committed": it may write.
+ */
+export type DeploymentStage = "loading" | "loaded" | "vacant" | "locking" | "pausing" | "prepared" | "committed";
+
 /** What a machine says about itself. The lists have indexes of parts. */
 export interface MachineState {
   /** Process and host, and a word that no other machine has. */
@@ -24,6 +34,10 @@ export interface MachineState {
   readonly isLeaving: boolean;
   /** It has --take-back, and some parts still have a higher version. */
   readonly takesBack: boolean;
+  /** By part, the stages of its processes that take part in a deployment. A machine of 0.3.0 has no such field. */
+  readonly stages?: Readonly<Record<number, DeploymentStage>>;
+  /** It has --hold, and has not been told to go on. */
+  readonly isHolding?: boolean;
 }
 
 export interface Machine extends MachineState {

@@ -30,7 +30,7 @@ export interface StoredParts {
   readonly count: number;
 }
 
-/** The version of the app with which all parts have run last. Only a hint: without it, the next start is tried first. */
+/** See cluster/directory/version-file.ts. */
 export const versionName = "maceken.version";
 
 /** What may be there before the file is. `maceken key` makes the key. */

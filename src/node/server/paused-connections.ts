@@ -14,8 +14,6 @@ import {
   stopReading,
 } from "./socket-internals.ts";
 
-export { handleOf, type SocketHandle };
-
 type Listener = (socket: Socket) => void;
 
 export class PausedConnections {

@@ -9,11 +9,11 @@ import type { HostPort } from "../../transport/transport.ts";
 /** The native object below a socket or a server. It can be sent to another process, and passed to `server.listen`. */
 export interface SocketHandle {
   close(): void;
-  onconnection?(status: number, connection: SocketHandle): void;
 }
 
 interface NativeHandle extends SocketHandle {
   readonly fd: number;
+  onconnection?(status: number, connection: SocketHandle): void;
   readStart(): void;
   readStop(): void;
 }

@@ -68,7 +68,9 @@ export class SourceTree {
    * there does, but is no failure either.
    */
   async runTests(file: string, tolerated: readonly string[]): Promise<TestRun> {
-    const [report, log] = [join(this.directory, `${file}.results`), join(this.directory, `${file}.tolerated`)];
+    // Not beside the test, because some tests look at the files of other tests' folders.
+    const stem = join(this.directory, `.${file.replaceAll("/", "-")}`);
+    const [report, log] = [`${stem}.results`, `${stem}.tolerated`];
     for (const path of [report, log]) writeFileSync(path, "");
     const { code, stderr } = await this.#node(
       [

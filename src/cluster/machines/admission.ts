@@ -1,6 +1,6 @@
 /**
- * Whether a machine may join a node with its version of the app. Parts of a new version keep their messages for older ones back, so
- * an upgrade must not fail halfway: it is tried on a copy of each part first. A refusal changes nothing.
+ * Whether a machine may join a node with its version of the app. An upgrade is tried on a copy of each part first, so
+ * that the other machines never count on a version that is certain to be refused.
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -10,8 +10,9 @@ import { nameOfProcess } from "../../database/claim.ts";
 import { privateCopy } from "../../database/read-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { lostMs, type Machine, type MachinesTable } from "../../node/places/machines-table.ts";
+import { remedyOfVersions, remedyWhileMixed } from "../rules/mixed-versions.ts";
 
-export interface Deployment {
+export interface Applicant {
   readonly url: string;
   readonly name: string;
   /** Of the app. */
@@ -24,12 +25,12 @@ export interface Deployment {
   onNote(note: Note): void;
 }
 
-const lookMs = 200;
+const pollMs = 200;
 
 /** Returns whether this machine has parts to take back. Errors: those of a start with the data of any part. */
-export async function admit(deployment: Deployment, count: number, table: MachinesTable): Promise<boolean> {
-  const { name, version: own, takeBack, signal, onNote } = deployment;
-  await demandNoNewer(deployment, table);
+export async function admit(applicant: Applicant, count: number, table: MachinesTable): Promise<boolean> {
+  const { name, version: own, takeBack, signal, onNote } = applicant;
+  await assertNoNewer(applicant, table);
   const { machines, versions } = await table.read();
   // The machine that begins a node may not have noted its version yet.
   const usual = machines.some(({ version, isLost }) => version === own && !isLost) ? own : undefined;
@@ -41,7 +42,7 @@ export async function admit(deployment: Deployment, count: number, table: Machin
   const found = new Map<number, number>();
   for (const index of doubtful) {
     if (signal.aborted) return false;
-    const version = await rehearse(deployment, index);
+    const version = await rehearse(applicant, index, remedyOfVersions(versions.values()));
     if (version !== undefined) found.set(index, version);
   }
   // After a restore the table may be wrong.
@@ -51,10 +52,10 @@ export async function admit(deployment: Deployment, count: number, table: Machin
 }
 
 /** A machine that was killed looks alive for some seconds. */
-async function demandNoNewer({ name, version: own, takeBack }: Deployment, table: MachinesTable): Promise<void> {
+async function assertNoNewer({ name, version: own, takeBack }: Applicant, table: MachinesTable): Promise<void> {
   const isNewer = ({ version, owns, isLost }: Machine): boolean =>
     version > own && !isLost && (takeBack || owns.length > 0);
-  for (let waitedMs = 0; ; waitedMs += lookMs) {
+  for (let waitedMs = 0; ; waitedMs += pollMs) {
     const newer = (await table.read()).machines.find(isNewer);
     if (newer === undefined) return;
     if (!takeBack || waitedMs > lostMs)
@@ -65,12 +66,16 @@ async function demandNoNewer({ name, version: own, takeBack }: Deployment, table
           remedy: `Start version ${newer.version} here. To go back, stop all machines that have it, and then start this one with --take-back.`,
         },
       );
-    await delay(lookMs);
+    await delay(pollMs);
   }
 }
 
 /** Returns the version of the part's data; undefined if it has none yet. */
-async function rehearse({ url, name, tryOn }: Deployment, index: number): Promise<number | undefined> {
+async function rehearse(
+  { url, name, tryOn }: Applicant,
+  index: number,
+  ifMixed: string | undefined,
+): Promise<number | undefined> {
   const copy = await privateCopy(url, nameOfPart(name, index)).catch((error: unknown) => {
     if (!(error instanceof MaceKenError) || error.code !== "MK_FILE_NOT_FOUND") throw error;
   });
@@ -81,7 +86,11 @@ async function rehearse({ url, name, tryOn }: Deployment, index: number): Promis
     if (!(error instanceof MaceKenError)) throw error;
     const { code, message, remedy, details, cause } = error;
     const text = `part ${index} of ${name} would not start, so no part was changed: ${message}`;
-    throw new MaceKenError(code as ErrorCode, text, { remedy, details, cause });
+    throw new MaceKenError(code as ErrorCode, text, {
+      remedy: remedyWhileMixed(code, remedy, ifMixed),
+      details,
+      cause,
+    });
   } finally {
     copy.remove();
   }

@@ -1,7 +1,8 @@
 /**
- * `--take-over` with `--data`: what the old parent and the new one say to each other. The parts are handed over one after another, each
- * as any node is. Between the parents only the ports change hands: both accept connections until the last part has moved. If the new
- * one ends before that, the old one starts the parts that it lacks.
+ * `--take-over` with `--data`: what the old parent and the new one say to each other. Each part is handed over as any node is.
+ * Between the parents the ports change hands: both accept connections until the new one is done. Before the first part changes,
+ * the new parent says how its version is launched, so that the old one can finish the deployment if the new one ends.
+ * Released versions speak these messages too, and take any that they do not know for "done".
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
@@ -17,9 +18,11 @@ import {
   untilReached,
 } from "../../node/operators/control-socket.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
-import type { SocketHandle } from "../../node/server/paused-connections.ts";
-import type { PartChildren } from "./part-processes.ts";
-import type { SharedPorts } from "./shared-ports.ts";
+import type { SocketHandle } from "../../node/server/socket-internals.ts";
+import type { Launch } from "../parts/launch.ts";
+import { childProtocol } from "../parts/part-messages.ts";
+import type { SharedPorts } from "../parts/shared-ports.ts";
+import type { OldVersion } from "./directory-deployment.ts";
 
 const command = "take over parts";
 /** The old parent has nothing else to do, unless it is suspended. */
@@ -28,19 +31,26 @@ const answerMs = 10_000;
 type FromOldParent =
   /** With their handles. */
   | { readonly say: "listener" | "connection"; readonly port: HttpPort }
-  | { readonly say: "ports"; readonly addresses: HttpAddresses }
+  /** A parent of 0.3.0 names no protocol. */
+  | { readonly say: "ports"; readonly addresses: HttpAddresses; readonly childProtocol?: number }
   /** From the control socket. */
   | { readonly say?: undefined; readonly error?: SentError };
 
-type FromNewParent = { readonly say: "take"; readonly index: number } | { readonly say: "received" | "done" };
+type FromNewParent =
+  | { readonly say: "commit"; readonly launch: Launch }
+  | { readonly say: "take"; readonly index: number }
+  | { readonly say: "received" | "done" };
 
 export interface OldParent {
-  readonly children: PartChildren;
   readonly ports: SharedPorts;
+  /** A new parent has connected. */
+  began(): void;
+  /** This part is not to be started again. */
+  take(index: number): void;
   /** The new parent has all parts. `given`: resolves when it has all connections too. */
   takenOver(given: () => Promise<void>): void;
-  /** The new parent has ended before that. */
-  leftAlone(): void;
+  /** The new parent has ended before that. `launch`: its version, if parts may have it already. */
+  leftAlone(launch: Launch | undefined): void;
 }
 
 /** Only for the process that has the lock of the directory. Errors: MK_LISTEN_FAILED. */
@@ -59,7 +69,8 @@ export function awaitNewParent(directory: string, old: OldParent): Promise<Contr
 
 /** Resolves when the new parent has ended, or has everything. */
 async function handOver(socket: Socket, old: OldParent): Promise<void> {
-  const { children, ports } = old;
+  const { ports } = old;
+  let launch: Launch | undefined;
   let isDone = false;
   let isReceived = false;
   let sent = Promise.resolve();
@@ -73,28 +84,29 @@ async function handOver(socket: Socket, old: OldParent): Promise<void> {
   };
   const channel = new HandleChannel<FromOldParent, FromNewParent>(socket, (message) => {
     if (message.say === "received") isReceived = true;
-    else if (message.say === "take") {
-      children.release(message.index);
-      if (children.stateOf(message.index) === "starting") void children.stop(message.index);
-    } else {
+    else if (message.say === "commit") launch = message.launch;
+    else if (message.say === "take") old.take(message.index);
+    else if (message.say === "done") {
       isDone = true;
       ports.close();
       old.takenOver(() => sent);
     }
   });
+  old.began();
   for (const [port, listener] of ports.listeners) await channel.sendHandle({ say: "listener", port }, listener);
-  channel.send({ say: "ports", addresses: ports.addresses });
+  channel.send({ say: "ports", addresses: ports.addresses, childProtocol });
   ports.elsewhere = send;
   await new Promise<void>((resolve) => channel.onClose(resolve));
   ports.elsewhere = undefined;
-  if (!isDone) old.leftAlone();
+  if (!isDone) old.leftAlone(launch);
 }
 
 /** The old parent, as the new one sees it. */
-export class FormerParent {
+export class FormerParent implements OldVersion {
   readonly #channel: HandleChannel<FromNewParent, FromOldParent>;
   readonly #listeners: (readonly [HttpPort, SocketHandle])[] = [];
   #addresses: HttpAddresses | undefined;
+  #childProtocol: number | undefined;
   #refusal: SentError | undefined;
 
   /** Undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_USAGE. */
@@ -121,8 +133,10 @@ export class FormerParent {
         // Its answer may also be that it runs another directory, of which this one is a copy.
         this.#refusal = message.error;
         if ("elsewhere" in message) this.#channel.close();
-      } else if (message.say === "ports") this.#addresses = message.addresses;
-      else if (message.say === "listener") this.#listeners.push([message.port, handle!]);
+      } else if (message.say === "ports") {
+        this.#addresses = message.addresses;
+        this.#childProtocol = message.childProtocol;
+      } else if (message.say === "listener") this.#listeners.push([message.port, handle!]);
       else {
         this.#channel.send({ say: "received" });
         if (ports.addresses[message.port] === undefined) handle!.close();
@@ -147,6 +161,22 @@ export class FormerParent {
     return this.#addresses!;
   }
 
+  get isAlive(): boolean {
+    return this.#channel.isOpen;
+  }
+
+  get movesTogether(): boolean {
+    return this.#childProtocol !== undefined;
+  }
+
+  get canFinish(): boolean {
+    return this.#childProtocol === childProtocol;
+  }
+
+  onEnd(action: () => void): void {
+    this.#channel.onClose(action);
+  }
+
   /** Starts to accept connections at these of its ports. */
   async listen(ports: SharedPorts, inherited: readonly HttpPort[]): Promise<void> {
     for (const [port, listener] of this.#listeners.splice(0))
@@ -154,7 +184,13 @@ export class FormerParent {
       else listener.close();
   }
 
-  /** It is not to start this part again. */
+  /** Only the owner of the directory can connect to its control socket, so the environment stays with one user. */
+  commit(launch: Launch): void {
+    const { execPath, execArgv, env } = process;
+    const runtime = { execPath, execArgv, env, cwd: process.cwd() };
+    if (this.canFinish) this.#channel.send({ say: "commit", launch: { ...launch, runtime } });
+  }
+
   take(index: number): void {
     this.#channel.send({ say: "take", index });
   }

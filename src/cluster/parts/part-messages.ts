@@ -1,53 +1,59 @@
-/** What the parent of `maceken run --parts` and its children say to each other. Both are of one version of this package. */
+/** What the parent of `maceken run --parts` and its children say to each other. */
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import type { CommandInput } from "../command/command.ts";
+import type { KeptSources } from "./kept-sources.ts";
+import type { RunSettings } from "./launch.ts";
 
 /** The variable of the environment in which a child finds its order, as JSON. */
 export const orderVariable = "MACEKEN_PART_ORDER";
 
-export interface RunOrder {
+/**
+ * Raise it with any change of this file or of launch.ts that an earlier release would misread. A child may be of another
+ * release than its parent: if the package was replaced, or if the parent finishes the deployment of another one.
+ */
+export const childProtocol = 1;
+
+export const heartbeatMs = 1_000;
+
+export interface RunOrder extends RunSettings {
   readonly do: "run";
-  /** Of `maceken run`. */
-  readonly input: CommandInput;
-  readonly hidden: object;
   readonly index: number;
   readonly count: number;
   /** Where the parent listens. */
   readonly addresses: HttpAddresses;
-  /** Try the app on the data of all parts first, unless it has this version. */
-  readonly trial?: { readonly directories: readonly string[]; readonly unlessVersion: number | undefined };
+  /** Refuse an app of any other version. */
+  readonly version: number | undefined;
+  /** Wait for "open" and "commit" (node/moving/deployment-gate.ts). */
+  readonly deploys: boolean;
+  /** Wait for "sources", and load those. They may be too long for the environment. */
+  readonly usesKeptSources: boolean;
 }
 
-/** Load the app, and try its first turn on the data in these directories. */
-export interface TrialOrder {
+/** Load the app, and try its first turn on the data in the directory, if there is one. */
+export interface TrialOrder extends RunSettings {
   readonly do: "try";
-  readonly input: CommandInput;
-  readonly directories: readonly string[];
+  readonly directory: string | undefined;
 }
 
 /** Load the app, and wait for a RunOrder. */
-export interface SpareOrder {
+export interface SpareOrder extends RunSettings {
   readonly do: "wait";
-  readonly input: CommandInput;
 }
 
-export type Order = RunOrder | TrialOrder | SpareOrder;
+export type ChildOrder = RunOrder | TrialOrder | SpareOrder;
 
 export interface TriedApp {
   readonly version: number;
-  /** Of the data in each directory that has some. */
-  readonly fromVersions: readonly number[];
+  /** The version of the data; undefined if there are none. */
+  readonly fromVersion: number | undefined;
 }
 
 export interface ReadyPart {
   readonly key: string;
   readonly turn: number;
   readonly isNew: boolean;
-  /** Of the app. */
-  readonly version: number;
   readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
   /** For `maceken dev`. */
   readonly description: object | undefined;
@@ -56,16 +62,25 @@ export interface ReadyPart {
 export type ToChild =
   /** With its handle; without one it asks whether the connection has arrived. */
   | { readonly say: "connection"; readonly id: number; readonly port: HttpPort; readonly isContinued: boolean }
+  /** Whether the child may read the connection that it has taken. If it was late, another child has got it. */
+  | { readonly say: "confirmed"; readonly isConfirmed: boolean }
   /** The parent has the connection that was returned. */
   | { readonly say: "received" }
   /** The whole node stops: answer the requests that have come, and accept no more. */
   | { readonly say: "close" }
   /** To a spare process. */
   | { readonly say: "run"; readonly order: RunOrder }
-  | { readonly say: "stop" };
+  | { readonly say: "sources"; readonly sources: KeptSources }
+  | { readonly say: "open"; readonly firstTurnsMs: number }
+  | { readonly say: "commit" | "stop" };
 
 export type FromChild =
+  /** The version of the app that the child has loaded. */
+  | { readonly say: "version"; readonly version: number }
   | { readonly say: "following"; readonly isClose: boolean }
+  /** The stages of a deployment. */
+  | { readonly say: "loading" | "vacant" | "prepared" }
+  | { readonly say: "loaded"; readonly rehearsedMs: number }
   | { readonly say: "ready"; readonly part: ReadyPart }
   | { readonly say: "refused"; readonly error: ChildRefusal }
   | ({ readonly say: "tried" } & TriedApp)
@@ -74,7 +89,7 @@ export type FromChild =
   | { readonly say: "returned"; readonly port: HttpPort }
   | { readonly say: "moved"; readonly forwards: boolean }
   /** "signalled": somebody has asked the child to stop, and perhaps the parent too. */
-  | { readonly say: "signalled" | "closed" | "drained" | "waiting" };
+  | { readonly say: "signalled" | "closed" | "drained" | "waiting" | "heartbeat" };
 
 /** The error with which a start has ended. The parent prints it, so that a mistake is printed once. */
 export interface ChildRefusal {
@@ -82,7 +97,7 @@ export interface ChildRefusal {
   readonly message: string;
   readonly remedy: string;
   readonly details: unknown;
-  /** Of its cause, in the program. */
+  /** The stack of its cause, in the program. */
   readonly stack: string | undefined;
 }
 

@@ -1,29 +1,37 @@
 /**
  * Makes this `maceken run --parts` one of the machines of a node whose log is in a database: publishes what it has, reads what the others
- * have, and starts and stops processes as machines-steps.ts says. While the database is away it does nothing.
+ * have, and starts and stops processes as the tables in rules/ say. While the database is away it does nothing.
  * Failures do not wait for it: a standby takes over by itself.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
-import { hostName } from "../../database/claim.ts";
+import { hostName, nameOfProcess } from "../../database/claim.ts";
 import { isOutage } from "../../database/failures.ts";
 import { type Machine, MachinesTable, type MachineState, type Published } from "../../node/places/machines-table.ts";
 import { claimPartsInDatabase, partsInDatabase } from "../../node/places/parts-table.ts";
-import { admit, type Deployment } from "./deployment.ts";
+import { Deployer } from "../parts/deployer.ts";
+import type { PartProcesses } from "../parts/part-processes.ts";
+import { deploymentAmong } from "../rules/deployment-views.ts";
+import { remedyOfVersions } from "../rules/mixed-versions.ts";
+import { Stepper, type Steps } from "../rules/stepper.ts";
+import { admit, type Applicant } from "./admission.ts";
 import { MachineNotes } from "./machines-notes.ts";
-import { Stepper, type Steps } from "./machines-steps.ts";
-import type { PartProcesses, PartState } from "./part-processes.ts";
 
 const beatMs = 500;
 /** While parts are on their way. */
 const busyBeatMs = 150;
+/** While this machine waits for others in a deployment, and requests wait too. */
+const pausedBeatMs = 25;
 /** How long a machine that leaves waits for others to load its parts. Supervisors kill after 30 s, and its processes still have to stop. */
 const handOverMs = 20_000;
 /** How long a machine that leaves waits for the database. If its row stays, the others take it for lost. */
 const lastWordMs = 2_000;
 
-export interface PlacingOptions extends Deployment {
+export interface PlacingOptions extends Applicant {
   readonly processes: PartProcesses;
+  isHeld(): boolean;
+  /** Gets the other machines that own parts, as people name them. */
+  onOwners(names: readonly string[]): void;
 }
 
 export interface Placing {
@@ -67,13 +75,14 @@ class OwnMachine implements Placing {
   readonly #options: PlacingOptions;
   readonly #table: MachinesTable;
   readonly #stepper: Stepper;
+  readonly #deployer: Deployer;
   readonly #notes: MachineNotes;
   readonly #indexes: readonly number[];
   #takesBack: boolean;
   #isLeaving = false;
   #isOver = false;
   #hasSuccessor = false;
-  #isBusy = false;
+  #beatMs = beatMs;
   #hasChanged = false;
   #trouble = "";
   /** Undefined if it has not joined. */
@@ -86,6 +95,7 @@ class OwnMachine implements Placing {
     this.#table = table;
     this.#takesBack = takesBack;
     this.#stepper = new Stepper(options.processes.count);
+    this.#deployer = new Deployer(options.processes);
     this.#notes = new MachineNotes(options.name, options.onNote);
     this.#indexes = Array.from({ length: options.processes.count }, (_, index) => index);
   }
@@ -102,7 +112,7 @@ class OwnMachine implements Placing {
     this.#isLeaving = true;
     this.#changed();
     const untilMs = performance.now() + handOverMs;
-    const left = (): number[] => (this.#hasSuccessor ? this.#having("owning") : []);
+    const left = (): number[] => (this.#hasSuccessor ? this.#options.processes.having("owning") : []);
     // A machine may have joined a moment ago.
     await Promise.race([
       new Promise<void>((resolve) => (this.#stepped = resolve)),
@@ -131,7 +141,7 @@ class OwnMachine implements Placing {
     do {
       if (!this.#hasChanged)
         await new Promise<void>((resolve) => {
-          const timer = setTimeout(resolve, this.#isBusy ? busyBeatMs : beatMs);
+          const timer = setTimeout(resolve, this.#beatMs);
           this.#wake = () => {
             clearTimeout(timer);
             resolve();
@@ -144,7 +154,7 @@ class OwnMachine implements Placing {
 
   /** The parts report an outage themselves. */
   #failed(error: unknown): void {
-    this.#isBusy = false;
+    this.#beatMs = beatMs;
     if (!(error instanceof MaceKenError)) throw error;
     if (isOutage(error.cause ?? error) || error.message === this.#trouble) return;
     this.#trouble = error.message;
@@ -167,10 +177,18 @@ class OwnMachine implements Placing {
     const nowMs = performance.now();
     // The answer may have been on its way for long.
     const machines = published.machines.map((each) => ({ ...each, silentMs: each.silentMs + nowMs - askedMs }));
-    const view = { ...published, machines, signs, own: this.#state(), stopping: this.#having("stopping") };
+    const view = {
+      ...published,
+      machines,
+      signs,
+      own: this.#state(),
+      stopping: this.#options.processes.having("stopping"),
+    };
     const steps = this.#stepper.next(view, nowMs);
     if (steps === undefined) return;
     this.#notes.note(view, steps);
+    const owners = steps.machines.filter((each) => each !== view.own && each.owns.length > 0);
+    this.#options.onOwners(owners.map(({ id }) => nameOfProcess(id)));
     this.#take(steps);
     this.#stepped();
     if (this.#stepper.isSteady(nowMs)) await table.forget(published);
@@ -180,42 +198,49 @@ class OwnMachine implements Placing {
     const { version, processes } = this.#options;
     // A machine may have died between the upgrade of a part and its next beat.
     const outdated = processes.takeOutdated().filter((index) => ownerless.includes(index));
-    const newer = Math.max(version + 1, ...machines.map((each) => each.version));
+    // A version that is too low is corrected by the next refusal. One that is too high would skip a deployment.
+    const higher = machines.map((each) => each.version).filter((each) => each > version);
+    const newer = higher.length === 0 ? version + 1 : Math.min(...higher);
     if (outdated.length > 0) await this.#table.noteVersion(outdated, newer, false);
     // --take-back counts once: it must not undo a later deployment.
     this.#takesBack &&=
       [...versions.values()].some((each) => each > version) &&
       !machines.some((each) => each.version > version && !each.isLost);
     const differs = (noted = -Infinity): boolean => (this.#takesBack ? noted !== version : noted < version);
-    const parts = this.#having("owning").filter((index) => differs(versions.get(index)));
+    const parts = processes.having("owning").filter((index) => differs(versions.get(index)));
     if (parts.length > 0) await this.#table.noteVersion(parts, version, this.#takesBack);
   }
 
-  #take({ parts, machines, start, stop, give, force }: Steps): void {
-    const { processes } = this.#options;
-    const isSuccessor = ({ id, version, isLeaving }: MachineState): boolean =>
-      id !== this.#table.id && !isLeaving && version >= this.#options.version;
-    this.#hasSuccessor = machines.some(isSuccessor);
-    this.#isBusy = parts.some(({ owner, target }) => owner !== target);
-    for (const index of [...stop, ...give.map((part) => part.index)]) void processes.stop(index);
-    for (const index of start) processes.start(index, { takeBack: this.#takesBack });
-    for (const index of force)
-      void processes.stop(index).then(() => this.#isLeaving || processes.start(index, { takeOver: true }));
+  #take({ parts, machines, start, stop, give, deploy }: Steps): void {
+    const { processes, version } = this.#options;
+    const { slots } = processes;
+    const own = machines.find(({ id }) => id === this.#table.id)!;
+    this.#hasSuccessor = machines.some((each) => each !== own && !each.isLeaving && each.version >= version);
+    processes.remedyIfMixed = remedyOfVersions(parts.flatMap((part) => part.version ?? []));
+    const deployment = deploymentAmong(own, machines, parts);
+    this.#deployer.step(deployment, () => {
+      processes.mayGiveUp = false;
+    });
+    const isMoving = parts.some(({ owner, target }) => owner !== target);
+    const isPaused = [...deployment.pending.values()].some((stage) => stage === "pausing" || stage === "prepared");
+    this.#beatMs = isPaused ? pausedBeatMs : isMoving ? busyBeatMs : beatMs;
+    for (const index of [...stop, ...deploy, ...give.map((part) => part.index)]) void slots[index]!.stop();
+    for (const index of start) slots[index]!.start();
+    for (const index of deploy) slots[index]!.start({ deploys: true, takeOver: true, takeBack: this.#takesBack });
   }
 
   #state(): MachineState {
+    const { version, processes, isHeld } = this.#options;
     return {
       id: this.#table.id,
-      version: this.#options.version,
-      owns: this.#having("owning"),
-      follows: this.#having("following"),
-      starts: this.#having("starting"),
+      version,
+      owns: processes.having("owning"),
+      follows: processes.having("following"),
+      starts: processes.having("starting"),
       isLeaving: this.#isLeaving,
       takesBack: this.#takesBack,
+      stages: Object.fromEntries(this.#deployer.stages),
+      isHolding: isHeld(),
     };
-  }
-
-  #having(state: PartState): number[] {
-    return this.#indexes.filter((index) => this.#options.processes.stateOf(index) === state);
   }
 }

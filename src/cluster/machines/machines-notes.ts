@@ -2,7 +2,7 @@
 import { nameOfProcess } from "../../database/claim.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { MachineState } from "../../node/places/machines-table.ts";
-import type { Steps, MachinesView } from "./machines-steps.ts";
+import type { Steps, MachinesView } from "../rules/stepper.ts";
 
 export class MachineNotes {
   readonly #name: string;

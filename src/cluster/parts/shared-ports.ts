@@ -1,21 +1,22 @@
 /**
  * The ports for HTTP of a node in parts. The parent accepts connections, reads nothing from them, and gives them in turn to the children
- * that own a part. A child that is busy gets no second one before it has taken the first.
+ * that own a part. A child gets no second connection before it has answered for the first, which goes to another child if that takes long.
  */
 import { createServer, type AddressInfo, type ListenOptions, type Server } from "node:net";
 import type { MaceKenError } from "../../base/error.ts";
 import type { HttpPort } from "../../node/server/node-http.ts";
-import { handleOf, type SocketHandle } from "../../node/server/paused-connections.ts";
+import { handleOf, interceptConnections, type SocketHandle } from "../../node/server/socket-internals.ts";
 import { connectionBounds } from "../../transport/connection-bounds.ts";
 import { listenAtAll } from "../../transport/listen.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { PartChild } from "./part-child.ts";
-import type { PartChildren } from "./part-processes.ts";
+import type { PartProcesses } from "./part-processes.ts";
+import type { PartRun } from "./part-slot.ts";
 
 /** How long a connection waits for a part that starts. Then its request is refused with 503. */
-const mostWaitMs = 10_000;
+const waitTimeoutMs = 10_000;
 /** Further connections are closed, as a node's own server does when it is full. */
-const mostWaiting = connectionBounds().http;
+const maxWaiting = connectionBounds().http;
 
 type Accept = (port: HttpPort, handle: SocketHandle) => void;
 
@@ -29,7 +30,7 @@ interface Waiting {
 export class SharedPorts {
   readonly addresses: { [port in HttpPort]?: HostPort } = {};
   readonly #name: string;
-  readonly #children: PartChildren;
+  readonly #generations: readonly PartProcesses[];
   readonly #servers: (readonly [HttpPort, Server])[] = [];
   readonly #waiting: Waiting[] = [];
   #turn = 0;
@@ -40,11 +41,13 @@ export class SharedPorts {
   elsewhere: Accept | undefined;
   /** While it is set, connections wait although no part is starting yet. */
   isEarly = true;
+  /** The parents on other machines that have parts, as people name them. */
+  otherOwners: readonly string[] = [];
 
-  constructor(name: string, children: PartChildren) {
+  /** The list of generations may change later. */
+  constructor(name: string, generations: readonly PartProcesses[]) {
     this.#name = name;
-    this.#children = children;
-    children.onChange(() => this.#give());
+    this.#generations = generations;
   }
 
   /** Returns the errors for further addresses of the host. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
@@ -57,8 +60,7 @@ export class SharedPorts {
     const server = createServer();
     return new Promise((resolve, reject) => {
       server.once("error", reject).listen(where, () => {
-        // If a connection cannot be accepted (no descriptors, no memory), only that connection is lost.
-        handleOf(server)!.onconnection = (status, handle) => status === 0 && this.accept(port, handle, false);
+        interceptConnections(server, (handle) => this.accept(port, handle, false));
         const { address: host, port: number } = server.address() as AddressInfo;
         this.addresses[port] ??= { host, port: number };
         this.#servers.push([port, server]);
@@ -74,34 +76,50 @@ export class SharedPorts {
 
   /** `isContinued`: another process has served the connection. */
   accept(port: HttpPort, handle: SocketHandle, isContinued = true): void {
-    if (this.#waiting.length >= mostWaiting) return handle.close();
-    this.#waiting.push({ port, handle, isContinued, untilMs: performance.now() + mostWaitMs });
-    this.#give();
+    if (this.#waiting.length >= maxWaiting) return handle.close();
+    this.#waiting.push({ port, handle, isContinued, untilMs: performance.now() + waitTimeoutMs });
+    this.distribute();
   }
 
   /** Stops listening, and gives no more connections to children. */
   close(): void {
     for (const [, server] of this.#servers.splice(0)) server.close();
     this.#isClosed = true;
-    this.#give();
+    this.distribute();
   }
 
-  #give(): void {
+  /** Gives the connections that wait to children. Call it when those have changed. */
+  distribute(): void {
     clearTimeout(this.#timer);
     if (this.#waiting.length === 0) return;
-    const runs = this.#isClosed ? [] : this.#children.runs;
-    const owners = runs.filter((run) => run?.state === "owning");
-    const takers = (owners.length > 0 ? owners : runs.filter((run) => run?.forwards)).map((run) => run!.child);
-    const mayWait = takers.length > 0 || (!this.#isClosed && (this.isEarly || this.#children.expectsOwner));
+    const takers = this.#takers();
+    const mayWait = takers.length > 0 || (!this.#isClosed && this.#expectsOwner);
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       const child = this.#nextOf(takers);
       const leftMs = next.untilMs - performance.now();
       if (child !== undefined) this.#offer(child, next);
       else if (takers.length === 0 && this.elsewhere !== undefined) this.elsewhere(next.port, next.handle);
       else if (!mayWait || leftMs <= 0) this.#refuse(next.port, next.handle);
-      else return void (this.#timer = setTimeout(() => this.#give(), leftMs));
+      else {
+        this.#timer = setTimeout(() => this.distribute(), leftMs);
+        return;
+      }
       this.#waiting.shift();
     }
+  }
+
+  get #runs(): PartRun[] {
+    return this.#generations.flatMap(({ slots }) => slots.flatMap(({ run }) => run ?? []));
+  }
+
+  get #expectsOwner(): boolean {
+    return this.isEarly || this.#generations.some(({ expectsOwner }) => expectsOwner);
+  }
+
+  #takers(): PartChild[] {
+    const runs = this.#isClosed ? [] : this.#runs;
+    const owners = runs.filter(({ state }) => state === "owning");
+    return (owners.length > 0 ? owners : runs.filter(({ forwards }) => forwards)).map(({ child }) => child);
   }
 
   #nextOf(takers: readonly PartChild[]): PartChild | undefined {
@@ -117,18 +135,18 @@ export class SharedPorts {
       if (isTaken) waiting.handle.close();
       else if (performance.now() > waiting.untilMs) this.#refuse(waiting.port, waiting.handle);
       else this.#waiting.unshift(waiting);
-      this.#give();
+      this.distribute();
     });
   }
 
   #refuse(port: HttpPort, handle: SocketHandle): void {
-    const isStandby = (): boolean => this.#children.runs.some((run) => run?.state === "following");
+    const isStandby = (): boolean => this.#runs.some(({ state }) => state === "following");
     const why = (): string => {
       if (this.#isClosed) return "the node is stopping";
-      if (isStandby()) return `this machine is a standby: the parts of ${this.#name} run elsewhere`;
-      return this.isEarly || this.#children.expectsOwner
-        ? "the node is not ready"
-        : `no part of ${this.#name} runs on this machine`;
+      const where = this.otherOwners.length === 0 ? "" : `, in ${this.otherOwners.join(" and ")}`;
+      if (isStandby()) return `this machine is a standby: the parts of ${this.#name} run elsewhere${where}`;
+      if (this.#takers().length > 0) return `the parts of ${this.#name} on this machine hang, or are too busy`;
+      return this.#expectsOwner ? "the node is not ready" : `no part of ${this.#name} runs on this machine`;
     };
     this.#refusing ??= import("../../node/server/refusing-server.ts").then(({ refusingServer }) =>
       refusingServer(this.#name, why, isStandby),

@@ -1,6 +1,6 @@
 /**
  * Which machine should own each part of a node, and which should follow it. A pure function of what the machines have published,
- * so that all of them come to the same result without a coordinator. It says where parts belong; machines-steps.ts says how they get there.
+ * so that all of them come to the same result without a coordinator. It says where parts belong; placement-rules.ts says how they get there.
  */
 import type { MachineState } from "../../node/places/machines-table.ts";
 

@@ -1,0 +1,129 @@
+/** Runs a node in this process until it stops or fails: the whole node of `maceken run`, or one part in a child. */
+import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import type { KeptSources } from "../../cluster/parts/kept-sources.ts";
+import type { RunSettings } from "../../cluster/parts/launch.ts";
+import { keepCodeCache } from "../../compile/loader/code-cache-keeper.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Kernel } from "../../kernel/kernel.ts";
+import type { MaceNode } from "../../node/clients/mace-node.ts";
+import type { DeploymentGate } from "../../node/moving/deployment-gate.ts";
+import { programFrames } from "../../observe/words/program-frames.ts";
+import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
+import { loadApp } from "../command/load-app.ts";
+import { printError } from "../command/output.ts";
+
+/** How long a standby may need to remove its copy of the data. */
+const standbyEndTimeoutMs = 5_000;
+/** By then the requests that have waited for the start are answered, and the cache gets their functions too. */
+const codeCacheAfterMs = 1_000;
+const drainPollMs = 100;
+
+/** Whoever has started the process: an operator, or a parent. */
+export interface NodeCaller {
+  /** Resolves when the node is to stop, with a reason if there is one to print. */
+  readonly stopping: Promise<string | undefined>;
+  /** More options of the node, in the child of a parent. */
+  readonly inPart?: {
+    readonly part?: `${number}/${number}`;
+    readonly gate: DeploymentGate | undefined;
+    onStandby(standby: { readonly isClose?: boolean }): void;
+  };
+  readonly keptSources?: KeptSources | undefined;
+  onNote(note: Note): void;
+  /** May throw, which refuses the start. */
+  onLoaded?(app: { readonly version: number }): void;
+  onReady(node: MaceNode<object>, isNew: boolean): void;
+  /** No call is suspended any more. The node stops when this resolves. */
+  onDrained(): Promise<void>;
+  onTakenOver(): void;
+}
+
+/** Returns the exit code. Errors: those of a start. */
+export async function runNode({ file, json, options }: RunSettings, caller: NodeCaller): Promise<number> {
+  const { stopping, onNote } = caller;
+  catchStrays(json);
+  // Import our own modules first: once the loader's hooks are installed, each import takes longer.
+  const { startNode } = await import("../../node/start-node.ts");
+  const { nodeInternals } = await import("../../node/node.ts");
+  (await import("../../node/watching/watchdog.ts")).ownProcess(json);
+  const app = await loadApp(file, { keptSources: caller.keptSources });
+  caller.onLoaded?.(app);
+  let end!: (code: number) => void;
+  const ended = new Promise<number>((resolve) => (end = resolve));
+  const ending = new AbortController();
+  const starting = startNode<object>({
+    ...options,
+    ...caller.inPart,
+    app: app as never,
+    signal: ending.signal,
+    followEdits: false,
+    // Not an option: everybody on the machine can read a command line.
+    adminToken: process.env["MACEKEN_ADMIN_TOKEN"],
+    onNote,
+    onFatal(error) {
+      printError(error, json);
+      end(exitCodeOf(error));
+    },
+    onTakenOver() {
+      caller.onTakenOver();
+      end(exitCode.ok);
+    },
+  });
+  const mayWait = options.waitForDirectoryMs !== undefined || options.log !== undefined;
+  const node = await (mayWait ? Promise.race([starting, stopping.then(() => undefined)]) : starting);
+  if (node === undefined) {
+    ending.abort();
+    // It may still wait for the directory. If not, it ends as if it were killed, which loses nothing.
+    if (options.log !== undefined)
+      await Promise.race([starting.then((late) => late.stop()).catch(() => {}), delay(standbyEndTimeoutMs)]);
+    return exitCode.ok;
+  }
+  const { isNew, kernel } = nodeInternals(node);
+  caller.onReady(node, isNew);
+  setTimeout(keepCodeCache, codeCacheAfterMs, isNew ? "birth" : "recovery");
+  // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
+  // does.
+  setInterval(() => {}, 2 ** 30);
+  if (options.drainFrames === true) void drain(kernel, caller).then(() => end(exitCode.ok));
+  void stopping.then((why) => {
+    if (why !== undefined) onNote({ level: "warn", message: why });
+    end(exitCode.ok);
+  });
+  const code = await ended;
+  if (code === exitCode.ok) await node.stop();
+  return code;
+}
+
+async function drain({ state }: Kernel, caller: NodeCaller): Promise<void> {
+  while ((state.suspended?.size ?? 0) > 0) await delay(drainPollMs);
+  await caller.onDrained();
+}
+
+/**
+ * Ends the process when the program throws an error outside of a turn, because the node can only keep its guarantees
+ * while its process is sound.
+ */
+function catchStrays(json: boolean): void {
+  process.on("uncaughtException", (error: unknown, origin) => {
+    if (isBug(error)) printError(error, json);
+    else {
+      const what =
+        origin === "unhandledRejection"
+          ? "a promise was rejected and nothing handled the rejection"
+          : "an error was thrown outside of a turn";
+      const shown =
+        error instanceof Error
+          ? `${nameAndMessageOf(error)}\n${programFrames(error.stack ?? "")}`.trimEnd()
+          : String(error);
+      // An error of our own says how to avoid it; the general remedy cannot.
+      const options = error instanceof MaceKenError ? { cause: error, remedy: error.remedy } : { cause: error };
+      printError(new MaceKenError("MK_UNCAUGHT", `${what}: ${shown}`, options), json);
+    }
+    process.exit(isBug(error) ? exitCode.bug : exitCode.uncaught);
+  });
+}
+
+function isBug(error: unknown): boolean {
+  return error instanceof Error && error.name === "AssertionFailure";
+}

@@ -1,0 +1,103 @@
+/** Brings all parts of a directory to the processes of one version: at a start, with --take-over, or to finish the deployment of a parent that has ended. */
+import { Deployer } from "../parts/deployer.ts";
+import type { Launch } from "../parts/launch.ts";
+import type { PartProcesses } from "../parts/part-processes.ts";
+import {
+  deploymentInDirectory,
+  type DirectoryView,
+  mayGiveUpInDirectory,
+  type OldParentState,
+} from "../rules/deployment-views.ts";
+import { mixedVersionsRemedy } from "../rules/mixed-versions.ts";
+import { readNotedVersion, writeNotedVersion } from "./version-file.ts";
+
+/** Whoever runs the parts until they have moved. */
+export interface OldVersion extends OldParentState {
+  /** The first part is about to change. */
+  commit(launch: Launch): void;
+  /** It is not to start this part again. */
+  take(index: number): void;
+}
+
+export interface DirectoryDeploymentOptions {
+  readonly directory: string;
+  readonly processes: PartProcesses;
+  /** Undefined if no process runs the node. */
+  readonly old: OldVersion | undefined;
+  /** Another parent has changed some parts already. */
+  readonly isResumed: boolean;
+  isHeld(): boolean;
+}
+
+export class DirectoryDeployment {
+  readonly #options: DirectoryDeploymentOptions;
+  readonly #deployer: Deployer;
+  /** The version that all parts had at the start, if that is known. */
+  readonly #commonVersion: number | undefined;
+  #hasCommitted: boolean;
+
+  constructor(options: DirectoryDeploymentOptions) {
+    const noted = readNotedVersion(options.directory);
+    this.#options = options;
+    this.#deployer = new Deployer(options.processes);
+    this.#commonVersion = noted?.isMixed === false ? noted.version : undefined;
+    this.#hasCommitted = options.isResumed;
+    if (noted?.isMixed === true) this.#expectMixed(noted.version);
+  }
+
+  get hasCommitted(): boolean {
+    return this.#hasCommitted;
+  }
+
+  /** Resolves when every part has its owner among the new processes. */
+  async run(): Promise<void> {
+    const { directory, processes } = this.#options;
+    const stopStepping = processes.onChange(() => this.#step());
+    this.startProcesses();
+    await processes.until(() => processes.ownsAll);
+    stopStepping();
+    processes.remedyIfMixed = undefined;
+    writeNotedVersion(directory, { version: processes.launched.version!, isMixed: false });
+  }
+
+  /** For each part that has no new process. */
+  startProcesses(): void {
+    const { processes, old } = this.#options;
+    const { takeBack } = processes.launched.options;
+    for (const slot of processes.slots) slot.start({ deploys: true, takeOver: old !== undefined, takeBack });
+  }
+
+  #step(): void {
+    const { processes } = this.#options;
+    if (processes.isLeaving) return;
+    this.#deployer.step(deploymentInDirectory(this.#view), (index) => this.#beforeCommit(index));
+    processes.mayGiveUp &&= mayGiveUpInDirectory(this.#view);
+  }
+
+  get #view(): DirectoryView {
+    const { old, isHeld } = this.#options;
+    const { stages } = this.#deployer;
+    return { stages, old, changesVersion: this.#changesVersion, hasCommitted: this.#hasCommitted, isHeld: isHeld() };
+  }
+
+  get #changesVersion(): boolean {
+    return this.#commonVersion === undefined || this.#commonVersion !== this.#options.processes.launched.version;
+  }
+
+  #beforeCommit(index: number): void {
+    const { directory, processes, old } = this.#options;
+    const { launched } = processes;
+    if (!this.#hasCommitted && this.#changesVersion) {
+      writeNotedVersion(directory, { version: launched.version!, isMixed: true });
+      this.#expectMixed(launched.version!);
+    }
+    if (!this.#hasCommitted) old?.commit(launched);
+    this.#hasCommitted = true;
+    old?.take(index);
+  }
+
+  #expectMixed(version: number): void {
+    const { processes, old } = this.#options;
+    processes.remedyIfMixed = mixedVersionsRemedy(version, old === undefined ? "stopped" : "running");
+  }
+}

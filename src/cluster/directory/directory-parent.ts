@@ -1,0 +1,223 @@
+/**
+ * What the parent of `maceken run --parts --data` does beyond keeping its children: it locks the directory, so that a second
+ * parent is refused or takes over (two-parents.ts), and it finishes the deployment of a second parent that ends halfway.
+ */
+import { resolve } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { ControlSocket } from "../../node/operators/control-socket.ts";
+import { claimParts, demandOwnFolder, readParts, unclaimParts } from "../../node/places/parts-directory.ts";
+import { RenewableLock } from "../../node/process/renewable-lock.ts";
+import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
+import type { Launch, RunOptions } from "../parts/launch.ts";
+import type { PartProcesses } from "../parts/part-processes.ts";
+import type { SharedPorts } from "../parts/shared-ports.ts";
+import { mixedVersionsRemedy } from "../rules/mixed-versions.ts";
+import { DirectoryDeployment, type OldVersion } from "./directory-deployment.ts";
+import { awaitNewParent, FormerParent } from "./two-parents.ts";
+import { readNotedVersion, writeNotedVersion } from "./version-file.ts";
+
+/** How long a part waits for a process that is left of an earlier parent, and a new parent for the old one's lock. */
+const leftOverMs = 30_000;
+/** The old parent stays for this time after the last part has moved, in case the new one ends just then. */
+const probationMs = 1_000;
+
+export interface DirectoryHost {
+  /** The processes of each version that this parent runs, the newest last. There are several only while it finishes a deployment. */
+  readonly generations: readonly PartProcesses[];
+  readonly ports: SharedPorts;
+  isHeld(): boolean;
+  addGeneration(launch: Launch): PartProcesses;
+  removeGeneration(processes: PartProcesses): Promise<void>;
+  onNote(note: Note): void;
+  /** Listens, except at the ports that this process is going to get from the former parent. Returns those. */
+  listen(former?: HttpAddresses): Promise<HttpPort[]>;
+  takenOver(): void;
+}
+
+export class DirectoryParent {
+  readonly #host: DirectoryHost;
+  readonly #options: RunOptions;
+  readonly #directory: string;
+  readonly #lock: RenewableLock;
+  /** Whether the directory had no parts before this process began, and its first part has not begun yet. */
+  #isNew: boolean;
+  #control: ControlSocket | undefined;
+  /** Set until this parent has told the former one that it has everything. */
+  #takeOver: { readonly former: FormerParent; readonly deployment: DirectoryDeployment } | undefined;
+  /** Set while this parent finishes the deployment of another one. */
+  #resumed: DirectoryDeployment | undefined;
+
+  /** Errors: MK_DIRECTORY_UNUSABLE. */
+  constructor(options: RunOptions, host: DirectoryHost) {
+    this.#host = host;
+    this.#options = options;
+    this.#directory = resolve(options.data!);
+    this.#lock = new RenewableLock(this.#directory);
+    this.#isNew = readParts(this.#directory) === undefined;
+  }
+
+  /** How long a child waits for the lock of its part. */
+  get childWaitMs(): number | undefined {
+    const { waitForDirectoryMs } = this.#options;
+    return this.#isNew ? waitForDirectoryMs : Math.max(waitForDirectoryMs ?? 0, leftOverMs);
+  }
+
+  /** Resolves when all parts run here. Errors: those of a start. */
+  async start(): Promise<void> {
+    const processes = this.#host.generations[0]!;
+    await (this.#isNew ? this.#create(processes) : this.#continue(processes));
+    this.#lock.announce();
+    await this.#awaitSuccessor();
+  }
+
+  #takeLock(): Promise<void> {
+    return this.#lock.take(this.#options.waitForDirectoryMs, this.#host.onNote);
+  }
+
+  async #create(processes: PartProcesses): Promise<void> {
+    await this.#host.listen();
+    // Part 0 makes the directory, or finds that it is not for this node.
+    processes.slots[0]!.start();
+    await processes.until(() => processes.stateOf(0) === "owning");
+    this.#isNew = false;
+    await this.#takeLock();
+    this.#lock.announce();
+    for (const slot of processes.slots) slot.start();
+    await processes.until(() => processes.ownsAll);
+    writeNotedVersion(this.#directory, { version: processes.launched.version!, isMixed: false });
+  }
+
+  async #continue(processes: PartProcesses): Promise<void> {
+    const { ports, listen, isHeld } = this.#host;
+    const { name, takeOver, durable } = this.#options;
+    const directory = this.#directory;
+    claimParts(directory, name, processes.count);
+    for (const { index } of processes.slots) demandOwnFolder(directory, name, index);
+    const former = takeOver === true && durable !== false ? await FormerParent.reach(directory, ports) : undefined;
+    if (former === undefined) await this.#takeLock();
+    const inherited = await listen(former?.addresses);
+    const deployment = new DirectoryDeployment({ directory, processes, old: former, isResumed: false, isHeld });
+    const deployed = deployment.run();
+    if (former === undefined) {
+      this.#lock.announce();
+      return deployed;
+    }
+    this.#takeOver = { former, deployment };
+    former.onEnd(() => processes.changed());
+    await processes.until(() => processes.having("owning").length > 0);
+    await former.listen(ports, inherited);
+    await deployed;
+    processes.mayGiveUp = false;
+    if (former.canFinish) await delay(probationMs);
+    await processes.until(() => processes.ownsAll && !processes.isLeaving);
+    this.#takeOver = undefined;
+    former.done();
+    await this.#lock.take(leftOverMs);
+  }
+
+  async #awaitSuccessor(): Promise<void> {
+    const { generations, ports, onNote } = this.#host;
+    try {
+      this.#control = await awaitNewParent(this.#directory, {
+        ports,
+        began: () => this.#suspendDeployment(),
+        take: (index) => this.#giveUpPart(index, generations),
+        takenOver: (given) => void this.#takenOver(given),
+        leftAlone: (launch) => (launch === undefined ? this.#goOn() : void this.#finishDeployment(launch)),
+      });
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      const { code, message, remedy } = error;
+      onNote({ level: "warn", code, message: `--take-over cannot reach this node: ${message}`, fields: { remedy } });
+    }
+  }
+
+  /** Only one process at a time can take a part over. */
+  #suspendDeployment(): void {
+    for (const slot of this.#host.generations.at(-1)!.slots)
+      if (slot.stage !== undefined && slot.stage !== "committed") void slot.stop();
+  }
+
+  #giveUpPart(index: number, generations: readonly PartProcesses[]): void {
+    for (const slot of generations.map(({ slots }) => slots[index]!)) {
+      if (slot.state === "starting") void slot.stop();
+      else slot.release();
+    }
+  }
+
+  /** The new parent has ended, and has left no launch: no part has changed, or it is of another release. */
+  #goOn(): void {
+    const { generations, onNote } = this.#host;
+    if (generations[0]!.isLeaving) return;
+    onNote({ level: "warn", message: "the process that was taking over has ended: this one goes on" });
+    if (this.#resumed !== undefined) return this.#resumed.startProcesses();
+    const processes = generations.at(-1)!;
+    const noted = readNotedVersion(this.#directory);
+    if (noted?.isMixed === true) processes.remedyIfMixed = mixedVersionsRemedy(noted.version, "running");
+    for (const slot of processes.slots) slot.start();
+  }
+
+  /** The new parent has ended after the first part had changed. There is no way back, so this one runs the new code. */
+  async #finishDeployment(launch: Launch): Promise<void> {
+    const { generations, addGeneration, removeGeneration, onNote } = this.#host;
+    const earlier = [...generations];
+    if (earlier[0]!.isLeaving) return;
+    const where = `version ${launch.version} from ${resolve(launch.runtime!.cwd, launch.file)}`;
+    const remedy = `Keep those files. Start version ${launch.version} with --take-over, so that the next restart has it too.`;
+    const message = `the process that was taking over has ended halfway: this one finishes the deployment, and runs ${where}`;
+    onNote({ level: "warn", message, fields: { remedy } });
+    const processes = addGeneration(launch);
+    processes.mayGiveUp = false;
+    const old: OldVersion = {
+      isAlive: true,
+      movesTogether: true,
+      canFinish: false,
+      commit() {},
+      take: (index) => this.#giveUpPart(index, earlier),
+    };
+    const options = { directory: this.#directory, processes, old, isResumed: true, isHeld: () => false };
+    const deployment = new DirectoryDeployment(options);
+    this.#resumed = deployment;
+    await deployment.run();
+    if (this.#resumed === deployment) this.#resumed = undefined;
+    onNote({ level: "info", message: `all parts run version ${launch.version}` });
+    await Promise.all(earlier.map(removeGeneration));
+  }
+
+  async #takenOver(given: () => Promise<void>): Promise<void> {
+    await this.#release();
+    for (const processes of [...this.#host.generations])
+      await processes.until(() => processes.slots.every(({ run }) => run === undefined));
+    await given();
+    this.#host.takenOver();
+  }
+
+  async #release(): Promise<void> {
+    const control = this.#control;
+    this.#control = undefined;
+    await control?.close();
+    await this.#lock.release();
+  }
+
+  /** Call it when all children have ended. `isRefused`: one of them has refused its start. */
+  async close(isRefused: boolean): Promise<void> {
+    if (this.#takeOver !== undefined) this.#noteUnfinished(this.#takeOver.former, this.#takeOver.deployment, isRefused);
+    await this.#release();
+    // Otherwise the next start could not choose another number of parts.
+    if (isRefused && this.#isNew) await unclaimParts(this.#directory);
+  }
+
+  #noteUnfinished(former: FormerParent, { hasCommitted }: DirectoryDeployment, isRefused: boolean): void {
+    const { onNote, generations } = this.#host;
+    if (!hasCommitted) {
+      if (!isRefused) onNote({ level: "info", message: "the deployment is aborted: no part has changed" });
+    } else if (former.isAlive && former.canFinish) {
+      onNote({ level: "warn", message: "parts have changed already: the old process finishes the deployment" });
+    } else {
+      const remedy = mixedVersionsRemedy(generations[0]!.launched.version!, "running");
+      onNote({ level: "warn", message: "the deployment ends after parts have changed", fields: { remedy } });
+    }
+  }
+}

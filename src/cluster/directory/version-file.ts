@@ -1,0 +1,32 @@
+/**
+ * The file `maceken.version` in the directory of a node in parts. It holds the version of the app that all parts have, or
+ * "deploying" and a version that only some may have. It is a hint: without it, a start is treated as a deployment.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { versionName } from "../../node/places/parts-directory.ts";
+
+export interface NotedVersion {
+  readonly version: number;
+  readonly isMixed: boolean;
+}
+
+export function readNotedVersion(directory: string): NotedVersion | undefined {
+  try {
+    const [, deploying, version] =
+      /^(deploying )?(\d+)\n?$/.exec(readFileSync(join(directory, versionName), "utf8")) ?? [];
+    return version === undefined ? undefined : { version: Number(version), isMixed: deploying !== undefined };
+  } catch {
+    return undefined;
+  }
+}
+
+export function writeNotedVersion(directory: string, { version, isMixed }: NotedVersion): void {
+  const noted = readNotedVersion(directory);
+  if (noted?.version === version && noted.isMixed === isMixed) return;
+  try {
+    writeFileSync(join(directory, versionName), `${isMixed ? "deploying " : ""}${version}\n`, { flush: true });
+  } catch {
+    // The parts report a disk that fails.
+  }
+}

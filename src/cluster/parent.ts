@@ -1,0 +1,266 @@
+/**
+ * `maceken run --parts` and `--spare`: the process that the operator starts. It runs no node and loads no app. It has the ports
+ * (parts/shared-ports.ts), keeps a child for each part (parts/part-processes.ts), and speaks for all of them: one ready line, one
+ * error, one exit code.
+ */
+import type { HttpAddresses, HttpPort } from "../node/server/node-http.ts";
+import { parseHostPort, showHostPort } from "../transport/addresses.ts";
+import type { HostPort } from "../transport/transport.ts";
+import type { DirectoryParent } from "./directory/directory-parent.ts";
+import type { Placing } from "./machines/machines.ts";
+import type { Launch, RunOptions } from "./parts/launch.ts";
+import { tryApp } from "./parts/part-child.ts";
+import type { ReadyPart } from "./parts/part-messages.ts";
+import { PartProcesses, type PartsHost } from "./parts/part-processes.ts";
+import type { PartFailure } from "./parts/part-slot.ts";
+import { SharedPorts } from "./parts/shared-ports.ts";
+
+export interface ReadyParent extends Omit<ReadyPart, "key"> {
+  /** Null if part 0 is on another machine. */
+  readonly key: string | null;
+  /** The process of each part; null if another machine has the part. Undefined for a node in one piece. */
+  readonly pids: readonly (number | null)[] | undefined;
+}
+
+export interface ParentOptions extends Pick<PartsHost, "count" | "blames" | "onNote"> {
+  readonly launch: Launch;
+  /** Resolves when the node is to stop, with a reason if there is one to print. */
+  readonly stopping: Promise<string | undefined>;
+  /** If it is given, a deployment pauses no part before it resolves. */
+  readonly held: Promise<unknown> | undefined;
+  onReady(node: ReadyParent): void;
+  onDrained(): void;
+}
+
+const optionOfPort = { services: "http", operators: "admin" } as const;
+const httpPorts = ["services", "operators"] as const;
+
+/** Resolves with the exit code when all children have ended. Errors: those of a start of any part. */
+export function runParent(options: ParentOptions): Promise<number> {
+  return new Parent(options).run();
+}
+
+class Parent {
+  readonly #options: ParentOptions;
+  readonly #given: RunOptions;
+  readonly #ports: SharedPorts;
+  readonly #generations: PartProcesses[] = [];
+  /** The processes of the version with which this parent was started. */
+  readonly #processes: PartProcesses;
+  /** Only the first call of either counts. */
+  #end: (code: number) => void = () => {};
+  #fail: (error: unknown) => void = () => {};
+  #isRefused = false;
+  #isHeld: boolean;
+  /** The first process of a node in one piece. Later ones take the same ports. */
+  #whole: ReadyPart | undefined;
+  #directory: DirectoryParent | undefined;
+  #placed: Promise<Placing> | undefined;
+
+  constructor(options: ParentOptions) {
+    this.#options = options;
+    this.#given = options.launch.options;
+    this.#ports = new SharedPorts(this.#given.name, this.#generations);
+    this.#processes = this.#addGeneration(options.launch);
+    this.#isHeld = options.held !== undefined;
+    void options.held?.then(() => {
+      this.#isHeld = false;
+      this.#processes.changed();
+    });
+  }
+
+  async run(): Promise<number> {
+    const { stopping, onNote } = this.#options;
+    try {
+      return await new Promise<number>((resolve, reject) => {
+        this.#end = resolve;
+        this.#fail = reject;
+        void stopping.then((why) => {
+          if (why !== undefined) onNote({ level: "warn", message: why });
+          resolve(0);
+        });
+        (this.#given.log === undefined ? this.#runHere() : this.#runAmongMachines(this.#given.log)).catch(reject);
+      });
+    } finally {
+      await this.#stop();
+    }
+  }
+
+  #addGeneration(launch: Launch): PartProcesses {
+    const { count, blames, onNote } = this.#options;
+    const processes = new PartProcesses(launch, {
+      count,
+      addresses: this.#ports.addresses,
+      childOptions: () => this.#childOptions(),
+      blames,
+      onNote,
+      returned: (port, handle) => this.#ports.accept(port, handle),
+      failed: (failure) => this.#failed(failure),
+    });
+    this.#generations.push(processes);
+    processes.onChange(() => this.#ports.distribute());
+    return processes;
+  }
+
+  async #removeGeneration(processes: PartProcesses): Promise<void> {
+    await processes.stopAll();
+    const at = this.#generations.indexOf(processes);
+    if (at >= 0) this.#generations.splice(at, 1);
+  }
+
+  async #runHere(): Promise<void> {
+    const processes = this.#processes;
+    await (processes.count === 1 ? this.#startWhole() : this.#startParts());
+    this.#ready();
+    if (this.#given.drainFrames !== true) return;
+    await processes.until(() => processes.slots.every(({ run }) => run?.isDrained === true));
+    this.#options.onDrained();
+    this.#end(0);
+  }
+
+  /** A node in one piece has its lock and its ports itself, so that it takes over from any other process, and is taken over. */
+  async #startWhole(): Promise<void> {
+    const processes = this.#processes;
+    const slot = processes.slots[0]!;
+    slot.start({ takeOver: this.#given.takeOver, takeBack: this.#given.takeBack });
+    await processes.until(() => slot.state === "owning");
+    this.#whole = slot.run?.ready;
+    void processes.until(() => slot.state === "none" && !processes.isLeaving).then(() => this.#takenOver());
+  }
+
+  async #startParts(): Promise<void> {
+    const { DirectoryParent } = await import("./directory/directory-parent.ts");
+    this.#directory = new DirectoryParent(this.#given, {
+      generations: this.#generations,
+      ports: this.#ports,
+      isHeld: () => this.#isHeld,
+      addGeneration: (launch) => this.#addGeneration({ ...launch, json: this.#options.launch.json }),
+      removeGeneration: (processes) => this.#removeGeneration(processes),
+      onNote: this.#options.onNote,
+      listen: (former) => this.#listen(former),
+      takenOver: () => this.#takenOver(),
+    });
+    await this.#directory.start();
+  }
+
+  #takenOver(): void {
+    this.#options.onNote({ level: "info", message: "another process has taken over the node" });
+    this.#end(0);
+  }
+
+  async #runAmongMachines(url: string): Promise<void> {
+    const processes = this.#processes;
+    const { launch, stopping, onNote } = this.#options;
+    const ending = new AbortController();
+    void stopping.then(() => ending.abort());
+    const { version } = await tryApp(launch);
+    processes.keepVersion(version);
+    await this.#listen();
+    const { placeParts } = await import("./machines/machines.ts");
+    this.#placed = placeParts({
+      url,
+      name: this.#given.name,
+      version,
+      takeBack: this.#given.takeBack === true,
+      signal: ending.signal,
+      tryOn: async (directory) => (await tryApp(processes.launched, directory)).fromVersion,
+      isHeld: () => this.#isHeld,
+      onOwners: (names) => {
+        this.#ports.otherOwners = names;
+      },
+      onNote,
+      processes,
+    });
+    await this.#placed;
+    this.#ports.isEarly = false;
+    const has = (state: "starting" | "following" | "owning"): boolean => processes.having(state).length > 0;
+    await processes.until(() => has("owning") || has("following"));
+    processes.mayGiveUp = false;
+    await processes.until(() => has("owning") && !has("starting"));
+    this.#ready();
+  }
+
+  #wanted(port: HttpPort): HostPort | undefined {
+    const option = optionOfPort[port];
+    const text = this.#given[option];
+    return text === undefined ? undefined : parseHostPort(text, `--${option}`);
+  }
+
+  /** `former`: where the parent listens from which this one takes over. Returns the ports that this one is going to get from it. */
+  async #listen(former: HttpAddresses = {}): Promise<HttpPort[]> {
+    const inherited: HttpPort[] = [];
+    for (const port of httpPorts) {
+      const at = this.#wanted(port);
+      const has = former[port];
+      if (at === undefined) continue;
+      if (has !== undefined && (at.port === 0 || at.port === has.port)) {
+        this.#ports.addresses[port] = has;
+        inherited.push(port);
+        continue;
+      }
+      for (const { code, message } of await this.#ports.listen(port, at))
+        this.#options.onNote({
+          level: "warn",
+          code,
+          message: `${message}: whoever chooses this address of the name does not reach this node`,
+        });
+    }
+    return inherited;
+  }
+
+  #childOptions(): Partial<RunOptions> {
+    const taken = this.#whole?.address;
+    // The host stays as it was given, because it decides who may use the dashboard.
+    const addressOf = (port: HttpPort): string | undefined => {
+      const at = this.#wanted(port);
+      const bound = this.#ports.addresses[port] ?? taken?.[optionOfPort[port]];
+      return at && showHostPort({ ...at, port: (bound ?? at).port });
+    };
+    const listen = this.#given.listen === undefined ? undefined : taken?.listen;
+    return {
+      http: addressOf("services"),
+      admin: addressOf("operators"),
+      drainFrames: this.#given.drainFrames,
+      ...(listen && { listen: showHostPort(listen) }),
+      ...(this.#directory && { waitForDirectoryMs: this.#directory.childWaitMs }),
+    };
+  }
+
+  #ready(): void {
+    const owners = this.#processes.slots.map(({ run }) => (run?.state === "owning" ? run : undefined));
+    const first = owners[0]?.ready;
+    const { services: http = first?.address.http, operators: admin = first?.address.admin } = this.#ports.addresses;
+    // Without --listen the address is only for the other parts, and changes with each start.
+    const listen = this.#given.listen === undefined ? undefined : first?.address.listen;
+    this.#processes.mayGiveUp = false;
+    this.#ports.isEarly = false;
+    this.#options.onReady({
+      key: first?.key ?? null,
+      turn: owners.reduce((sum, run) => sum + (run?.ready?.turn ?? 0), 0),
+      isNew: first?.isNew === true,
+      address: { ...(listen && { listen }), ...(http && { http }), ...(admin && { admin }) },
+      pids: owners.length > 1 ? owners.map((run) => run?.child.pid ?? null) : undefined,
+      description: first?.description,
+    });
+  }
+
+  #failed({ code, error, message }: PartFailure): void {
+    if (message !== undefined) this.#options.onNote({ level: "error", message });
+    this.#isRefused = error !== undefined;
+    if (error === undefined) this.#end(code);
+    else this.#fail(error);
+  }
+
+  async #stop(): Promise<void> {
+    const generations = [...this.#generations];
+    // Other machines take the parts while this one still answers.
+    for (const processes of generations) processes.isLeaving = true;
+    const placed = await this.#placed?.catch(() => undefined);
+    await placed?.handOver();
+    this.#ports.close();
+    await Promise.all(generations.map((processes) => processes.closeHttp()));
+    await Promise.all(generations.map((processes) => processes.stopAll()));
+    await placed?.close();
+    await this.#directory?.close(this.#isRefused);
+  }
+}

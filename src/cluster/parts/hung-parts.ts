@@ -1,0 +1,85 @@
+/**
+ * Notices by their heartbeats that children hang, and kills them, so that they are replaced. Missed heartbeats are counted
+ * and no clock is read, so a machine that was suspended as a whole loses no process.
+ */
+import { readFileSync } from "node:fs";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { PartChild } from "./part-child.ts";
+import { heartbeatMs } from "./part-messages.ts";
+
+/** In missed heartbeats. */
+const noteAfter = 4;
+const killSuspendedAfter = 8;
+/** A child ends a turn that is too long by itself, and says which one it was. It gets this much time for that. */
+const watchdogMarginMs = 5_000;
+
+export interface WatchedChild {
+  readonly child: PartChild;
+  /** Such as "part 3". */
+  readonly title: string;
+  /** Loading blocks a process for as long as it takes, so only an owner has to answer. */
+  readonly isOwner: boolean;
+  /** Another part of this parent reports it (node/parts/part-watch.ts). */
+  readonly isReported: boolean;
+}
+
+export class HungParts {
+  readonly #hung = new WeakSet<PartChild>();
+  readonly #killBusyAfter: number;
+  readonly #onNote: (note: Note) => void;
+
+  /** `maxTurnMs`: 0 if turns may take any time. */
+  constructor(maxTurnMs: number, onNote: (note: Note) => void) {
+    const isDebugged = process.execArgv.some((flag) => flag.startsWith("--inspect"));
+    this.#killBusyAfter = maxTurnMs === 0 || isDebugged ? Infinity : (maxTurnMs + watchdogMarginMs) / heartbeatMs;
+    this.#onNote = onNote;
+  }
+
+  has(child: PartChild): boolean {
+    return this.#hung.has(child);
+  }
+
+  /** Call it for each child, once for each heartbeat that is due. Returns whether `has` has changed. */
+  check(watched: WatchedChild): boolean {
+    const { child, title, isOwner, isReported } = watched;
+    const missed = child.missedHeartbeats++;
+    const isSuspended = missed >= noteAfter && isStopped(child.pid);
+    const isHung = missed >= noteAfter && (isOwner || isSuspended);
+    const wasHung = this.#hung.has(child);
+    const killAfter = isSuspended ? killSuspendedAfter : this.#killBusyAfter;
+    if (isHung && !wasHung && !isReported) this.#noteHung(watched, isSuspended, killAfter - missed);
+    if (wasHung && missed < noteAfter && !isReported)
+      this.#onNote({ level: "info", message: `${title} answers again` });
+    if (isHung) this.#hung.add(child);
+    else this.#hung.delete(child);
+    if (isHung && missed >= killAfter) {
+      const message = `${title} has hung for ${seconds(missed)} s: process ${child.pid} is killed, which loses nothing`;
+      this.#onNote({ level: "warn", message });
+      child.kill();
+    }
+    return isHung !== wasHung;
+  }
+
+  #noteHung({ child, title }: WatchedChild, isSuspended: boolean, heartbeatsLeft: number): void {
+    const cause = isSuspended ? "is suspended by a signal such as SIGSTOP" : "is busy or blocked, as in a long turn";
+    const remedy =
+      heartbeatsLeft === Infinity
+        ? "Kill the process if it does not recover. It starts again, and nothing is lost."
+        : `It is replaced in ${seconds(Math.max(heartbeatsLeft, 0))} s, unless it recovers. Nothing is lost.`;
+    this.#onNote({ level: "warn", message: `${title} hangs: process ${child.pid} ${cause}`, fields: { remedy } });
+  }
+}
+
+function seconds(heartbeats: number): number {
+  return Math.ceil((heartbeats * heartbeatMs) / 1000);
+}
+
+/** Only Linux tells. Elsewhere a suspended process counts as a blocked one. */
+function isStopped(pid: number | undefined): boolean {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    return stat[stat.lastIndexOf(")") + 2] === "T";
+  } catch {
+    return false;
+  }
+}

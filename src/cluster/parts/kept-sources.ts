@@ -1,0 +1,35 @@
+/**
+ * The text of the program's own modules, as it was when the node started. An operator may copy another version over them.
+ * A part that cannot start with the new files then starts with this text. Packages and JSON files are not kept.
+ */
+import { readFileSync, realpathSync } from "node:fs";
+import { resolve } from "node:path";
+import { programFiles } from "../../compile/loader/reachable-modules.ts";
+import { isCompilable } from "../../compile/text/module-format.ts";
+import type { Launch } from "./launch.ts";
+
+/** By the path of each module. */
+export type KeptSources = Readonly<Record<string, string>>;
+
+/** Empty if the files cannot be read. */
+export function keepSources({ file, runtime }: Launch): KeptSources {
+  try {
+    const modules = [...programFiles(realpathSync(resolve(runtime?.cwd ?? "", file)))].filter(isCompilable);
+    const entries = modules.map((path) => [path, textOf(path)] as const);
+    return Object.fromEntries(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
+  } catch {
+    return {};
+  }
+}
+
+export function haveChanged(kept: KeptSources): boolean {
+  return Object.entries(kept).some(([path, text]) => textOf(path) !== text);
+}
+
+function textOf(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined;
+  }
+}

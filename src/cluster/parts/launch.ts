@@ -1,0 +1,52 @@
+/** What is needed to run one version of a node. JSON can represent all of it, so a parent can give it to its children, and to another parent. */
+import type { DevAccess } from "../../node/http/admin-access.ts";
+import type { NodeOptions } from "../../node/running/node-options.ts";
+import type { ChildRuntime } from "../process/child.ts";
+
+/** The options of `maceken run` that `startNode` has too. */
+export type RunOptions = Pick<
+  NodeOptions<unknown>,
+  | "name"
+  | "data"
+  | "log"
+  | "archive"
+  | "keepArchive"
+  | "listen"
+  | "peers"
+  | "accept"
+  | "http"
+  | "admin"
+  | "httpKeepAliveMs"
+  | "audit"
+  | "outboxQuotaBytes"
+  | "answersQuotaBytes"
+  | "historyQuotaBytes"
+  | "keepAnswers"
+  | "maxMessageBytes"
+  | "maxTurnMs"
+  | "waitForDirectoryMs"
+  | "takeOver"
+  | "takeBack"
+  | "standbyReads"
+  | "drainFrames"
+  | "insecurePlaintext"
+  | "durable"
+> & { readonly dev?: DevAccess | undefined };
+
+export interface RunSettings {
+  /** The app's module, as the operator has named it. */
+  readonly file: string;
+  /** Whether notes and errors are printed as JSON. */
+  readonly json: boolean;
+  readonly options: RunOptions;
+}
+
+export interface Launch extends RunSettings {
+  /** The path of the module with which a child starts. */
+  readonly entry: string;
+  readonly hasSpare: boolean;
+  /** The version of the app, once a process has loaded it. A child refuses any other. */
+  readonly version?: number | undefined;
+  /** Set if the launch comes from another parent. */
+  readonly runtime?: ChildRuntime | undefined;
+}

@@ -1,0 +1,241 @@
+/**
+ * The parent, as a child that runs a part sees it: the child gets its connections from there, reports its state, and stops
+ * when the parent says so or has ended. part-child.ts is the other side.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import type { DeploymentGate } from "../../node/moving/deployment-gate.ts";
+import type { HttpPort, NodeHttp } from "../../node/server/node-http.ts";
+import { useParentPorts } from "../../node/server/parent-ports.ts";
+import type { SocketHandle } from "../../node/server/socket-internals.ts";
+import type { KeptSources } from "./kept-sources.ts";
+import {
+  childProtocol,
+  type FromChild,
+  heartbeatMs,
+  type ChildOrder,
+  orderVariable,
+  type ReadyPart,
+  type RunOrder,
+  type ToChild,
+} from "./part-messages.ts";
+
+const standbyPollMs = 50;
+/** How long requests may take when the whole node stops; a node in one piece gives them as long. */
+const closeTimeoutMs = 1_000;
+/** The same when only this part stops. */
+const leaveTimeoutMs = 5_000;
+
+/** Resolves when the message is on its way, or the parent is gone. */
+export function tellParent(message: FromChild, handle?: SocketHandle): Promise<void> {
+  return new Promise((resolve) => {
+    if (process.connected) process.send!(message, handle as never, {}, () => resolve());
+    else resolve();
+  });
+}
+
+export function whenParentEnds(action: () => void): void {
+  if (process.connected) process.once("disconnect", action);
+  else action();
+}
+
+/** Reads the order of this process, and begins its heartbeats. Errors: MK_FILES_CHANGED. */
+export function takeOrder(): ChildOrder {
+  const order = JSON.parse(process.env[orderVariable]!) as ChildOrder & { readonly protocol?: number };
+  delete process.env[orderVariable];
+  if (order.protocol !== childProtocol)
+    throw new MaceKenError("MK_FILES_CHANGED", "the package maceken has been replaced since the node was started");
+  setInterval(() => void tellParent({ say: "heartbeat" }), heartbeatMs).unref();
+  return order;
+}
+
+type OfferedConnection = Extract<ToChild, { say: "connection" }>;
+
+export class ParentLink {
+  /** Resolves when the node of this process is to stop. */
+  readonly stopping: Promise<undefined>;
+  /** Undefined unless this process takes part in a deployment. */
+  readonly gate: ParentGate | undefined;
+  /** Undefined if this process is to load the files as they are. */
+  readonly keptSources: Promise<KeptSources> | undefined;
+  readonly #order: RunOrder;
+  #gotSources: ((sources: KeptSources) => void) | undefined;
+  readonly #received: (() => void)[] = [];
+  #stop!: (why: undefined) => void;
+  #http: NodeHttp | undefined;
+  #isReady = false;
+  /** No more connections are accepted. */
+  #isClosing = false;
+  #lastOffer = 0;
+  /** Set while a connection waits for the parent's confirmation. */
+  #confirm: ((isConfirmed: boolean) => void) | undefined;
+  #lastConnection: Promise<void> | undefined;
+  #following: NodeJS.Timeout | undefined;
+
+  constructor(order: RunOrder) {
+    this.#order = order;
+    this.stopping = new Promise((resolve) => (this.#stop = resolve));
+    this.gate = order.deploys ? new ParentGate() : undefined;
+    if (order.usesKeptSources) this.keptSources = new Promise((resolve) => (this.#gotSources = resolve));
+    useParentPorts({
+      addresses: order.addresses,
+      served: (http) => {
+        this.#http = http;
+      },
+      moved: (forwards) => {
+        this.#isClosing ||= !forwards;
+        void tellParent({ say: "moved", forwards });
+      },
+    });
+    process.on("message", (message: ToChild, handle) => this.#hear(message, handle as SocketHandle | undefined));
+    whenParentEnds(() => this.#orphaned());
+  }
+
+  /** Call it when the app is loaded. Errors: MK_FILES_CHANGED. */
+  loadedApp(version: number): void {
+    const { file, version: expected = version } = this.#order;
+    if (version !== expected)
+      throw new MaceKenError("MK_FILES_CHANGED", `${file} has version ${version} now, but the node runs ${expected}`);
+    void tellParent({ say: "version", version });
+  }
+
+  follow(standby: { readonly isClose?: boolean }): void {
+    let wasClose = false;
+    clearInterval(this.#following);
+    this.#following = setInterval(() => {
+      const isClose = standby.isClose === true;
+      if (isClose !== wasClose) void tellParent({ say: "following", isClose });
+      wasClose = isClose;
+    }, standbyPollMs);
+  }
+
+  ready(part: ReadyPart): void {
+    this.#isReady = true;
+    clearInterval(this.#following);
+    void tellParent({ say: "ready", part });
+  }
+
+  /** Resolves when this process has no connection that it still has to return. Call it before the process exits. */
+  async settled(): Promise<void> {
+    await Promise.race([this.#lastConnection, delay(closeTimeoutMs)]);
+  }
+
+  #hear(message: ToChild, handle: SocketHandle | undefined): void {
+    switch (message.say) {
+      case "connection":
+        if (message.id !== this.#lastOffer) this.#lastConnection = this.#take(message, handle);
+        break;
+      case "confirmed":
+        return this.#confirm?.(message.isConfirmed);
+      case "received":
+        return this.#received.shift()?.();
+      case "sources":
+        return this.#gotSources?.(message.sources);
+      case "open":
+        return this.gate?.open(message.firstTurnsMs);
+      case "commit":
+        return this.gate?.commit();
+      case "close":
+        return void this.#close();
+      case "stop":
+        return void this.#leave();
+    }
+  }
+
+  /** Reads only after the parent's confirmation: if this process hangs or dies before, another one gets the connection. */
+  async #take({ id, port, isContinued }: OfferedConnection, handle: SocketHandle | undefined): Promise<void> {
+    this.#lastOffer = id;
+    const isTaken = handle !== undefined && !this.#isClosing;
+    void tellParent({ say: "taken", id, isTaken });
+    const isConfirmed = isTaken && (await new Promise<boolean>((resolve) => (this.#confirm = resolve)));
+    if (isConfirmed && this.#isClosing) await this.#return(port, handle);
+    else if (isConfirmed && this.#http?.accept(port, 0, handle, isContinued) === true) return;
+    handle?.close();
+  }
+
+  #return(port: HttpPort, connection: SocketHandle): Promise<void> {
+    void tellParent({ say: "returned", port }, connection);
+    return new Promise((resolve) => this.#received.push(resolve));
+  }
+
+  async #close(): Promise<void> {
+    this.#isClosing = true;
+    await this.#http?.close(closeTimeoutMs);
+    await tellParent({ say: "closed" });
+  }
+
+  #orphaned(): void {
+    // `maceken dev --page` kills a node to show what a crash does.
+    if (this.#order.options.dev !== undefined) process.kill(process.pid, "SIGKILL");
+    this.#isClosing = true;
+    void this.#leave();
+  }
+
+  /** Other parts go on with the connections of this one. */
+  async #leave(): Promise<void> {
+    // The start then fails in the ordinary way, and gives the log back to the old process.
+    if (this.gate?.abort() === true) return;
+    // A start may take long, or never end. Nothing is lost, but a standby has a copy of the data to remove.
+    if (!this.#isReady && this.#following === undefined) process.exit();
+    if (this.#isReady && !this.#isClosing) {
+      const given = this.#http?.give(this.#order.addresses, (port, _, connection) => this.#return(port, connection));
+      await Promise.race([given, delay(leaveTimeoutMs)]);
+    }
+    this.#stop(undefined);
+  }
+}
+
+class ParentGate implements DeploymentGate {
+  isOpen = false;
+  firstTurnsMs = 0;
+  #isCommitted = false;
+  #abortion: MaceKenError | undefined;
+  #told: FromChild["say"] = "loading";
+  /** Set while the first turn waits to be written. */
+  #decide: { resolve(): void; reject(error: MaceKenError): void } | undefined;
+
+  loading(): void {
+    this.isOpen = this.#isCommitted;
+    this.#tell({ say: "loading" });
+  }
+
+  loaded(rehearsedMs: number): void {
+    this.firstTurnsMs = Math.max(this.firstTurnsMs, rehearsedMs);
+    this.#tell({ say: "loaded", rehearsedMs });
+  }
+
+  vacant(): void {
+    this.#tell({ say: "vacant" });
+  }
+
+  async prepared(): Promise<void> {
+    if (this.#isCommitted) return;
+    if (this.#abortion !== undefined) throw this.#abortion;
+    this.#tell({ say: "prepared" });
+    await new Promise<void>((resolve, reject) => (this.#decide = { resolve, reject }));
+  }
+
+  open(firstTurnsMs: number): void {
+    this.isOpen = true;
+    this.firstTurnsMs = firstTurnsMs;
+  }
+
+  commit(): void {
+    this.isOpen = true;
+    this.#isCommitted = true;
+    this.#decide?.resolve();
+    this.#decide = undefined;
+  }
+
+  /** Returns whether a first turn was waiting, and is given up. */
+  abort(): boolean {
+    this.#abortion = new MaceKenError("MK_TAKE_OVER_FAILED", "the deployment was aborted");
+    this.#decide?.reject(this.#abortion);
+    return this.#decide !== undefined;
+  }
+
+  #tell(message: FromChild): void {
+    if (message.say !== this.#told) void tellParent(message);
+    this.#told = message.say;
+  }
+}

@@ -1,0 +1,167 @@
+/** A child that runs a part, tries an app or is a spare, as the parent sees it. parent-link.ts is the other side. */
+import { MaceKenError } from "../../base/error.ts";
+import type { HttpPort } from "../../node/server/node-http.ts";
+import type { SocketHandle } from "../../node/server/socket-internals.ts";
+import { Child, type ChildEnd } from "../process/child.ts";
+import type { Launch } from "./launch.ts";
+import {
+  childProtocol,
+  type ChildRefusal,
+  errorOfRefusal,
+  type FromChild,
+  type ChildOrder,
+  orderVariable,
+  type RunOrder,
+  type ToChild,
+  type TriedApp,
+} from "./part-messages.ts";
+
+const stopTimeoutMs = 20_000;
+/** A connection that a child has not taken after this time goes to another one. */
+const offerTimeoutMs = 250;
+/** A process that has no descriptor left gets neither a connection nor the message with it. */
+const askAgainMs = 5_000;
+
+export interface PartChildEnd extends ChildEnd {
+  readonly refusal: ChildRefusal | undefined;
+}
+
+export interface ChildListener {
+  onMessage(message: FromChild, handle: SocketHandle | undefined): void;
+  onEnd(end: PartChildEnd): void;
+}
+
+interface Offer {
+  readonly id: number;
+  /** Undefined when the connection has gone to another child. */
+  settle: ((isTaken: boolean) => void) | undefined;
+  readonly timers: readonly NodeJS.Timeout[];
+}
+
+export class PartChild {
+  /** How many heartbeats the process has missed in a row (hung-parts.ts). */
+  missedHeartbeats = 0;
+  readonly #child: Child<ToChild, FromChild | null>;
+  #listener: ChildListener;
+  #refusal: ChildRefusal | undefined;
+  #offer: Offer | undefined;
+  #offers = 0;
+  #isStopping = false;
+
+  constructor({ entry, runtime }: Launch, order: ChildOrder, listener: ChildListener) {
+    this.#listener = listener;
+    this.#child = new Child({
+      module: entry,
+      // The arguments are only for those who read `ps`.
+      args: [order.options.name, order.do === "run" ? `${order.index}/${order.count}` : order.do],
+      runtime,
+      env: { [orderVariable]: JSON.stringify({ ...order, protocol: childProtocol }) },
+      // What the app prints in a trial would be printed again in the start.
+      output: order.do === "try" ? "errors" : "inherit",
+      onMessage: (message, handle) => this.#hear(message, handle),
+      onEnd: (end) => {
+        this.#endOffer(false);
+        this.#listener.onEnd({ ...end, refusal: this.#refusal });
+      },
+    });
+  }
+
+  /** Gives a spare process its part. */
+  run(order: RunOrder, listener: ChildListener): this {
+    this.#listener = listener;
+    this.send({ say: "run", order });
+    return this;
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  get ended(): Promise<unknown> {
+    return this.#child.ended;
+  }
+
+  /** Whether it has answered the last offer, and can get another one. */
+  get isFree(): boolean {
+    return this.#offer === undefined && this.#child.isConnected;
+  }
+
+  send(message: ToChild): void {
+    this.#child.send(message);
+  }
+
+  /** Resolves with whether the process has taken the connection. If not, it never reads from it. */
+  offer(port: HttpPort, handle: SocketHandle, isContinued: boolean): Promise<boolean> {
+    const message = { say: "connection", id: ++this.#offers, port, isContinued } as const;
+    return new Promise((settle) => {
+      const withdraw = (): void => {
+        offer.settle = undefined;
+        settle(false);
+      };
+      const timers = [setTimeout(withdraw, offerTimeoutMs), setTimeout(() => this.send(message), askAgainMs)];
+      const offer: Offer = { id: message.id, settle, timers };
+      this.#offer = offer;
+      this.#child.send(message, handle);
+    });
+  }
+
+  stop(): void {
+    this.#isStopping = true;
+    this.#child.stop({ say: "stop" }, stopTimeoutMs);
+  }
+
+  kill(): void {
+    this.#child.kill();
+  }
+
+  #hear(message: FromChild | null, handle: SocketHandle | undefined): void {
+    // The program may send messages too, as for PM2.
+    if (message?.say === undefined) return;
+    this.missedHeartbeats = 0;
+    if (message.say === "refused") this.#refusal = message.error;
+    else if (message.say === "taken") this.#taken(message);
+    else if (message.say !== "heartbeat") this.#listener.onMessage(message, handle);
+  }
+
+  #taken(message: Extract<FromChild, { say: "taken" }>): void {
+    if (message.id !== this.#offer?.id) return;
+    const isLate = this.#offer.settle === undefined;
+    const isConfirmed = message.isTaken && !isLate && !this.#isStopping;
+    if (message.isTaken) this.send({ say: "confirmed", isConfirmed });
+    this.#endOffer(isConfirmed);
+    // Connections may be waiting for a free child.
+    if (isLate) this.#listener.onMessage(message, undefined);
+  }
+
+  #endOffer(isTaken: boolean): void {
+    const offer = this.#offer;
+    this.#offer = undefined;
+    for (const timer of offer?.timers ?? []) clearTimeout(timer);
+    offer?.settle?.(isTaken);
+  }
+}
+
+/**
+ * Loads the app in a process of its own, and tries its first turn on a copy of the data in the directory. Changes nothing.
+ * Errors: those of a start.
+ */
+export function tryApp(launch: Launch, directory?: string): Promise<TriedApp> {
+  const { file, json, options } = launch;
+  let tried: TriedApp | undefined;
+  return new Promise((resolve, reject) => {
+    new PartChild(
+      launch,
+      { do: "try", file, json, options, directory },
+      {
+        onMessage(message) {
+          if (message.say === "tried") tried = message;
+        },
+        onEnd({ refusal, how }) {
+          if (tried !== undefined) resolve(tried);
+          else if (refusal !== undefined) reject(errorOfRefusal(refusal));
+          else reject(new MaceKenError("MK_UPGRADE_FAILED", `the process that tried ${file} ${how}`));
+        },
+      },
+    );
+  });
+}

@@ -1,0 +1,239 @@
+/**
+ * The processes that run one version of the app under one parent, a slot for each part. Until one has loaded its part, no
+ * other starts, so that a mistake is made once. The caller decides which parts are wanted.
+ */
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
+import type { SocketHandle } from "../../node/server/socket-internals.ts";
+import type { PartEnd } from "../rules/restart-rules.ts";
+import { HungParts } from "./hung-parts.ts";
+import { haveChanged, keepSources, type KeptSources } from "./kept-sources.ts";
+import type { Launch, RunOptions } from "./launch.ts";
+import { type ChildListener, PartChild } from "./part-child.ts";
+import { type FromChild, heartbeatMs, type RunOrder } from "./part-messages.ts";
+import { type HowToStart, type PartFailure, PartSlot, type ProcessState, type SlotOwner } from "./part-slot.ts";
+import { Spare } from "./spare.ts";
+
+/** Requests that have come get a second for their answers. */
+const closeTimeoutMs = 2_000;
+const defaultMaxTurnMs = 30_000;
+
+/** These messages say that a process has loaded its part, or has found nothing wrong before it has to wait. */
+const signsOfWork: ReadonlySet<FromChild["say"]> = new Set(["following", "loaded", "vacant", "prepared", "ready"]);
+
+/** What the processes need of their parent. */
+export interface PartsHost {
+  readonly count: number;
+  readonly addresses: HttpAddresses;
+  /** The options that a child gets differently from its launch. */
+  childOptions(): Partial<RunOptions>;
+  blames(exitCode: number): PartEnd["blames"];
+  onNote(note: Note): void;
+  /** A connection that a part does not serve any more. */
+  returned(port: HttpPort, handle: SocketHandle): void;
+  /** A part is not started again, and the node has to stop. */
+  failed(failure: PartFailure): void;
+}
+
+export class PartProcesses implements SlotOwner {
+  readonly count: number;
+  readonly slots: readonly PartSlot[];
+  /** See `PartEnd.mayGiveUp`. */
+  mayGiveUp = true;
+  remedyIfMixed: string | undefined;
+  /** While it is set, the parent decides when a process stops that has got a signal. */
+  isLeaving = false;
+  #launch: Launch;
+  readonly #host: PartsHost;
+  readonly #spare: Spare | undefined;
+  readonly #hung: HungParts;
+  readonly #heartbeats: NodeJS.Timeout;
+  readonly #outdated = new Set<number>();
+  readonly #listeners = new Set<() => void>();
+  #sources: KeptSources | undefined;
+  #hasWorked: boolean;
+  #isClosed = false;
+  #isChanged = false;
+
+  constructor(launch: Launch, host: PartsHost) {
+    this.count = host.count;
+    this.#launch = launch;
+    this.#host = host;
+    this.#hasWorked = launch.runtime !== undefined;
+    this.#spare = launch.hasSpare ? new Spare(launch, host.onNote) : undefined;
+    this.#hung = new HungParts(launch.options.maxTurnMs ?? defaultMaxTurnMs, host.onNote);
+    this.#heartbeats = setInterval(() => this.#checkHeartbeats(), heartbeatMs);
+    this.slots = Array.from({ length: host.count }, (_, index) => new PartSlot(index, this));
+  }
+
+  /** With the version of the app, as soon as a process has loaded it. */
+  get launched(): Launch {
+    return this.#launch;
+  }
+
+  /** From now on, a process that finds another version of the app refuses to start. */
+  keepVersion(version: number): void {
+    this.#launch = { ...this.#launch, version };
+    // `maceken dev` starts the whole node again when a file changes.
+    if (this.#launch.options.dev === undefined) this.#sources ??= keepSources(this.#launch);
+  }
+
+  /** The state as others should count on it: a standby that hangs, or waits in a deployment, cannot take over. */
+  stateOf(index: number): ProcessState {
+    const { state, stage, run } = this.slots[index]!;
+    const isWaiting = stage !== undefined && stage !== "committed";
+    return state === "following" && (isWaiting || this.#hung.has(run!.child)) ? "starting" : state;
+  }
+
+  /** The indexes of the parts in this state. */
+  having(state: ProcessState): number[] {
+    return this.slots.map(({ index }) => index).filter((index) => this.stateOf(index) === state);
+  }
+
+  get ownsAll(): boolean {
+    return this.slots.every(({ state }) => state === "owning");
+  }
+
+  /** Whether a part is likely to have its owner here in a moment. */
+  get expectsOwner(): boolean {
+    const standbys = this.slots.filter(({ state }) => state === "following");
+    if (standbys.length === 0) return this.slots.some(({ state }) => state === "starting");
+    return standbys.some(({ stage }) => stage === "pausing" || stage === "prepared" || stage === "committed");
+  }
+
+  /** Lets all answer the requests that they have, for which they need each other. No process starts any more. */
+  async closeHttp(): Promise<void> {
+    this.#close();
+    const closed = this.slots.map(({ run }) => {
+      if (run?.state !== "owning") return undefined;
+      run.child.send({ say: "close" });
+      return Promise.race([new Promise<void>((resolve) => (run.closed = resolve)), run.child.ended]);
+    });
+    await Promise.race([Promise.all(closed), new Promise((resolve) => setTimeout(resolve, closeTimeoutMs))]);
+  }
+
+  async stopAll(): Promise<void> {
+    this.#close();
+    await Promise.all([this.#spare?.close(), ...this.slots.map((slot) => slot.stop())]);
+    clearInterval(this.#heartbeats);
+  }
+
+  /** Returns the function that removes the listener. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Resolves when `holds` does, which is asked now and after each change. */
+  until(holds: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const check = (): void => {
+        if (!holds()) return;
+        remove();
+        resolve();
+      };
+      const remove = this.onChange(check);
+      check();
+    });
+  }
+
+  /** The parts that were found since the last call to have data of a higher version. */
+  takeOutdated(): number[] {
+    const parts = [...this.#outdated];
+    this.#outdated.clear();
+    return parts;
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    this.isLeaving = true;
+    for (const slot of this.slots) slot.release();
+  }
+
+  #checkHeartbeats(): void {
+    const answering = this.slots.filter(({ run }) => run?.state === "owning" && run.child.missedHeartbeats <= 1);
+    for (const { run, title } of this.slots) {
+      const isOwner = run?.state === "owning";
+      const isReported = isOwner && answering.some((other) => other.run !== run);
+      if (run !== undefined && this.#hung.check({ child: run.child, title, isOwner, isReported })) this.changed();
+    }
+  }
+
+  // ---- for the slots
+
+  get hasSpare(): boolean {
+    return this.#spare?.isReady === true;
+  }
+
+  haveFilesChanged(): boolean {
+    return this.#sources !== undefined && haveChanged(this.#sources);
+  }
+
+  mayLaunch(): boolean {
+    return !this.#isClosed && (this.#hasWorked || this.slots.every(({ run }) => run === undefined));
+  }
+
+  launch(index: number, how: HowToStart, listener: ChildListener): PartChild {
+    const { takeOver, takeBack, deploys = false, usesKeptSources = false } = how;
+    const { count, addresses } = this.#host;
+    const { file, json, version } = this.#launch;
+    const options = { ...this.#launch.options, ...this.#host.childOptions(), takeOver, takeBack };
+    const order: RunOrder = {
+      do: "run",
+      file,
+      json,
+      options,
+      index,
+      count,
+      addresses,
+      version,
+      deploys,
+      usesKeptSources,
+    };
+    if (!usesKeptSources)
+      return this.#spare?.take()?.run(order, listener) ?? new PartChild(this.#launch, order, listener);
+    const child = new PartChild(this.#launch, order, listener);
+    child.send({ say: "sources", sources: this.#sources! });
+    return child;
+  }
+
+  circumstances(exitCode: number): ReturnType<SlotOwner["circumstances"]> {
+    return { blames: this.#host.blames(exitCode), mayGiveUp: this.mayGiveUp, hasWorked: this.#hasWorked };
+  }
+
+  heard(index: number, message: FromChild): void {
+    this.#hasWorked ||= signsOfWork.has(message.say);
+    // A node in one piece may start again with any version: its upgrade is one turn.
+    if (message.say === "version" && this.count > 1) this.keepVersion(message.version);
+    if (message.say === "ready") this.#spare?.keep();
+    if (message.say === "moved" && message.forwards) this.outdated(index);
+  }
+
+  returned(port: HttpPort, handle: SocketHandle): void {
+    this.#host.returned(port, handle);
+  }
+
+  outdated(index: number): void {
+    this.#outdated.add(index);
+  }
+
+  giveUp(failure: PartFailure): void {
+    this.#close();
+    this.#host.failed(failure);
+  }
+
+  onNote(note: Note): void {
+    this.#host.onNote(note);
+  }
+
+  /** Listeners are called later, because they start and stop parts. */
+  changed(): void {
+    if (this.#isChanged) return;
+    this.#isChanged = true;
+    queueMicrotask(() => {
+      this.#isChanged = false;
+      for (const slot of this.slots) slot.retry();
+      for (const listener of this.#listeners) listener();
+    });
+  }
+}

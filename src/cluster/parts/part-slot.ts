@@ -1,0 +1,293 @@
+/** The process of one part under one parent: starts it again when it ends, and knows its state from its messages. */
+import { MaceKenError } from "../../base/error.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { DeploymentStage } from "../../node/places/machines-table.ts";
+import type { HttpPort } from "../../node/server/node-http.ts";
+import type { SocketHandle } from "../../node/server/socket-internals.ts";
+import { Supervisor } from "../process/supervisor.ts";
+import { remedyWhileMixed } from "../rules/mixed-versions.ts";
+import { type PartEnd, restartsPart } from "../rules/restart-rules.ts";
+import type { ChildListener, PartChild, PartChildEnd } from "./part-child.ts";
+import { type ChildRefusal, errorOfRefusal, type FromChild, type ReadyPart } from "./part-messages.ts";
+
+/** The backoff is reset when a process has been the owner for `steadyMs`. */
+const minBackoffMs = 50;
+const maxBackoffMs = 10_000;
+const steadyMs = 10_000;
+/** A start that finds the wrong files costs little, and requests wait for the next one. */
+const maxWrongFilesBackoffMs = 2_000;
+/** A terminal or a supervisor signals all processes at once. Within this time the parent has got its signal too. */
+const ownSignalMs = 50;
+
+/** "following": a standby that has loaded the state and could take over at once. "starting" includes the backoff after a crash. */
+export type ProcessState = "none" | "starting" | "following" | "owning" | "stopping";
+
+/** These count until a process has become the owner. */
+export interface HowToStart {
+  readonly takeOver?: boolean | undefined;
+  readonly takeBack?: boolean | undefined;
+  /** The process takes part in a deployment, and waits for `open` and `commit`. */
+  readonly deploys?: boolean;
+  /** See kept-sources.ts. */
+  readonly usesKeptSources?: boolean;
+}
+
+export interface PartRun {
+  readonly child: PartChild;
+  readonly startedMs: number;
+  state: Exclude<ProcessState, "none">;
+  stage: DeploymentStage;
+  /** How long its first turn took on a copy. */
+  rehearsedMs: number;
+  /** Set when it has become the owner. */
+  ready?: ReadyPart;
+  /** It has handed its part over, and passes requests on. */
+  forwards?: boolean;
+  /** The deployment was too slow, and has stopped it. */
+  isOverdue?: boolean;
+  isDrained?: boolean;
+  closed?(): void;
+}
+
+export interface PartFailure {
+  /** The exit code of the process. */
+  readonly code: number;
+  /** Undefined if the process has printed its error itself, or had none. */
+  readonly error?: MaceKenError;
+  /** What the operator has to be told if there is no error. */
+  readonly message?: string;
+}
+
+/** What a slot needs of all parts together (part-processes.ts). */
+export interface SlotOwner {
+  readonly count: number;
+  readonly isLeaving: boolean;
+  readonly hasSpare: boolean;
+  /** The remedy for a refusal while the parts have different versions. */
+  readonly remedyIfMixed: string | undefined;
+  haveFilesChanged(): boolean;
+  mayLaunch(): boolean;
+  launch(index: number, how: HowToStart, listener: ChildListener): PartChild;
+  circumstances(exitCode: number): Pick<PartEnd, "blames" | "mayGiveUp" | "hasWorked">;
+  heard(index: number, message: FromChild): void;
+  returned(port: HttpPort, handle: SocketHandle): void;
+  /** The data of the part have a higher version than this parent's. */
+  outdated(index: number): void;
+  giveUp(failure: PartFailure): void;
+  onNote(note: Note): void;
+  changed(): void;
+}
+
+export class PartSlot {
+  readonly index: number;
+  /** "part 3", or "the node" if it is in one piece. */
+  readonly title: string;
+  readonly #owner: SlotOwner;
+  readonly #supervisor: Supervisor<PartRun, PartChildEnd>;
+  #how: HowToStart = {};
+  #deploymentFailures = 0;
+  /** The refusals that were noted since the part last ran. They are not noted again. */
+  readonly #refusals = new Set<string>();
+
+  constructor(index: number, owner: SlotOwner) {
+    this.index = index;
+    this.title = owner.count === 1 ? "the node" : `part ${index}`;
+    this.#owner = owner;
+    this.#supervisor = new Supervisor({
+      minBackoffMs,
+      maxBackoffMs,
+      mayLaunch: () => owner.mayLaunch(),
+      launch: (onEnd) => this.#launch(onEnd),
+      delayAfter: (run, end, backoffMs) => this.#delayAfter(run, end, backoffMs),
+      onChange: () => owner.changed(),
+    });
+  }
+
+  get run(): PartRun | undefined {
+    return this.#supervisor.process;
+  }
+
+  get state(): ProcessState {
+    return this.run?.state ?? (this.#supervisor.isWanted ? "starting" : "none");
+  }
+
+  /** Undefined unless the part is on its way to this parent in a deployment. */
+  get stage(): DeploymentStage | undefined {
+    if (this.#how.deploys !== true || !this.#supervisor.isWanted) return undefined;
+    return this.run === undefined || this.run.state === "stopping" ? "loading" : this.run.stage;
+  }
+
+  /** Keeps a process, also after a crash, until `release` or until another process has taken the part over from it. */
+  start(how: HowToStart = {}): void {
+    if (this.#supervisor.isWanted) return;
+    this.#how = how;
+    this.#deploymentFailures = 0;
+    this.#supervisor.start();
+    this.#owner.changed();
+  }
+
+  retry(): void {
+    this.#supervisor.retry();
+  }
+
+  /** Leaves the process running, but starts no other. */
+  release(): void {
+    this.#supervisor.release();
+    this.#owner.changed();
+  }
+
+  /** Stops the process cleanly, and resolves when it has ended. */
+  async stop(): Promise<void> {
+    this.release();
+    await this.restart();
+  }
+
+  /** The same, but another process starts if the part is wanted. */
+  async restart(): Promise<void> {
+    const { run } = this;
+    if (run === undefined) return;
+    if (run.state !== "stopping" || run.forwards === true) run.child.stop();
+    run.state = "stopping";
+    run.forwards = false;
+    this.#owner.changed();
+    await run.child.ended;
+  }
+
+  /** Lets the new process pause the old one, or lock a part that has none. */
+  open(firstTurnsMs: number): void {
+    const run = this.run!;
+    run.stage = run.stage === "vacant" ? "locking" : "pausing";
+    run.child.send({ say: "open", firstTurnsMs });
+    this.#owner.changed();
+  }
+
+  /** Lets the new process write. */
+  commit(): void {
+    const { run } = this;
+    if (run === undefined || run.state === "stopping") return;
+    run.stage = "committed";
+    run.child.send({ say: "commit" });
+    this.#owner.changed();
+  }
+
+  #launch(onEnd: (end: PartChildEnd) => void): PartRun {
+    const onMessage = (message: FromChild, handle?: SocketHandle): void => this.#hear(run, message, handle);
+    const child = this.#owner.launch(this.index, this.#how, { onMessage, onEnd });
+    const run: PartRun = { child, startedMs: performance.now(), state: "starting", stage: "loading", rehearsedMs: 0 };
+    return run;
+  }
+
+  #hear(run: PartRun, message: FromChild, handle: SocketHandle | undefined): void {
+    if (message.say === "returned") {
+      run.child.send({ say: "received" });
+      if (handle !== undefined) this.#owner.returned(message.port, handle);
+    } else if (message.say === "closed") run.closed?.();
+    else if (message.say === "signalled") setTimeout(() => this.#signalled(run), ownSignalMs);
+    else if (message.say === "drained") run.isDrained = true;
+    else if (run.state !== "stopping") this.#advance(run, message);
+    this.#owner.heard(this.index, message);
+    this.#owner.changed();
+  }
+
+  #advance(run: PartRun, message: FromChild): void {
+    if (message.say === "loaded") run.rehearsedMs = message.rehearsedMs;
+    switch (message.say) {
+      case "loading":
+      case "loaded":
+      case "vacant":
+      case "prepared":
+        if (run.stage !== "committed") run.stage = message.say;
+        break;
+      case "following":
+        if (run.state !== "owning") run.state = message.isClose ? "following" : "starting";
+        break;
+      case "ready":
+        if (this.#refusals.size > 0) this.#owner.onNote({ level: "info", message: `${this.title} has started` });
+        this.#refusals.clear();
+        this.#how = {};
+        run.ready = message.part;
+        run.state = "owning";
+        break;
+      case "moved":
+        this.#supervisor.release();
+        run.state = "stopping";
+        run.forwards = message.forwards;
+    }
+  }
+
+  #signalled(run: PartRun): void {
+    if (this.run !== run || run.state === "stopping" || this.#owner.isLeaving) return;
+    this.#owner.onNote({ level: "info", message: `${this.title} has got a signal to stop: it starts again` });
+    void this.restart();
+  }
+
+  #delayAfter(run: PartRun, end: PartChildEnd, usualMs: number): number | "never" {
+    const wasSteady = run.ready !== undefined && performance.now() - run.startedMs > steadyMs;
+    if (wasSteady) this.#supervisor.resetBackoff();
+    if (run.state === "stopping" && run.isOverdue !== true) return 0;
+    // The start of a process that was stopped ends with an error that says no more than that.
+    const { code, how, refusal } = run.state === "stopping" ? overdueEnd : end;
+    if (this.#how.takeOver === true && this.#how.deploys === true) this.#deploymentFailures++;
+    const restarts = restartsPart({
+      ...this.#owner.circumstances(code),
+      refusal: refusal?.code,
+      wasSignalled: code === 0 || code > 128,
+      deploymentFailures: this.#deploymentFailures,
+      isOnlyPart: this.#owner.count === 1,
+    });
+    if (!restarts) {
+      this.#owner.giveUp(this.#failure({ code, how, refusal }));
+      return "never";
+    }
+    if (refusal?.code === "MK_VERSION_LOWER") this.#owner.outdated(this.index);
+    const usesKeptSources =
+      refusal !== undefined && this.#how.usesKeptSources !== true && this.#owner.haveFilesChanged();
+    this.#how = { ...this.#how, usesKeptSources };
+    if (usesKeptSources) {
+      this.#noteRefusal(refusal, "it starts with the code that the other parts run", keptSourcesRemedy);
+      return 0;
+    }
+    const maxMs = refusal?.code === "MK_FILES_CHANGED" ? maxWrongFilesBackoffMs : maxBackoffMs;
+    const delayMs = this.#owner.hasSpare ? 0 : Math.min(wasSteady ? minBackoffMs : usualMs, maxMs);
+    this.#noteRestart({ how, refusal }, delayMs);
+    return delayMs;
+  }
+
+  #failure({ code, how, refusal }: Omit<PartChildEnd, "signal">): PartFailure {
+    const { mayGiveUp, hasWorked } = this.#owner.circumstances(code);
+    // The mistake of the first process is that of the whole command.
+    const index = hasWorked && this.#owner.count > 1 ? this.index : undefined;
+    if (refusal !== undefined)
+      return { code, error: errorOfRefusal({ ...refusal, remedy: this.#remedyFor(refusal) }, index) };
+    const what = `part ${this.index} ${how}`;
+    if (this.#deploymentFailures > 1) {
+      const message = `the deployment was tried ${this.#deploymentFailures} times, and the last time ${what}`;
+      return { code, error: new MaceKenError("MK_TAKE_OVER_FAILED", message, { remedy: this.#owner.remedyIfMixed }) };
+    }
+    return hasWorked ? { code, message: `${what}: ${mayGiveUp ? "this process" : "the node"} stops` } : { code };
+  }
+
+  #remedyFor({ code, remedy }: { readonly code: string; readonly remedy: string }): string {
+    return remedyWhileMixed(code, remedy, this.#owner.remedyIfMixed);
+  }
+
+  #noteRestart({ how, refusal }: Pick<PartChildEnd, "how" | "refusal">, delayMs: number): void {
+    if (refusal === undefined) {
+      const when = delayMs < 1000 ? "" : ` in ${Math.round(delayMs / 1000)} s`;
+      const next = delayMs === 0 ? "the spare process takes its place" : `it starts again${when}`;
+      return this.#owner.onNote({ level: "warn", message: `${this.title} ${how}: ${next}` });
+    }
+    this.#noteRefusal(refusal, "it is tried again every few seconds", this.#remedyFor(refusal));
+  }
+
+  #noteRefusal({ code, message: why }: ChildRefusal, next: string, remedy: string): void {
+    const message = `${this.title} did not start: ${why}: ${next}`;
+    if (!this.#refusals.has(message)) this.#owner.onNote({ level: "warn", code, message, fields: { remedy } });
+    this.#refusals.add(message);
+  }
+}
+
+const keptSourcesRemedy =
+  "Put the files of the running version back, or deploy the new ones: the next start of the whole node loads them.";
+
+const overdueEnd = { code: 1, how: "was paused for too long, and its old process goes on", refusal: undefined };

@@ -1,0 +1,132 @@
+/**
+ * Turns the views of one machine, one after another, into its steps: decides whether a view can be trusted, measures how
+ * long things have stayed the same, and applies placement-rules.ts to each part. Performs no I/O and reads no clock.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { lostMs, type Machine, type MachineState, type Published } from "../../node/places/machines-table.ts";
+import { nearness, place, type PlacedPart } from "./placement.ts";
+import { type PartTiming, type PlacementAction, placementAction } from "./placement-rules.ts";
+
+/** The machines are calm when none has come or gone for this time. */
+const calmMs = 5_000;
+/** A log that does not change for this time has no owner. The first beat of a new one may take five seconds. */
+const silentMs = 6_000;
+/** A part that is without an owner for this time is not just between two of them, although processes write to its log. */
+const stuckMs = 30_000;
+/** A standby gets a part only if its machine has said so lately that it follows. */
+const freshMs = 1_500;
+
+export interface MachinesView extends Published {
+  /** This machine as it is now. */
+  readonly own: MachineState;
+  /** Its processes that are being stopped. */
+  readonly stopping: readonly number[];
+  /** For parts that no machine owns, a text that changes as long as a process has their log. */
+  readonly signs: ReadonlyMap<number, string>;
+}
+
+export interface Steps {
+  readonly parts: readonly PlacedPart[];
+  /** The machines that count, with this one. */
+  readonly machines: readonly MachineState[];
+  readonly start: readonly number[];
+  readonly deploy: readonly number[];
+  /** Processes that do not own their part. */
+  readonly stop: readonly number[];
+  /** Owners to stop. */
+  readonly give: readonly PlacedPart[];
+}
+
+export class Stepper {
+  readonly #count: number;
+  #living = new Set<string>();
+  #lastMs = -Infinity;
+  /** Since when this machine has been reading the rows without a gap. */
+  #steadyMs = 0;
+  readonly #members = new Unchanged<"all">();
+  readonly #owners = new Unchanged<number>();
+  readonly #logs = new Unchanged<number>();
+  /** The part that this machine has given away last. */
+  #given: number | undefined;
+
+  constructor(count: number) {
+    this.#count = count;
+  }
+
+  /** Whether silent machines have had the time to beat, after the database was away. */
+  isSteady(nowMs: number): boolean {
+    return nowMs - this.#steadyMs > lostMs;
+  }
+
+  /** Call it with each view, and do what it returns. Undefined if the view is not good enough to act on. */
+  next(view: MachinesView, nowMs: number): Steps | undefined {
+    if (!this.#isTrusted(view, nowMs)) return undefined;
+    const { own, stopping } = view;
+    const others = view.machines.filter(({ id, isLost }) => id !== own.id && !isLost);
+    this.#living = new Set(others.map(({ id }) => id));
+    const machines = [own, ...others];
+    const parts = place(this.#count, machines, view.versions);
+    const members = machines.filter(({ isLeaving }) => !isLeaving).map(({ id }) => id);
+    const isCalm = this.#members.forMs("all", members.sort().join(), nowMs) >= calmMs;
+    const timings = parts.map((part): PartTiming => {
+      return { ...this.#ownerTiming(part, view, nowMs), isCalm, isTargetReady: isTargetReady(part, others) };
+    });
+    const actions = parts.map((part) => placementAction(own, stopping, part, timings[part.index]!));
+    const having = (action: PlacementAction): number[] => [...actions.keys()].filter((at) => actions[at] === action);
+    const ready = having("give").map((index) => parts[index]!);
+    // A machine that leaves has little time. Any other moves one part at a time.
+    const give = own.isLeaving ? ready : ready.slice(0, this.#isMoving(view, parts, timings) ? 0 : 1);
+    this.#given = give[0]?.index ?? this.#given;
+    return { parts, machines, start: having("start"), deploy: having("deploy"), stop: having("stop"), give };
+  }
+
+  #isTrusted({ own, machines }: MachinesView, nowMs: number): boolean {
+    if (nowMs - this.#lastMs > lostMs / 2) {
+      this.#steadyMs = nowMs;
+      this.#logs.clear();
+    }
+    this.#lastMs = nowMs;
+    if (!this.isSteady(nowMs) && machines.some(({ id, isLost }) => isLost && this.#living.has(id))) return false;
+    // Steps are only right together with those of the others, which go by this machine's row.
+    const row = machines.find(({ id }) => id === own.id);
+    return isDeepStrictEqual(row, { ...row, ...own });
+  }
+
+  #ownerTiming(
+    { index, owner }: PlacedPart,
+    { signs }: MachinesView,
+    nowMs: number,
+  ): Pick<PartTiming, "isSilent" | "isUnderWay"> {
+    const isStuck = this.#owners.forMs(index, owner?.id ?? "", nowMs) > stuckMs;
+    const sign = owner?.id ?? signs.get(index) ?? "";
+    const isSilent = this.#logs.forMs(index, sign, nowMs) > silentMs && owner === undefined;
+    return { isSilent, isUnderWay: owner === undefined && !isSilent && !isStuck };
+  }
+
+  /** Fairness can only be judged when it is known who has each part. */
+  #isMoving({ own, stopping }: MachinesView, parts: readonly PlacedPart[], timings: readonly PartTiming[]): boolean {
+    const isOnItsWay = ({ index, target, version = own.version }: PlacedPart): boolean =>
+      timings[index]!.isUnderWay && (index === this.#given || version === target?.version);
+    return stopping.some((index) => index === this.#given) || parts.some(isOnItsWay);
+  }
+}
+
+function isTargetReady(part: PlacedPart, others: readonly Machine[]): boolean {
+  const [near, second] = others.filter((each) => nearness(each, part) > 0);
+  if (near === undefined || second !== undefined) return false;
+  return near === part.target && nearness(near, part) === 2 && near.silentMs < freshMs;
+}
+
+/** Says for how long a text has been the same. */
+class Unchanged<K> {
+  readonly #seen = new Map<K, { readonly text: string; readonly sinceMs: number }>();
+
+  forMs(key: K, text: string, nowMs: number): number {
+    if (this.#seen.get(key)?.text !== text) this.#seen.set(key, { text, sinceMs: nowMs });
+    return nowMs - this.#seen.get(key)!.sinceMs;
+  }
+
+  clear(): void {
+    this.#seen.clear();
+  }
+}
