@@ -150,7 +150,7 @@ export class DirectoryParent {
   /** The new parent has ended, and has left no launch: no part has changed, or it is of another release. */
   #goOn(): void {
     const { generations, onNote } = this.#host;
-    if (generations[0]!.isLeaving) return;
+    if (generations.at(-1)!.isLeaving) return;
     onNote({ level: "warn", message: "the process that was taking over has ended: this one goes on" });
     if (this.#resumed !== undefined) return this.#resumed.startProcesses();
     const processes = generations.at(-1)!;
@@ -163,7 +163,7 @@ export class DirectoryParent {
   async #finishDeployment(launch: Launch): Promise<void> {
     const { generations, addGeneration, removeGeneration, onNote } = this.#host;
     const earlier = [...generations];
-    if (earlier[0]!.isLeaving) return;
+    if (earlier.at(-1)!.isLeaving) return;
     const where = `version ${launch.version} from ${resolve(launch.runtime!.cwd, launch.file)}`;
     const remedy = `Keep those files. Start version ${launch.version} with --take-over, so that the next restart has it too.`;
     const message = `the process that was taking over has ended halfway: this one finishes the deployment, and runs ${where}`;

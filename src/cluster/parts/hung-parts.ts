@@ -12,6 +12,8 @@ const noteAfter = 4;
 const killSuspendedAfter = 8;
 /** A child ends a turn that is too long by itself, and says which one it was. It gets this much time for that. */
 const watchdogMarginMs = 5_000;
+/** A large heap or a slow disk may block a process for longer than its turns may take. */
+const minBusyMs = 30_000;
 
 export interface WatchedChild {
   readonly child: PartChild;
@@ -30,8 +32,11 @@ export class HungParts {
 
   /** `maxTurnMs`: 0 if turns may take any time. */
   constructor(maxTurnMs: number, onNote: (note: Note) => void) {
-    const isDebugged = process.execArgv.some((flag) => flag.startsWith("--inspect"));
-    this.#killBusyAfter = maxTurnMs === 0 || isDebugged ? Infinity : (maxTurnMs + watchdogMarginMs) / heartbeatMs;
+    const isDebugged = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].some((text) =>
+      text.includes("--inspect"),
+    );
+    const busyMs = Math.max(maxTurnMs, minBusyMs) + watchdogMarginMs;
+    this.#killBusyAfter = maxTurnMs === 0 || isDebugged ? Infinity : busyMs / heartbeatMs;
     this.#onNote = onNote;
   }
 

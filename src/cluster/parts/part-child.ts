@@ -17,8 +17,6 @@ import {
 } from "./part-messages.ts";
 
 const stopTimeoutMs = 20_000;
-/** A connection that a child has not taken after this time goes to another one. */
-const offerTimeoutMs = 250;
 /** A process that has no descriptor left gets neither a connection nor the message with it. */
 const askAgainMs = 5_000;
 
@@ -33,9 +31,9 @@ export interface ChildListener {
 
 interface Offer {
   readonly id: number;
-  /** Undefined when the connection has gone to another child. */
-  settle: ((isTaken: boolean) => void) | undefined;
-  readonly timers: readonly NodeJS.Timeout[];
+  readonly askAgain: NodeJS.Timeout;
+  claim(): boolean;
+  done(): void;
 }
 
 export class PartChild {
@@ -60,7 +58,7 @@ export class PartChild {
       output: order.do === "try" ? "errors" : "inherit",
       onMessage: (message, handle) => this.#hear(message, handle),
       onEnd: (end) => {
-        this.#endOffer(false);
+        this.#endOffer();
         this.#listener.onEnd({ ...end, refusal: this.#refusal });
       },
     });
@@ -90,17 +88,14 @@ export class PartChild {
     this.#child.send(message);
   }
 
-  /** Resolves with whether the process has taken the connection. If not, it never reads from it. */
-  offer(port: HttpPort, handle: SocketHandle, isContinued: boolean): Promise<boolean> {
+  /**
+   * Resolves when the process has answered, or has ended. If it wants the connection, `claim` is called, and says whether that
+   * is still to be had. Otherwise the process never reads from it.
+   */
+  offer(port: HttpPort, handle: SocketHandle, isContinued: boolean, claim: () => boolean): Promise<void> {
     const message = { say: "connection", id: ++this.#offers, port, isContinued } as const;
-    return new Promise((settle) => {
-      const withdraw = (): void => {
-        offer.settle = undefined;
-        settle(false);
-      };
-      const timers = [setTimeout(withdraw, offerTimeoutMs), setTimeout(() => this.send(message), askAgainMs)];
-      const offer: Offer = { id: message.id, settle, timers };
-      this.#offer = offer;
+    return new Promise((done) => {
+      this.#offer = { id: message.id, askAgain: setTimeout(() => this.send(message), askAgainMs), claim, done };
       this.#child.send(message, handle);
     });
   }
@@ -123,21 +118,17 @@ export class PartChild {
     else if (message.say !== "heartbeat") this.#listener.onMessage(message, handle);
   }
 
-  #taken(message: Extract<FromChild, { say: "taken" }>): void {
-    if (message.id !== this.#offer?.id) return;
-    const isLate = this.#offer.settle === undefined;
-    const isConfirmed = message.isTaken && !isLate && !this.#isStopping;
-    if (message.isTaken) this.send({ say: "confirmed", isConfirmed });
-    this.#endOffer(isConfirmed);
-    // Connections may be waiting for a free child.
-    if (isLate) this.#listener.onMessage(message, undefined);
+  #taken({ id, isTaken }: Extract<FromChild, { say: "taken" }>): void {
+    if (id !== this.#offer?.id) return;
+    if (isTaken) this.send({ say: "confirmed", isConfirmed: !this.#isStopping && this.#offer.claim() });
+    this.#endOffer();
   }
 
-  #endOffer(isTaken: boolean): void {
+  #endOffer(): void {
     const offer = this.#offer;
     this.#offer = undefined;
-    for (const timer of offer?.timers ?? []) clearTimeout(timer);
-    offer?.settle?.(isTaken);
+    clearTimeout(offer?.askAgain);
+    offer?.done();
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * The ports for HTTP of a node in parts. The parent accepts connections, reads nothing from them, and gives them in turn to the children
- * that own a part. A child gets no second connection before it has answered for the first, which goes to another child if that takes long.
+ * that own a part. A child gets no second connection before it has answered for the first, which is offered to another child too if that takes long.
  */
 import { createServer, type AddressInfo, type ListenOptions, type Server } from "node:net";
 import type { MaceKenError } from "../../base/error.ts";
@@ -15,6 +15,8 @@ import type { PartRun } from "./part-slot.ts";
 
 /** How long a connection waits for a part that starts. Then its request is refused with 503. */
 const waitTimeoutMs = 10_000;
+/** After this time a connection is offered to one more child. The first to answer gets it. */
+const slowOfferMs = 250;
 /** Further connections are closed, as a node's own server does when it is full. */
 const maxWaiting = connectionBounds().http;
 
@@ -25,6 +27,8 @@ interface Waiting {
   readonly handle: SocketHandle;
   readonly isContinued: boolean;
   readonly untilMs: number;
+  /** "gone": a child, the other parent or the refusing server has it. */
+  state: "queued" | "offered" | "gone";
 }
 
 export class SharedPorts {
@@ -77,7 +81,7 @@ export class SharedPorts {
   /** `isContinued`: another process has served the connection. */
   accept(port: HttpPort, handle: SocketHandle, isContinued = true): void {
     if (this.#waiting.length >= maxWaiting) return handle.close();
-    this.#waiting.push({ port, handle, isContinued, untilMs: performance.now() + waitTimeoutMs });
+    this.#waiting.push({ port, handle, isContinued, untilMs: performance.now() + waitTimeoutMs, state: "queued" });
     this.distribute();
   }
 
@@ -95,17 +99,25 @@ export class SharedPorts {
     const takers = this.#takers();
     const mayWait = takers.length > 0 || (!this.#isClosed && this.#expectsOwner);
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      const child = this.#nextOf(takers);
-      const leftMs = next.untilMs - performance.now();
-      if (child !== undefined) this.#offer(child, next);
-      else if (takers.length === 0 && this.elsewhere !== undefined) this.elsewhere(next.port, next.handle);
-      else if (!mayWait || leftMs <= 0) this.#refuse(next.port, next.handle);
-      else {
-        this.#timer = setTimeout(() => this.distribute(), leftMs);
+      if (next.state === "queued" && !this.#place(next, takers, mayWait)) {
+        this.#timer = setTimeout(() => this.distribute(), next.untilMs - performance.now());
         return;
       }
       this.#waiting.shift();
     }
+  }
+
+  /** Returns false if the connection has to wait. */
+  #place(waiting: Waiting, takers: readonly PartChild[], mayWait: boolean): boolean {
+    const isLate = performance.now() >= waiting.untilMs;
+    const child = isLate ? undefined : this.#nextOf(takers);
+    const elsewhere = takers.length === 0 ? this.elsewhere : undefined;
+    if (child === undefined && elsewhere === undefined && mayWait && !isLate) return false;
+    waiting.state = child === undefined ? "gone" : "offered";
+    if (child !== undefined) this.#offer(child, waiting);
+    else if (elsewhere !== undefined) elsewhere(waiting.port, waiting.handle);
+    else this.#refuse(waiting.port, waiting.handle);
+    return true;
   }
 
   get #runs(): PartRun[] {
@@ -131,12 +143,22 @@ export class SharedPorts {
   }
 
   #offer(child: PartChild, waiting: Waiting): void {
-    void child.offer(waiting.port, waiting.handle, waiting.isContinued).then((isTaken) => {
-      if (isTaken) waiting.handle.close();
-      else if (performance.now() > waiting.untilMs) this.#refuse(waiting.port, waiting.handle);
-      else this.#waiting.unshift(waiting);
+    const claim = (): boolean => {
+      if (waiting.state === "gone") return false;
+      waiting.state = "gone";
+      waiting.handle.close();
+      return true;
+    };
+    const queueAgain = (): void => {
+      clearTimeout(slow);
+      if (waiting.state === "offered") {
+        waiting.state = "queued";
+        this.#waiting.unshift(waiting);
+      }
       this.distribute();
-    });
+    };
+    const slow = setTimeout(queueAgain, slowOfferMs);
+    void child.offer(waiting.port, waiting.handle, waiting.isContinued, claim).then(queueAgain);
   }
 
   #refuse(port: HttpPort, handle: SocketHandle): void {

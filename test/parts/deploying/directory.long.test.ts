@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { request } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
@@ -11,6 +12,15 @@ import { call, type Started } from "../../cli/harness.ts";
 import { about, Adders, countersApp } from "../../cli/run-parts.ts";
 import { until } from "../../lib/until.ts";
 import { keys, runs, Versions } from "./app.ts";
+
+function addOnNewConnection(url: string, key: string): Promise<number> {
+  const options = { method: "POST", agent: false, headers: { "content-type": "application/json" } };
+  return new Promise((resolve, reject) => {
+    request(`${url}/${key}/add`, options, (answer) => resolve(answer.resume().statusCode!))
+      .on("error", reject)
+      .end("[1]");
+  });
+}
 
 async function running() {
   const folder = new Versions();
@@ -171,14 +181,7 @@ test("a hung part holds up no new connection, and is replaced", async () => {
   const { old, url } = await running();
   const { pid } = await about(url, keys[1]!);
   process.kill(pid, "SIGSTOP");
-  const get = (): Promise<number> =>
-    new Promise((resolve, reject) => {
-      const options = { method: "POST", agent: false, headers: { "content-type": "application/json" } };
-      const { request } = process.getBuiltinModule("node:http");
-      request(`${url}/${keys[0]}/add`, options, (answer) => resolve(answer.resume().statusCode!))
-        .on("error", reject)
-        .end("[1]");
-    });
+  const get = (): Promise<number> => addOnNewConnection(url, keys[0]!);
   assert.deepEqual(await Promise.all([get(), get(), get(), get()]), [200, 200, 200, 200]);
   assert.doesNotMatch(old.stderr, /is killed/);
   await old.until(new RegExp(`part 1 of counters hangs: process ${pid} is suspended[^]*part 1 was killed`), "stderr");
@@ -197,4 +200,16 @@ test("a part that wakes up does not read a connection that another one has got",
     process.kill(pid, "SIGCONT");
   }
   await adders.check();
+});
+
+test("parts whose turns are all slow still get new connections", async () => {
+  const folder = new Versions();
+  const busy = `born() { this.spin(); }
+    spin() { for (const end = performance.now() + 400; performance.now() < end; ); this.turn.schedule(this.spin, 1); }`;
+  folder.write("1/counters.ts", countersApp(1, busy));
+  const url = await folder
+    .start(["run", "1/counters.ts", "--name", "counters", "--data", "data", "--parts", "2", "--http", "0"])
+    .url();
+  for (const key of keys) await call(url, `/${key}/add`, 1);
+  assert.deepEqual(await Promise.all(keys.map((key) => addOnNewConnection(url, key))), [200, 200]);
 });
