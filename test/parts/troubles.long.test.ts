@@ -174,6 +174,7 @@ for (const storage of ["a directory", "--log"])
     const newer = app.replace("version: 1", "version: 2").replace("Service,", "ref, Service,");
     site.write("carts.ts", newer.replace("add: true, trouble: true, wait: true };", telling));
     await site.startFar();
+    await site.metricsOfAll(0);
     await site.call(site.keys[2]!, "tell", site.keys[0]);
     await site.near.until(
       /^warn the versions of carts are mixed: .*version 1 in parts 0, 1 and version 2 in parts 2, 3.* REMEDY/m,
@@ -241,7 +242,7 @@ test("machines that cannot reach each other are seen from both, and from a third
   const server = await site.useDatabase(t);
   await site.begin(PartsProxy.dialCode("near"), PartsProxy.dialCode("far"));
   const proxy = new PartsProxy();
-  const places = () => server.run("SELECT port FROM maceken_places ORDER BY node");
+  const places = () => server.run("SELECT port FROM maceken_places WHERE port > 0 ORDER BY node");
   await until("all parts have a place", async () => (await places()).length === 4);
   for (const [part, { port }] of (await places()).entries()) proxy.listen(t, port as number, part < 2 ? "near" : "far");
   await site.settle();
