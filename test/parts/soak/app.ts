@@ -2,9 +2,17 @@
  * The apps of `npm run parts`. Every service keeps books of what it has received from whom. versions.ts makes later versions from this text: each has
  * one more method, and sends with it.
  */
+import { existsSync, readFileSync } from "node:fs";
 import { app, ref, Service, type Messages } from "maceken";
 
 const version = 1;
+/** One key in each part. These report their upgrade, so that a deployment can be interrupted at a chosen moment. */
+const witnesses: readonly string[] = [];
+/** If this file exists, the upgrade throws for the witness that it names. */
+const refusalFile = "";
+
+/** An effect runs only when the turn that asked for it is durable. */
+const effects = { announce: ([durable]: [number]): void => console.error(`version ${durable} is durable`) };
 
 export interface Stream {
   count: number;
@@ -22,7 +30,7 @@ export interface Statement {
   readonly streams: Readonly<Record<string, Stream>>;
 }
 
-export class Books extends Service {
+export class Books extends Service<typeof effects> {
   static readonly messages: Messages<Books> = {
     pay: true,
     statement: { readOnly: true },
@@ -46,6 +54,14 @@ export class Books extends Service {
     let last: PromiseLike<number> | undefined;
     for (const amount of amounts) last = this.#send(to, amount);
     return [request, waits ? await last! : null];
+  }
+
+  upgraded(): void {
+    if (!witnesses.includes(this.#address)) return;
+    console.error(`version ${version} upgrades ${this.#address} in process ${process.pid}`);
+    if (existsSync(refusalFile) && readFileSync(refusalFile, "utf8") === this.#address)
+      throw new Error("this version cannot upgrade the key");
+    void this.turn.outside("announce", version);
   }
 
   statement(): Statement {
@@ -73,9 +89,11 @@ export class Books extends Service {
 }
 
 export const outside = app({ version })
+  .outside(effects)
   .service("north", () => new Books("outside/north"))
   .service("south", () => new Books("outside/south"));
 
 export default app({ version })
+  .outside(effects)
   .service("totals", () => new Books("carts/totals"))
   .keyed((key) => new Books(`carts/${key}`));

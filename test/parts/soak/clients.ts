@@ -1,48 +1,97 @@
 /**
  * One client for each service that pays, with one request at a time. It repeats a request with the same key, at any machine, until it is confirmed, and
- * compares each answer with the judge's.
+ * compares each answer with the judge's. Clients keep to a schedule, and catch up with it after an outage. Memory does not grow with the requests.
  */
-import { setMaxListeners } from "node:events";
-import { Agent, request } from "node:http";
+import { request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
+import { partOf } from "maceken";
 import { Random } from "../../lib/random.ts";
 import type { Statement } from "./app.ts";
+import type { NodeName } from "./command.ts";
 import { Judge, totals } from "./judge.ts";
-import type { Machine, NodeName, Site } from "./machine.ts";
+import type { Machine, Site } from "./machine.ts";
 
-const keys = 24;
-const payers = [...Array.from({ length: keys }, (_, at) => `carts/key${at}`), "outside/north", "outside/south"];
-export const addresses = [...payers, totals];
+const outsiders = ["outside/north", "outside/south"];
+const minKeys = 24;
+/** A client waits for each answer, so it needs time to spare for catching up. */
+const requestsPerKeyAndSecond = 2;
+/** The books have an entry for each pair of sender and receiver, so the pairs are limited. */
+const receiversPerPayer = 12;
 
 const tryMs = 15_000;
+const probeMs = 5_000;
 /** A request that is not confirmed in this time ends the run. */
-const stuckMs = 120_000;
+const stuckMs = 150_000;
+/** Like a load balancer, clients avoid a machine for this time after it has failed a request. */
+const avoidMs = 500;
+
+export interface Keys {
+  readonly all: readonly string[];
+  /** One key in each part. */
+  readonly witnesses: readonly string[];
+}
+
+/** Returns the addresses of enough keys for this rate. */
+export function keysFor(perSecond: number, parts: number): Keys {
+  const all: string[] = [];
+  const witnesses = new Map<number, string>();
+  while (all.length < Math.max(minKeys, perSecond / requestsPerKeyAndSecond) || witnesses.size < parts) {
+    const key = `key${all.length}`;
+    all.push(`carts/${key}`);
+    witnesses.set(partOf(key, parts), `carts/${key}`);
+  }
+  return { all, witnesses: [...witnesses].sort(([a], [b]) => a - b).map(([, address]) => address) };
+}
 
 export class Clients {
   readonly judge = new Judge();
+  /** Of all services that keep books. */
+  readonly addresses: readonly string[];
   confirmed = 0;
   reads = 0;
   repeated = 0;
+  /** How long the clients have run. */
+  durationMs = 0;
+  /** From the first try of a request to its confirmation. */
+  longestWaitMs = 0;
   /** How many requests have waited how long, by steps of 10 ms. */
   readonly waits = new Map<number, number>();
   /** The next request is sent twice, with different keys. */
   plants = false;
   onWaited: (beganMs: number, waitedMs: number) => void = () => {};
+  readonly #keys: Keys;
   readonly #machines: readonly Machine[];
   readonly #site: Site;
-  readonly #agent = new Agent({ keepAlive: true });
+  readonly #failedAtMs: Record<NodeName, Map<Machine, number>> = { carts: new Map(), outside: new Map() };
   #isOver = false;
   #isClosed = false;
 
-  constructor(machines: readonly Machine[], site: Site) {
+  constructor(keys: Keys, machines: readonly Machine[], site: Site) {
+    this.addresses = [...keys.all, ...outsiders, totals];
+    this.#keys = keys;
     this.#machines = machines;
     this.#site = site;
   }
 
+  get perSecond(): number {
+    return this.durationMs === 0 ? 0 : (1_000 * this.confirmed) / this.durationMs;
+  }
+
+  /** Whether the service of each witness exists, so that it takes part in upgrades. */
+  get hasWitnesses(): boolean {
+    return this.#keys.witnesses.every((address) => this.judge.requestsOf(address) > 1);
+  }
+
   /** Resolves after `stop`, when all requests are confirmed. Rejects if one is answered with an error, or never. */
   async run(seed: number, perSecond: number): Promise<void> {
-    const pauseMs = (1_000 * payers.length) / perSecond;
-    await Promise.all(payers.map((from, at) => this.#pay(from, new Random(seed + at + 1), pauseMs)));
+    const payers = [...this.#keys.all, ...outsiders];
+    const intervalMs = (1_000 * payers.length) / perSecond;
+    const beganMs = performance.now();
+    try {
+      await Promise.all(payers.map((from, at) => this.#pay(from, new Random(seed + at + 1), intervalMs)));
+    } finally {
+      this.durationMs = performance.now() - beganMs;
+    }
   }
 
   stop(): void {
@@ -51,14 +100,23 @@ export class Clients {
 
   close(): void {
     this.#isOver = this.#isClosed = true;
-    this.#agent.destroy();
+    for (const machine of this.#machines) machine.connections.destroy();
   }
 
-  async #pay(from: string, random: Random, pauseMs: number): Promise<void> {
-    const others = payers.filter((each) => each !== from && (each.startsWith("carts/") || from.startsWith("carts/")));
-    while (!this.#isOver) {
+  async #pay(from: string, random: Random, intervalMs: number): Promise<void> {
+    const keys = this.#keys.all.filter((each) => each !== from);
+    const others = Array.from({ length: receiversPerPayer }, () => random.from(keys));
+    if (from.startsWith("carts/")) others[0] = random.from(outsiders);
+    for (
+      let dueMs = performance.now() + intervalMs * random.fraction();
+      ;
+      dueMs += 2 * intervalMs * random.fraction()
+    ) {
+      if (dueMs > performance.now()) await delay(dueMs - performance.now());
+      if (this.#isOver) return;
       const to = random.from(others);
-      const amounts = Array.from({ length: 1 + random.below(4) }, () => 1 + random.below(1_000));
+      const length = random.chance(25) ? 2 + random.below(3) : 1;
+      const amounts = Array.from({ length }, () => 1 + random.below(1_000));
       const waits = random.chance(40);
       const due = this.judge.paid(from, to, amounts, waits);
       const body = JSON.stringify([to, amounts, waits]);
@@ -67,6 +125,7 @@ export class Clients {
       const waitedMs = performance.now() - beganMs;
       const step = Math.ceil(waitedMs / 10) * 10;
       this.waits.set(step, (this.waits.get(step) ?? 0) + 1);
+      this.longestWaitMs = Math.max(this.longestWaitMs, waitedMs);
       this.onWaited(beganMs, waitedMs);
       this.confirmed++;
       if (answer !== JSON.stringify(due))
@@ -76,7 +135,6 @@ export class Clients {
         await this.#ask(from, "pay", body, "planted");
       }
       if (random.chance(5)) await this.#read(from);
-      await delay(2 * pauseMs * random.fraction());
     }
   }
 
@@ -91,33 +149,59 @@ export class Clients {
     return (await this.#ask(address, "statement")) as Statement;
   }
 
+  /** Asks each machine once. Undefined for a part that does not answer. */
+  versionsOfParts(): Promise<(number | undefined)[]> {
+    const versionOf = async (address: string): Promise<number | undefined> => {
+      for (const machine of this.#choose("carts")) {
+        const { status, text } = await this.#try(
+          machine,
+          "carts",
+          `${address.slice("carts".length)}/statement`,
+          probeMs,
+        );
+        if (status === 200) return (JSON.parse(text) as Statement).version;
+      }
+      return undefined;
+    };
+    return Promise.all(this.#keys.witnesses.map(versionOf));
+  }
+
+  /** The machines that are on, in random order, except that those which have just failed come last. */
+  #choose(node: NodeName): Machine[] {
+    const sinceMs = performance.now() - avoidMs;
+    const penaltyOf = (machine: Machine): number => Math.max(this.#failedAtMs[node].get(machine) ?? sinceMs, sinceMs);
+    const machines = this.#machines.filter(({ address }) => address !== undefined);
+    if (Math.random() < 0.5) machines.reverse();
+    return machines.sort((a, b) => penaltyOf(a) - penaltyOf(b));
+  }
+
   async #ask(address: string, method: string, body?: string, key?: string): Promise<unknown> {
     const [node, service] = address.split("/") as [NodeName, string];
     const untilMs = performance.now() + stuckMs;
     let why = "no machine runs";
-    for (let at = Math.floor(Math.random() * 2), tries = 0; performance.now() < untilMs && !this.#isClosed; at++) {
-      const machine = this.#machines[at % this.#machines.length]!;
-      // The machines are tried in turn, with a pause after each round.
-      if (++tries > 2 && tries % 2 === 1) await delay(Math.min(tries * 30, 400));
-      if (machine.address === undefined) continue;
-      const { status, text } = await this.#try(machine, node, `/${service}/${method}`, body, key);
-      if (status === 200) return JSON.parse(text);
-      why = `${machine.name}: ${status} ${text}`;
-      if (status !== 0 && status !== 503) throw new Error(`${method} of ${address} was answered by ${why}`);
-      if (node === "carts") this.repeated++;
+    for (let round = 1; performance.now() < untilMs && !this.#isClosed; round++) {
+      for (const machine of this.#choose(node)) {
+        const { status, text } = await this.#try(machine, node, `/${service}/${method}`, tryMs, body, key);
+        if (status === 200) return JSON.parse(text);
+        why = `${machine.name}: ${status} ${text}`;
+        if (status !== 0 && status !== 503) throw new Error(`${method} of ${address} was answered by ${why}`);
+        this.#failedAtMs[node].set(machine, performance.now());
+        if (node === "carts") this.repeated++;
+      }
+      // Hundreds of clients that repeat at once would take the processors from the processes that are starting.
+      await delay(Math.min(50 * 2 ** round, 1_000) * (0.5 + Math.random() / 2));
     }
     throw new Error(`${method} of ${address} was not confirmed in ${stuckMs / 1_000} s; the last try at ${why}`);
   }
 
   /** The status is 0 if there was no answer. */
-  #try(machine: Machine, node: NodeName, path: string, body?: string, key?: string) {
+  #try(machine: Machine, node: NodeName, path: string, timeoutMs: number, body?: string, key?: string) {
     return new Promise<{ readonly status: number; readonly text: string }>((resolve) => {
       const failed = ({ message }: Error): void => resolve({ status: 0, text: message });
-      const { signal } = machine.lost;
-      setMaxListeners(0, signal);
-      const where = { host: machine.address, port: this.#site.ports[node], path, agent: this.#agent };
+      if (machine.address === undefined) return failed(new Error("the machine is off"));
+      const where = { host: machine.address, port: this.#site.ports[node].http, path, agent: machine.connections };
       const how = key && { method: "POST", headers: { "content-type": "application/json", "idempotency-key": key } };
-      const sent = request({ ...where, ...how, signal, timeout: tryMs }, (response) => {
+      const sent = request({ ...where, ...how, timeout: timeoutMs }, (response) => {
         let text = "";
         response.on("data", (piece: Buffer) => (text += piece.toString()));
         response.on("error", failed).on("end", () => resolve({ status: response.statusCode!, text }));
