@@ -10,6 +10,8 @@ const version = 1;
 const witnesses: readonly string[] = [];
 /** If this file exists, the upgrade throws for the witness that it names. */
 const refusalFile = "";
+/** The upgrade of the last witness takes this long, so that the other parts are certainly ready before it. */
+const lagMs: number = 0;
 
 /** An effect runs only when the turn that asked for it is durable. */
 const effects = { announce: ([durable]: [number]): void => console.error(`version ${durable} is durable`) };
@@ -58,6 +60,7 @@ export class Books extends Service<typeof effects> {
 
   upgraded(): void {
     if (!witnesses.includes(this.#address)) return;
+    if (this.#address === witnesses.at(-1)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, lagMs);
     console.error(`version ${version} upgrades ${this.#address} in process ${process.pid}`);
     if (existsSync(refusalFile) && readFileSync(refusalFile, "utf8") === this.#address)
       throw new Error("this version cannot upgrade the key");

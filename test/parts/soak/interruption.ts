@@ -29,6 +29,8 @@ export type Moment = (typeof moments)[number];
 
 /** How long a suspended process waits for the others to change. It may not have voted yet, and then they never do. */
 const maxSuspendedMs = 2_500;
+/** For "mixed": the time for which one part's first turn is delayed, so that another has voted when it is suspended. */
+export const mixedLagMs = 700;
 const maxWaitMs = 120_000;
 
 /** How far the deployment of one version has come. */

@@ -13,7 +13,7 @@ import { Random } from "../../lib/random.ts";
 import { Clients, keysFor } from "./clients.ts";
 import { type Command, kill, nodeNames } from "./command.ts";
 import { Database } from "./database.ts";
-import { interrupt, type Moment, moments, Progress, type Scene, type Strike, strikes } from "./interruption.ts";
+import { interrupt, mixedLagMs, type Moment, moments, Progress, type Scene, type Strike, strikes } from "./interruption.ts";
 import { dataOf, Machine, main, type Site } from "./machine.ts";
 import { Network } from "./network.ts";
 import { Operator } from "./operator.ts";
@@ -361,7 +361,7 @@ class Soak implements SoakResult {
   async #deployInterrupted(machine: Machine, random: Random): Promise<void> {
     const { versions } = this.#site;
     const [strike, moment] = [this.#strikes.draw(), this.#moments.draw()];
-    const version = versions.installNext();
+    const version = versions.installNext(moment === "mixed" ? mixedLagMs : 0);
     const followedNotes = this.#operator.followedNotes;
     this.#announce(`interrupted deployment: version ${version} on ${machine.name}, ${strike} at "${moment}"`);
     await this.#deploy(version, machine, async (started) => {

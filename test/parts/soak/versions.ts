@@ -22,8 +22,8 @@ export class Versions {
     return join(this.#parent, `version-${version}`);
   }
 
-  /** Returns the number of the new version. */
-  installNext(): number {
+  /** Returns the number of the new version. `lagMs`: see app.ts. */
+  installNext(lagMs = 0): number {
     const version = ++this.#latest;
     const folder = this.folderOf(version);
     const added = Array.from({ length: version - 1 }, (_, at) => `receive${at + 2}`);
@@ -33,6 +33,7 @@ export class Versions {
     const text = first
       .replace("const version = 1", `const version = ${version}`)
       .replace("witnesses: readonly string[] = []", `witnesses = ${JSON.stringify(this.witnesses)}`)
+      .replace("lagMs: number = 0", `lagMs = ${lagMs}`)
       .replace('refusalFile = ""', `refusalFile = ${JSON.stringify(this.#refusalFile(version))}`)
       .replace("receive1: true,", `$& ${added.map((name) => `${name}: true,`).join(" ")}`)
       .replace("  receive1(", `${methods.join("")}$&`);
