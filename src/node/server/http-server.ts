@@ -66,6 +66,8 @@ export class HttpServer {
   /** The response to the last request that began on a connection. */
   readonly #latest = new WeakMap<Socket, ServerResponse>();
   readonly #failedSockets = new WeakSet<Socket>();
+  /** Connections that were idle when they went to Node's server for forwarding, with the bytes that had been read from them by then. */
+  readonly #idleAtBytes = new WeakMap<Socket, number>();
   #isForwarding = false;
   #isUnbound = false;
   #closing: Promise<void> | undefined;
@@ -123,6 +125,7 @@ export class HttpServer {
     const makeRoom = (): void => this.#makeRoom(open, plain);
     server.on("connection", (socket: Socket) => {
       open.add(socket);
+      if (this.#isForwarding && plain.isContinued) this.#idleAtBytes.set(socket, socket.bytesRead);
       socket.once("close", () => open.delete(socket));
       if (open.size >= this.#limits.maxConnections) makeRoom();
     });
@@ -244,7 +247,10 @@ export class HttpServer {
     this.#isForwarding = this.#exchanges.isClosing = true;
     this.#successor!.tell(successor);
     for (const paused of this.#paused) paused.resume();
-    for (const plain of this.#plain) plain.leave();
+    for (const plain of this.#plain) {
+      for (const socket of plain.withoutRequest()) this.#idleAtBytes.set(socket, socket.bytesRead);
+      plain.leave();
+    }
   }
 
   /** `awaitsContinue`: the client sends the body when it is asked for it. */
@@ -283,6 +289,8 @@ export class HttpServer {
    * the request may have arrived in time and not have been read yet, so read it before answering with an error.
    */
   #isLate(error: ClientError, socket: Socket): void {
+    // Node takes such a connection for a new one whose first request is overdue.
+    if (this.#idleAtBytes.get(socket) === socket.bytesRead) return;
     const before = this.#latest.get(socket);
     const lacksBody = before?.req.complete === false;
     setImmediate(() => {

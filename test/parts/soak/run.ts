@@ -13,7 +13,16 @@ import { Random } from "../../lib/random.ts";
 import { Clients, keysFor } from "./clients.ts";
 import { type Command, kill, nodeNames } from "./command.ts";
 import { Database } from "./database.ts";
-import { interrupt, mixedLagMs, type Moment, moments, Progress, type Scene, type Strike, strikes } from "./interruption.ts";
+import {
+  interrupt,
+  mixedLagMs,
+  type Moment,
+  moments,
+  Progress,
+  type Scene,
+  type Strike,
+  strikes,
+} from "./interruption.ts";
 import { dataOf, Machine, main, type Site } from "./machine.ts";
 import { Network } from "./network.ts";
 import { Operator } from "./operator.ts";
