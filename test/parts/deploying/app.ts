@@ -1,11 +1,14 @@
 /** An app whose processes misbehave in a deployment when certain files exist, and what the tests ask of it. */
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { partOf } from "#maceken/index.js";
 import { until } from "../../lib/until.ts";
 import { call, Folder } from "../../cli/harness.ts";
 import { countersApp, keysOf } from "../../cli/run-parts.ts";
 
 export const keys = keysOf(2);
+/** A key of part 1 that the tests store, so that there is something to upgrade. */
+export const storedKey = [..."abcdefgh"].find((key) => partOf(key, 2) === 1)!;
 
 /**
  * Each file acts on part 1 of version 2. "slow": it does not finish loading. "stall": its first turn does not end once it

@@ -11,7 +11,7 @@ import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, type Started } from "../../cli/harness.ts";
 import { about, Adders, countersApp } from "../../cli/run-parts.ts";
 import { until } from "../../lib/until.ts";
-import { keys, runs, Versions } from "./app.ts";
+import { keys, runs, storedKey, Versions } from "./app.ts";
 
 function addOnNewConnection(url: string, key: string): Promise<number> {
   const options = { method: "POST", agent: false, headers: { "content-type": "application/json" } };
@@ -29,7 +29,7 @@ async function running() {
     folder.start(["run", `${version}/counters.ts`, ...where, ...more]);
   const old = start(1);
   const url = await old.url();
-  for (const key of keys) await call(url, `/${key}/add`, 0);
+  await call(url, `/${storedKey}/add`, 1);
   return { folder, start, old, url };
 }
 
@@ -205,7 +205,7 @@ test("a part that wakes up does not read a connection that another one has got",
 test("parts whose turns are all slow still get new connections", async () => {
   const folder = new Versions();
   const busy = `born() { this.spin(); }
-    spin() { for (const end = performance.now() + 400; performance.now() < end; ); this.turn.schedule(this.spin, 1); }`;
+    spin() { for (const end = performance.now() + 400; performance.now() < end; ); this.turn.schedule(() => { this.spin(); }, 1); }`;
   folder.write("1/counters.ts", countersApp(1, busy));
   const url = await folder
     .start(["run", "1/counters.ts", "--name", "counters", "--data", "data", "--parts", "2", "--http", "0"])

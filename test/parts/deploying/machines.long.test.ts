@@ -8,7 +8,7 @@ import { call } from "../../cli/harness.ts";
 import { about, Adders, countersApp } from "../../cli/run-parts.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
-import { keys, runs, Versions } from "./app.ts";
+import { keys, runs, storedKey, Versions } from "./app.ts";
 
 describe("deployments on several machines", {
   skip: findPostgres() === undefined && process.env["CI"] === undefined,
@@ -36,7 +36,7 @@ describe("deployments on several machines", {
     const { parent: old, url } = await start(1);
     await old.url();
     await runs(url, 1, 1);
-    for (const key of keys) await call(url, `/${key}/add`, 0);
+    await call(url, `/${storedKey}/add`, 1);
     return { folder, start, old, url };
   }
 
