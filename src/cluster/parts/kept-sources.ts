@@ -1,6 +1,6 @@
 /**
  * The text of the program's own modules, as it was when the node started. An operator may copy another version over them.
- * A part that cannot start with the new files then starts with this text. Packages and JSON files are not kept.
+ * A part that starts again then loads this text, so that it runs the same code as the others. Packages and JSON files are not kept.
  */
 import { readFileSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";

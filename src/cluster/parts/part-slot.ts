@@ -8,7 +8,7 @@ import { Supervisor } from "../process/supervisor.ts";
 import { remedyWhileMixed } from "../rules/mixed-versions.ts";
 import { type PartEnd, restartsPart } from "../rules/restart-rules.ts";
 import type { ChildListener, PartChild, PartChildEnd } from "./part-child.ts";
-import { type ChildRefusal, errorOfRefusal, type FromChild, type ReadyPart } from "./part-messages.ts";
+import { errorOfRefusal, type FromChild, type ReadyPart } from "./part-messages.ts";
 
 /** The backoff is reset when a process has been the owner for `steadyMs`. */
 const minBackoffMs = 50;
@@ -35,6 +35,7 @@ export interface HowToStart {
 export interface PartRun {
   readonly child: PartChild;
   readonly startedMs: number;
+  readonly usesKeptSources: boolean;
   state: Exclude<ProcessState, "none">;
   stage: DeploymentStage;
   /** How long its first turn took on a copy. */
@@ -86,8 +87,10 @@ export class PartSlot {
   readonly #supervisor: Supervisor<PartRun, PartChildEnd>;
   #how: HowToStart = {};
   #deploymentFailures = 0;
-  /** The refusals that were noted since the part last ran. They are not noted again. */
-  readonly #refusals = new Set<string>();
+  /** Whether the next process loads the files although they have changed. */
+  #triesFiles = false;
+  /** What has been noted since the part last ran, and is not noted again. */
+  readonly #noted = new Set<string>();
 
   constructor(index: number, owner: SlotOwner) {
     this.index = index;
@@ -172,8 +175,14 @@ export class PartSlot {
 
   #launch(onEnd: (end: PartChildEnd) => void): PartRun {
     const onMessage = (message: FromChild, handle?: SocketHandle): void => this.#hear(run, message, handle);
-    const child = this.#owner.launch(this.index, this.#how, { onMessage, onEnd });
-    const run: PartRun = { child, startedMs: performance.now(), state: "starting", stage: "loading", rehearsedMs: 0 };
+    const usesKeptSources = !this.#triesFiles && this.#owner.haveFilesChanged();
+    if (usesKeptSources) {
+      const message = `the program's files have changed, so ${this.title} starts with the code that the node was started with`;
+      this.#noteOnce({ level: "warn", code: "MK_FILES_CHANGED", message, fields: { remedy: keptSourcesRemedy } });
+    }
+    const child = this.#owner.launch(this.index, { ...this.#how, usesKeptSources }, { onMessage, onEnd });
+    const startedMs = performance.now();
+    const run: PartRun = { child, startedMs, usesKeptSources, state: "starting", stage: "loading", rehearsedMs: 0 };
     return run;
   }
 
@@ -202,8 +211,8 @@ export class PartSlot {
         if (run.state !== "owning") run.state = message.isClose ? "following" : "starting";
         break;
       case "ready":
-        if (this.#refusals.size > 0) this.#owner.onNote({ level: "info", message: `${this.title} has started` });
-        this.#refusals.clear();
+        if (this.#noted.size > 0) this.#owner.onNote({ level: "info", message: `${this.title} has started` });
+        this.#noted.clear();
         this.#how = {};
         run.ready = message.part;
         run.state = "owning";
@@ -240,13 +249,8 @@ export class PartSlot {
       return "never";
     }
     if (refusal?.code === "MK_VERSION_LOWER") this.#owner.outdated(this.index);
-    const usesKeptSources =
-      refusal !== undefined && this.#how.usesKeptSources !== true && this.#owner.haveFilesChanged();
-    this.#how = { ...this.#how, usesKeptSources };
-    if (usesKeptSources) {
-      this.#noteRefusal(refusal, "it starts with the code that the other parts run", keptSourcesRemedy);
-      return 0;
-    }
+    // The kept text may not fit the packages any more, while the files still have the right version.
+    this.#triesFiles = refusal !== undefined && run.usesKeptSources;
     const maxMs = refusal?.code === "MK_FILES_CHANGED" ? maxWrongFilesBackoffMs : maxBackoffMs;
     const delayMs = this.#owner.hasSpare ? 0 : Math.min(wasSteady ? minBackoffMs : usualMs, maxMs);
     this.#noteRestart({ how, refusal }, delayMs);
@@ -277,13 +281,13 @@ export class PartSlot {
       const next = delayMs === 0 ? "the spare process takes its place" : `it starts again${when}`;
       return this.#owner.onNote({ level: "warn", message: `${this.title} ${how}: ${next}` });
     }
-    this.#noteRefusal(refusal, "it is tried again every few seconds", this.#remedyFor(refusal));
+    const message = `${this.title} did not start: ${refusal.message}: it is tried again every few seconds`;
+    this.#noteOnce({ level: "warn", code: refusal.code, message, fields: { remedy: this.#remedyFor(refusal) } });
   }
 
-  #noteRefusal({ code, message: why }: ChildRefusal, next: string, remedy: string): void {
-    const message = `${this.title} did not start: ${why}: ${next}`;
-    if (!this.#refusals.has(message)) this.#owner.onNote({ level: "warn", code, message, fields: { remedy } });
-    this.#refusals.add(message);
+  #noteOnce(note: Note): void {
+    if (!this.#noted.has(note.message)) this.#owner.onNote(note);
+    this.#noted.add(note.message);
   }
 }
 

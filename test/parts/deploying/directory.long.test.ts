@@ -161,12 +161,12 @@ test("a killed part keeps its version whatever was copied over its files, and a 
       );
     await until("another process", async () => (await pidNow()) !== pid);
   };
-  for (const text of [countersApp(2), "export default (", countersApp(1).replaceAll("Counter", "Other")]) {
+  for (const text of [countersApp(2), "export default (", countersApp(7).replace("{ version: 7 }", "{ version: 1 }")]) {
     folder.write("1/counters.ts", text);
     await kill(0);
     await runs(url, 1, 1);
   }
-  assert.match(old.stderr, /MK_FILES_CHANGED part 0 did not start: .* has version 2 now, but the node runs 1/);
+  assert.match(old.stderr, /MK_FILES_CHANGED .* part 0 starts with the code that the node was started with/);
 
   const { pid } = await about(url, keys[1]!);
   folder.unset("1/counters.ts");
@@ -212,4 +212,32 @@ test("parts whose turns are all slow still get new connections", async () => {
     .url();
   for (const key of keys) await call(url, `/${key}/add`, 1);
   assert.deepEqual(await Promise.all(keys.map((key) => addOnNewConnection(url, key))), [200, 200]);
+});
+
+test("a part refuses another version that comes from a file which is not kept", async () => {
+  const folder = new Versions();
+  const read = 'Number(process.getBuiltinModule("node:fs").readFileSync("version", "utf8"))';
+  folder.write("1/counters.ts", countersApp(1).replace("{ version: 1 }", `{ version: ${read} }`));
+  folder.write("version", "1");
+  const parent = folder.start([
+    "run",
+    "1/counters.ts",
+    "--name",
+    "counters",
+    "--data",
+    "data",
+    "--parts",
+    "2",
+    "--http",
+    "0",
+  ]);
+  const url = await parent.url();
+  const { pid } = await about(url, keys[1]!);
+  folder.write("version", "2");
+  process.kill(pid, "SIGKILL");
+  await parent.until(/MK_FILES_CHANGED part 1 did not start: .* has version 2 now, but the node runs 1/, "stderr");
+  await call(url, `/${keys[0]}/add`, 1);
+  folder.write("version", "1");
+  await runs(url, 1, 1);
+  assert.doesNotMatch(parent.stderr, /upgraded/);
 });
