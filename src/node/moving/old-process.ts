@@ -240,6 +240,8 @@ export class HandOver {
     this.#decided();
     const given = this.#other.give(await this.#node.http.loaded, successor);
     await waitUntil(() => driver.unanswered === 0 || !this.#channel.isOpen, longestAnswerMs);
+    // No more answers come, and the connections of those who wait for one would keep this process alive.
+    if (driver.unanswered > 0) driver.stop();
     await given;
     await this.#node.leave();
   }
