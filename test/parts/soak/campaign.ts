@@ -16,6 +16,7 @@ the end a judge compares the books of every key with the confirmed requests. The
     minutes: { default: 5, help: "how long, for each storage; each fault happens once at least" },
     parts: { default: 4, help: "how many" },
     rate: { default: 550, help: "requests a second that the clients try to keep up" },
+    pause: { default: 20, help: "seconds between two faults of machines or deployments, at most" },
     storage: { default: all, help: `only this one: ${storages.join(", ")}` },
     fault: { default: all, help: `only these: ${faults.join(", ")}; or none` },
     strike: { default: all, help: `only these interrupt deployments: ${strikes.join(", ")}` },
@@ -29,6 +30,7 @@ the end a judge compares the books of every key with the confirmed requests. The
     "Ctrl-C or SIGTERM ends the faults early, and the judge still decides. A seed repeats the order of the faults, but not their timing. A failed run keeps the output of all processes.",
 });
 if (options.rate === 0) wrong(command, "--rate is 1 at least");
+if (options.pause === 0) wrong(command, "--pause is 1 at least");
 if (![2, 4, 8].includes(options.parts)) wrong(command, "--parts is 2, 4 or 8");
 
 function chosen<T extends string>(
@@ -108,6 +110,7 @@ for (const storage of chosen("storage", storages)) {
     ...choices,
     storage,
     perSecond: options.rate,
+    maxPauseMs: 1_000 * options.pause,
     signal: ending.signal,
     onEvent: (text) => console.log(`${clock()} ${text}`),
   });

@@ -88,8 +88,8 @@ export interface Scene {
   stop(command: Command): Promise<void>;
 }
 
-/** Resolves with a description of what was done. */
-export async function interrupt(strike: Strike, moment: Moment, scene: Scene): Promise<string> {
+/** Resolves with a description of what was done, or undefined if another fault has ended the victim first. */
+export async function interrupt(strike: Strike, moment: Moment, scene: Scene): Promise<string | undefined> {
   const { progress, versions, newParent, oldParent, random } = scene;
   // Listing them takes longer than some moments last.
   const oldChildren = oldParent.children;
@@ -105,6 +105,7 @@ export async function interrupt(strike: Strike, moment: Moment, scene: Scene): P
   }
   const [signal, age, role] = strike.split(" ") as ["SIGTERM" | "SIGKILL", "new" | "old", "parent" | "child"];
   const parent = age === "new" ? newParent : oldParent;
+  if (!parent.isAlive) return undefined;
   if (role === "parent") {
     if (signal === "SIGTERM") void scene.stop(parent);
     else parent.signal(signal);
@@ -114,7 +115,7 @@ export async function interrupt(strike: Strike, moment: Moment, scene: Scene): P
   }
   const known = age === "old" ? oldChildren : suspended === undefined ? [...progress.firstTurns.keys()] : [suspended];
   const pid = await childOf(parent, known, random);
-  if (pid === undefined) return `the ${age} parent has no child, ${when}`;
+  if (pid === undefined) return undefined;
   kill(pid, signal);
   return `${strike} ${pid}, ${when}`;
 }

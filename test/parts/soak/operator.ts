@@ -16,8 +16,9 @@ const steadyPolls = 3;
 /** Returns the version that a line tells the operator to start. Going back with --take-back is always the second choice, and is not taken. */
 export function advisedVersion(line: string): number | undefined {
   const [, named] = /\b[Ss]tart version (\d+)\b(?! with (?:--take-over )?--take-back)/.exec(line) ?? [];
+  const [, toGoOn] = /\bTo go on\b[^.]* version (\d+)/.exec(line) ?? [];
   const [, newer] = /MK_VERSION_LOWER.* written by version (\d+)/.exec(line) ?? [];
-  const version = named ?? newer;
+  const version = named ?? toGoOn ?? newer;
   return version === undefined ? undefined : Number(version);
 }
 

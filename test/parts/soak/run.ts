@@ -53,6 +53,8 @@ export interface SoakOptions {
   readonly parts: number;
   readonly perSecond: number;
   readonly storage: "log" | "directory";
+  /** The longest pause between two faults of machines or deployments. Those of processes and the database are twice as long. */
+  readonly maxPauseMs: number;
   readonly loopback: boolean;
   /** Doubles a request, which the judge has to find. */
   readonly plant: boolean;
@@ -205,7 +207,7 @@ class Soak implements SoakResult {
   }
 
   async run(): Promise<SoakResult> {
-    const { seed, perSecond, plant, minutes } = this.#options;
+    const { seed, perSecond, plant, minutes, maxPauseMs } = this.#options;
     const failed = (error: unknown): void => {
       if (!this.#hasFailed) this.#violated((error as Error).message);
       this.#hasFailed = true;
@@ -222,8 +224,8 @@ class Soak implements SoakResult {
       const untilMs = performance.now() + minutes * 60_000;
       await this.#eventually(async () => this.clients.hasWitnesses || undefined);
       await Promise.all([
-        this.#inflict(ofMachines, new Random(seed), untilMs, 20_000).catch(failed),
-        this.#inflict(ofProcesses, new Random(~seed), untilMs, 40_000).catch(failed),
+        this.#inflict(ofMachines, new Random(seed), untilMs, maxPauseMs).catch(failed),
+        this.#inflict(ofProcesses, new Random(~seed), untilMs, 2 * maxPauseMs).catch(failed),
       ]);
       this.clients.stop();
       await load;
@@ -373,10 +375,12 @@ class Soak implements SoakResult {
     const version = versions.installNext(moment === "mixed" ? mixedLagMs : 0);
     const followedNotes = this.#operator.followedNotes;
     this.#announce(`interrupted deployment: version ${version} on ${machine.name}, ${strike} at "${moment}"`);
+    let done: string | undefined;
     await this.#deploy(version, machine, async (started) => {
-      this.#say(`  ${await interrupt(strike, moment, { ...started, versions, random, loadingMs: this.#loadingMs })}`);
+      done = await interrupt(strike, moment, { ...started, versions, random, loadingMs: this.#loadingMs });
+      this.#say(`  ${done ?? "another fault has ended the victim first"}`);
     });
-    if (this.#hasFailed) return;
+    if (this.#hasFailed || done === undefined) return;
     const settled = this.#operator.version;
     const outcome = settled < version ? "old" : settled === version ? "new" : "corrected";
     this.interrupted.push({ strike, moment, outcome, neededOperator: this.#operator.followedNotes > followedNotes });
