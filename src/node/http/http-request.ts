@@ -26,7 +26,7 @@ export function withoutOrigin(url: string): string {
 
 const authority = /^(?:[\w.~!$&'()*+,;=-]+|\[[\da-f:.]+\])(?::\d*)?$/i;
 
-let lastHost = "";
+let lastHost: string | undefined;
 
 /** Whether the text is a host, with a port or without. Most requests have the same one as the request before. */
 export function isHost(text: string): boolean {
