@@ -1,0 +1,70 @@
+/**
+ * Goal: a node in parts is deployed from each release to the newest build, and back, and no request fails where none did before. Method: real
+ * processes, under load from clients that never repeat a request.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { about, Adders, countersApp, keysOf } from "../cli/run-parts.ts";
+import { releases } from "../fixtures/releases.ts";
+import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { eventually, Installation, type RunningNode } from "./installation.ts";
+
+const newest = new Installation("newest", "0.1.0");
+const data = temporaryDirectory("parts-deployments");
+after(() => removeDirectory(data));
+const keys = keysOf(4);
+
+const urlOf = ({ ready }: RunningNode): string => `http://127.0.0.1:${(ready["http"] as { port: number }).port}`;
+
+function start(installation: Installation, version: number, folder: string | undefined, ...more: string[]) {
+  writeFiles(installation.directory, { "counters.ts": countersApp(version) });
+  return installation.node("counters.ts", "counters", folder, "--parts", "4", ...more);
+}
+
+function runs(url: string, version: number): Promise<void> {
+  return eventually(`version ${version}`, async () => {
+    const versions = await Promise.all(keys.map(async (key) => (await about(url, key)).version));
+    return versions.every((each) => each === version) || versions;
+  });
+}
+
+for (const release of releases().filter(({ hasParts }) => hasParts)) {
+  const older = new Installation(release, "0.1.0");
+
+  test(`with a directory, from ${release.version} and back to it`, async () => {
+    const folder = join(data, release.version);
+    let last = await start(older, 1, folder);
+    const adders = new Adders(urlOf(last), keys);
+    for (const [installation, version] of [
+      [newest, 2],
+      [older, 3],
+    ] as const) {
+      await adders.goOn();
+      const next = await start(installation, version, folder, "--take-over");
+      assert.equal((await last.process.ended).code, 0);
+      await runs(urlOf(next), version);
+      last = next;
+    }
+    await adders.check();
+    await last.process.kill("SIGTERM");
+  });
+
+  const skip = findPostgres() === undefined && process.env["CI"] === undefined;
+  test(`with PostgreSQL, from ${release.version} and back to it`, { skip }, async (t) => {
+    const server = await PostgresServer.create({ fsync: "off" });
+    t.after(() => server.remove());
+    const log = ["--log", `${server.url}?copies=1`];
+    const first = await start(older, 1, undefined, ...log);
+    const adders = new Adders(urlOf(first), keys);
+    await adders.goOn();
+    const second = await start(newest, 2, undefined, ...log);
+    await runs(urlOf(second), 2);
+    await adders.check();
+    await first.process.kill("SIGTERM");
+    const third = await start(older, 3, undefined, ...log);
+    await runs(urlOf(third), 3);
+    await Promise.all([second, third].map(({ process }) => process.kill("SIGTERM")));
+  });
+}
