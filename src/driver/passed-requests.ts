@@ -498,12 +498,15 @@ export class PassedRequests {
     for (const connection of [...this.#lines.keys()]) this.#ports.close(connection);
   }
 
-  /** Removes the requests that no part has taken, and returns them with their numbers: the next process sends them. */
-  takeUnsent(): [number, OutsideRequest][] {
+  /**
+   * Removes the requests that the next process can send, and returns them with their numbers: those that no part has taken,
+   * and those that may be repeated. The answer to one of these is lost if the other part moves at the same time.
+   */
+  takeSendable(): [number, OutsideRequest][] {
     const taken: [number, OutsideRequest][] = [];
     for (const link of this.#links)
       for (const [number, { asked, place }] of link.waiting) {
-        if (place !== unsent || typeof asked === "string") continue;
+        if (typeof asked === "string" || (place !== unsent && !mayRepeat(asked))) continue;
         link.waiting.delete(number);
         this.#waiting--;
         taken.push([number, asked]);

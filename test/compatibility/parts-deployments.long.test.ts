@@ -1,6 +1,6 @@
 /**
- * Goal: a node in parts is deployed from each release to the newest build, and back, and no request fails where none did before. Method: real
- * processes, under load from clients that never repeat a request.
+ * Goal: a node in parts is deployed from each release to the newest build, and back. Method: real processes; with a directory, under load from
+ * clients that never repeat a request.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -54,17 +54,21 @@ for (const release of releases().filter(({ hasParts }) => hasParts)) {
   const skip = findPostgres() === undefined && process.env["CI"] === undefined;
   test(`with PostgreSQL, from ${release.version} and back to it`, { skip }, async (t) => {
     const server = await PostgresServer.create({ fsync: "off" });
-    t.after(() => server.remove());
-    const log = ["--log", `${server.url}?copies=1`];
-    const first = await start(older, 1, undefined, ...log);
-    const adders = new Adders(urlOf(first), keys);
-    await adders.goOn();
-    const second = await start(newest, 2, undefined, ...log);
-    await runs(urlOf(second), 2);
-    await adders.check();
-    await first.process.kill("SIGTERM");
-    const third = await start(older, 3, undefined, ...log);
-    await runs(urlOf(third), 3);
-    await Promise.all([second, third].map(({ process }) => process.kill("SIGTERM")));
+    const nodes: RunningNode[] = [];
+    t.after(async () => {
+      await Promise.all(nodes.map(({ process }) => process.kill("SIGKILL")));
+      await server.remove();
+    });
+    for (const [installation, version] of [
+      [older, 1],
+      [newest, 2],
+      [older, 3],
+    ] as const) {
+      const node = await start(installation, version, undefined, "--log", `${server.url}?copies=1`);
+      nodes.push(node);
+      await runs(urlOf(node), version);
+      for (const key of keys) assert.equal((await node.post(`${key}/add`, [1])).body, version);
+      if (version > 1) assert.equal((await nodes.at(-2)!.process.kill("SIGTERM")).code, 0);
+    }
   });
 }

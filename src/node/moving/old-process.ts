@@ -222,7 +222,7 @@ export class HandOver {
 
   #handRequests(): void {
     const { driver } = this.#node;
-    for (const [number, request] of driver.passed?.takeUnsent() ?? []) {
+    for (const [number, request] of driver.passed?.takeSendable() ?? []) {
       try {
         this.#channel.send(requestMessage(number, request));
       } catch (error) {
