@@ -40,6 +40,8 @@ export const criticalShare = 0.4;
 export const distanceShare = 0.15;
 /** A turn or a growing collection that needs up to this share fits without further room. */
 const spareShare = 0.2;
+/** A paused node still takes snapshots, whose queue may refer to most objects at once: 5 MiB for a full heap of 128. */
+const snapshotShare = 0.15;
 
 /** What the node's recent work says about the work to come. */
 export interface RecentWork {
@@ -110,7 +112,7 @@ export class HeapPressure {
     const beyondSpare = (bytes: number): number => Math.max(0, bytes - spareShare * this.#marginBytes);
     if (level === "full") return fullBytes - beyondSpare(growthBytes);
     // While a turn runs, its input and what it makes of that exist at the same time.
-    const criticalBytes = inMargin(this.#limits, criticalShare) - beyondSpare(2 * turnBytes);
+    const criticalBytes = inMargin(this.#limits, criticalShare - snapshotShare) - beyondSpare(2 * turnBytes);
     return Math.max(fullBytes, criticalBytes) - beyondSpare(growthBytes);
   }
 }

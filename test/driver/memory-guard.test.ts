@@ -121,9 +121,9 @@ test("a growing state has requests refused first, and then all work paused, well
   node.turns(1, 1, () => node.state === "runs");
   assert.deepEqual([node.state, node.live], ["refuses", 101]);
   node.turns(1, 1, () => node.state === "refuses");
-  assert.deepEqual([node.state, node.live, node.collections, node.isSnapshotting], ["stands", 114, 2, false]);
+  assert.deepEqual([node.state, node.live, node.collections, node.isSnapshotting], ["stands", 109, 2, false]);
   assert.equal(node.notes.length, 2);
-  assert.match(node.notes[1]!, /114 of 128 MiB .* effects wait too; start the node with a larger --max-old-space-size/);
+  assert.match(node.notes[1]!, /109 of 128 MiB .* effects wait too; start the node with a larger --max-old-space-size/);
   node.live = 90;
   node.pass(6_000);
   assert.deepEqual([node.state, node.resumes], ["refuses", 1]);
@@ -138,7 +138,7 @@ test("garbage causes no refusal, and memory that fills without turns does", () =
   node.garbage = 105;
   node.pass(1_000);
   assert.deepEqual([node.state, node.collections], ["runs", 1]);
-  node.live = 104;
+  node.live = 102;
   node.pass(200);
   assert.equal(node.state, "refuses");
 });

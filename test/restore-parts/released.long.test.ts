@@ -45,6 +45,7 @@ const newest = new Installation("newest", "0.2.0");
 for (const release of releasesSince("0.2.0"))
   test(`the keyed data of ${release.version} grow into parts`, async () => {
     const old = new Installation(release, "0.2.0");
+    delete newest.env["IS_OPEN"];
     const at = (name: string): string => join(old.directory, name);
     const run = (build: Installation, ...args: string[]) =>
       build.start("--import", "maceken/register", "drive.ts", args[0]!, at(args[1]!), ...args.slice(2)).ended;
