@@ -81,7 +81,7 @@ export class Folder {
     this.write("bank.ts", bankApp);
     after(() => {
       for (const child of this.#children) child.kill("SIGKILL");
-      rmSync(this.path, { recursive: true, force: true });
+      rmSync(this.path, { recursive: true, force: true, maxRetries: 5 });
     });
   }
 

@@ -41,7 +41,7 @@ const cases: [string, Partial<MachineState>[], string, string, number[]?][] = [
   ["nor after its owner is lost", [{ owns: [2, 3] }], "--aa", "----", [2, 2, 1, 1]],
   ["unless it is taken back", [{ owns: [2, 3] }, { takesBack: true }], "bb..", "--..", [2, 2, 1, 1]],
   ["a crash does not begin a deployment", [{ owns: [1, 2, 3] }, { version: 2 }], "bbbb", "a---", [1, 1, 1, 1]],
-  ["but continues one", [{ owns: [2, 3] }, { owns: [1], version: 2 }], "bbbb", "----", [1, 2, 1, 1]],
+  ["nor does it continue one", [{ owns: [2, 3] }, { owns: [1], version: 2 }], "bbbb", "a---", [1, 2, 1, 1]],
 ];
 for (const [title, rows, targets, standbys, versions = []] of cases)
   test(title, () => {

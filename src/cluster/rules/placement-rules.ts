@@ -24,7 +24,7 @@ interface PartState extends PlacedPart, PartTiming {
   readonly process: "none" | "stopping" | "owner" | "standby" | "new version";
   /** The part's data have a lower version than this machine. */
   readonly isOlder: boolean;
-  /** The part has lost its owner before the deployment has changed any, so the old version runs it again. */
+  /** The part has lost its owner before it got the new version, so the old version runs it again. */
   readonly isRescued: boolean;
 }
 
@@ -50,7 +50,7 @@ export const placementRules: readonly Rule<PartState, PlacementAction>[] = [
   {
     when: ({ process, own, target, isRescued }) => process === "none" && own === target && isRescued,
     action: "wait",
-    reason: "a crash does not begin a deployment",
+    reason: "a crash is no reason to change the version of a part",
   },
   {
     when: (now) =>

@@ -40,10 +40,9 @@ export function place(
   const isAtRest = ({ owner, target, version = top }: PlacedPart): boolean =>
     version === top && (owner === undefined || owner === target);
   chooseStandbys(fitting.filter(isAtRest), newest, fitting);
-  const hasUpgraded = parts.some(({ version }) => version === top);
   for (const part of fitting.filter((each) => !isAtRest(each))) {
-    // Until the first part has the new version, one that has lost its owner goes on with the old version.
-    const isRescued = part.owner === undefined && !hasUpgraded;
+    // A part that has lost its owner goes on with the old version, because it may refuse the new one.
+    const isRescued = part.owner === undefined;
     const able = staying.filter((each) => each.version === part.version && each !== part.owner && each !== part.target);
     part.standby = least(
       able.filter((each) => isRescued || nearness(each, part) > 0),

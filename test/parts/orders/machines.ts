@@ -212,6 +212,8 @@ function* movesOfMachine(machine: Machine, at: number): Generator<Move<State>> {
   for (const [index, process] of machine.processes.entries()) {
     if (process === "none") continue;
     yield { name: `part ${index} goes on on ${name}`, apply: (s) => advance(s, at, index) };
+    if (process === "owner" && machine.version === 1)
+      yield fault(`part ${index} is lost on ${name}, and not started again`, (s) => replace(s, at, index, "none"));
     if (process !== "starting" && process !== "loading")
       yield fault(`part ${index} is killed on ${name}`, (s) => ended(s, at, index));
   }
@@ -221,6 +223,25 @@ function isWell({ logs }: State): boolean {
   return logs.every(
     ({ owner, prepared, version }) => owner !== null && prepared === null && version === logs[0]!.version,
   );
+}
+
+/** Whether each part has a process, if a machine runs that has the version of its data. */
+function runsWhatItCan({ logs, machines }: State): boolean {
+  const canRun = ({ version }: Log): boolean =>
+    machines.some((machine) => machine.life === "running" && machine.version === version);
+  return logs.every((log) => !canRun(log) || (log.owner !== null && log.prepared === null));
+}
+
+/** An old and a new machine without an operator. Part 0 has changed, and part 1 refuses. */
+export function stuckWorld(faults: number): World<State> {
+  const { first, moves } = machinesWorld(1, 1, faults);
+  const [old, newer] = first.machines as [Machine, Machine];
+  old.processes[0] = "none";
+  Object.assign(newer, { life: "running", processes: ["owner", "loading"] });
+  Object.assign(first.logs[0]!, { version: 2, noted: 2, owner: 1, wasTried: true });
+  Object.assign(first.logs[1]!, { isSpoilt: true, wasTried: true });
+  first.wasDisturbed = true;
+  return { first, isWell: runsWhatItCan, moves: (state) => moves(state).filter(({ apply }) => apply !== followRemedy) };
 }
 
 /** Two parts. The old machines share them and follow each other; the new ones join at any time. */

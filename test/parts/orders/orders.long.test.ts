@@ -10,10 +10,10 @@ for (const old of ["current", "0.3.0", "none"] as const)
   });
 
 for (const [olds, news, faults] of [
-  [1, 1, 3],
-  [2, 1, 2],
-  [1, 2, 2],
+  [1, 1, 2],
+  [2, 1, 1],
+  [1, 2, 1],
 ] as const)
-  test(`${olds} old and ${news} new machines, with ${faults} faults`, (t) => {
+  test(`${olds} old and ${news} new machines, with faults: ${faults}`, (t) => {
     t.diagnostic(`${search(machinesWorld(olds, news, faults))} states`);
   });

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { deploymentRules } from "#maceken/cluster/rules/deployment-rules.js";
 import { directoryWorld } from "./directory.ts";
-import { machinesWorld } from "./machines.ts";
+import { machinesWorld, stuckWorld } from "./machines.ts";
 import { search } from "./search.ts";
 
 for (const old of ["current", "0.3.0", "none"] as const)
@@ -17,6 +17,10 @@ for (const old of ["current", "0.3.0", "none"] as const)
 
 test("an old and a new machine, with one fault", () => {
   assert.ok(search(machinesWorld(1, 1, 1)) > 100);
+});
+
+test("while a deployment is stuck, each part runs that some machine has the code for", () => {
+  assert.ok(search(stuckWorld(1)) > 20);
 });
 
 for (const [reason, action, expected] of [
