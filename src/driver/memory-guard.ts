@@ -55,6 +55,7 @@ export class MemoryGuard implements MemoryGauge {
   /** Since when snapshots have failed or been put off; Infinity if the last one succeeded. */
   #noSnapshotSinceMs = Infinity;
   #nextCollectionMs = 0;
+  #collectYoungAtBytes: number;
   #nextWaitNoteMs = 0;
   #poll: Scheduled | undefined;
 
@@ -63,6 +64,7 @@ export class MemoryGuard implements MemoryGauge {
     const { engine, limits } = ports;
     this.#ports = ports;
     this.checkEveryBytes = limits.heapBytes / 64;
+    this.#collectYoungAtBytes = limits.heapBytes / 2;
     this.#pressure = new HeapPressure(engine, limits);
     this.#work = new WorkHistory(2 * this.checkEveryBytes);
     const use = {
@@ -81,8 +83,15 @@ export class MemoryGuard implements MemoryGauge {
     return this.#verdict.isPaused;
   }
 
+  /**
+   * A full collection moves whole pages of the young generation to the old one, with their garbage. On Node 24 these are
+   * up to 64 MiB, which can overflow a heap that has room for the state. So a large load keeps the young generation small.
+   */
   loading(): void {
-    this.#pressure.watchUsedBytes();
+    const { engine, limits } = this.#ports;
+    if (this.#pressure.watchUsedBytes() < this.#collectYoungAtBytes) return;
+    engine.collectYoung();
+    this.#collectYoungAtBytes = Math.max(engine.usedBytes() + limits.heapBytes / 16, limits.heapBytes / 2);
   }
 
   loaded(): void {

@@ -37,6 +37,8 @@ interface FinishOptions {
   readonly grows?: boolean;
   /** Only objects of this class are passed to `each`. */
   readonly type?: Type;
+  /** Called from time to time while objects get their marks, which may make the engine copy their properties. */
+  readonly onProgress?: () => void;
   /** Called when all objects are complete, and the loader still holds those that the state has lost. */
   readonly onComplete?: () => void;
 }
@@ -189,7 +191,7 @@ export class HeapLoader {
     // Before the marks, because making a volatile field does not count as a write. `make` may read the whole object.
     const hasMarks = loaded.prepared > 0 || this.#growths.hasPast;
     if (outdated.count === 0 && !hasMarks) makeAllVolatiles();
-    markUnprepared(loaded);
+    markUnprepared(loaded, options.onProgress);
     const parts = this.#growths.numberParts(outdated.grown, loaded, highestId + 1);
     this.#heap.resume(root, parts?.endId ?? highestId + 1, parts);
     if (outdated.count === 0) {
@@ -259,8 +261,9 @@ export class HeapLoader {
   }
 }
 
-function markUnprepared({ ids, objects, shapes, prepared }: LoadedObjects): void {
+function markUnprepared({ ids, objects, shapes, prepared }: LoadedObjects, onProgress?: () => void): void {
   for (let i = prepared; i < objects.length; i++) {
+    if (i % 4096 === 4095) onProgress?.();
     const shape = shapes.at(i);
     if (!isProgramConstant(shape)) mark(objects.at(i), ids.at(i), shape);
   }

@@ -216,6 +216,7 @@ export class KernelLoader {
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: ReplyState,
       grows: true,
+      onProgress: () => kernel.options.memory?.loading(),
       onComplete: () => kernel.options.memory?.loaded(),
       // On the way back, the older program's constructors say nothing about what the newer one has stored.
       constructed: (root) => {

@@ -20,6 +20,7 @@ class Guarded {
   /** The part of what turns have added that is gaps. */
   gaps = 0;
   collections = 0;
+  youngCollections = 0;
   resumes = 0;
   readonly notes: string[] = [];
   readonly guard: MemoryGuard;
@@ -38,7 +39,7 @@ class Guarded {
         programBytes: () => this.live * mebibyte,
         freeInPagesBytes: () => this.freeInPages * mebibyte,
         allowNearlyFull: () => {},
-        collectYoung: () => {},
+        collectYoung: () => void this.youngCollections++,
         collectAll: () => {
           this.garbage = 0;
           this.collections++;
@@ -223,4 +224,14 @@ test("a start that has filled the heap runs no turn: with garbage until a snapsh
   assert.equal(node.state, "waits");
   node.endSnapshot(4);
   assert.equal(node.state, "runs");
+});
+
+test("a load that passes half of the heap collects young garbage after each sixteenth, and a smaller load never does", () => {
+  const node = new Guarded();
+  const loadUpTo = (mebibytes: number): number => {
+    for (; node.live < mebibytes; node.live++) node.guard.loading();
+    return node.youngCollections;
+  };
+  assert.equal(loadUpTo(63), 0);
+  assert.equal(loadUpTo(100), 5);
 });
