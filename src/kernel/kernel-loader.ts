@@ -234,6 +234,7 @@ export class KernelLoader {
       resumed: [],
       moved: [],
       stuck: [],
+      warnings: [],
     };
     this.#look?.(kernel.state);
     demandPart(this.state, kernel.options.name, kernel.options.part);

@@ -13,7 +13,7 @@ import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
 import { readRecord, RecordNames } from "../../kernel/records/record.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
-import type { UpgradeFacts } from "../../kernel/start/upgrade-facts.ts";
+import { type UpgradeFacts, type UpgradeWarning, warningNote } from "../../kernel/start/upgrade-facts.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { namedServices } from "../../turn/birth-and-restart.ts";
@@ -76,7 +76,9 @@ export interface UpgradeTrial {
   readonly upgradedBefore?: number;
   /** The work that waits at present. What becomes of suspended calls is in `suspended`, and what is lost in `deadLetters`. */
   readonly waiting: PendingReport;
-  /** Messages that the program logged, and warnings. */
+  /** Harm that is likely. The node starts all the same, and `--strict` fails. */
+  readonly warnings: readonly UpgradeWarning[];
+  /** Messages that the program logged, and the notes of the start other than `warnings`. */
   readonly notes: readonly Note[];
   /** The error with which the start would be refused, or null. */
   readonly error: MaceKenError | null;
@@ -147,6 +149,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   const firstTurn = record && findTurn(inWords(turn + 1, { turn: turn + 1, record }), turn + 1);
   const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(inWords(turnNumber), turnNumber) : undefined;
   const names = namedServices(kernel.state, app);
+  const warned = new Set(facts.warnings.map((warning) => warningNote(warning).message));
   return {
     node: manifest.name,
     turn,
@@ -173,7 +176,10 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
       (peer) => indexOfPart(part, peer) === undefined,
     ),
     refused: error === null ? messages.refusedBy(kernel.state, (index) => kernel.channels.at(index)!.peer) : [],
-    notes: effects.flatMap((effect) => (effect.kind === "note" ? [effect.note] : [])),
+    warnings: facts.warnings,
+    notes: effects.flatMap((effect) =>
+      effect.kind === "note" && !warned.has(effect.note.message) ? [effect.note] : [],
+    ),
   };
 }
 

@@ -34,6 +34,7 @@ export async function tryParts(
     changed: joinedBy(({ service }) => service, { first }),
     changedBefore: joinedBy(({ service }) => service, { first }),
     changedObjects: joinedBy((objects) => objects.class, { first }),
+    warnings: joinedBy(({ message }) => message),
     notes: joinedBy(({ message }) => message, { fields: firstValue }),
   });
   return { whole, each };

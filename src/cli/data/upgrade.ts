@@ -23,6 +23,7 @@ export const command: CommandSpec = {
     "Nothing is written, and the node can keep running. The upgrade itself happens when `maceken run` starts APP on DIR.",
     "`changes` counts the objects that this turn would change, for instance in `upgraded`, by class, and shows the first few values.",
     "`classes` also counts objects that the state has lost since the last snapshot.",
+    "`warnings` names likely harm that does not prevent the start, such as a field that seems to be renamed. Use --strict in scripts.",
     "With --take-back, APP may be older than the data: this shows what `maceken run --take-back` would do.",
     "It names what `upgraded` has changed, as long as the log has that turn.",
   ].join("\n"),
@@ -33,6 +34,7 @@ export const command: CommandSpec = {
   options: {
     "dry-run": { type: "boolean", help: "required: this command never changes the data" },
     "take-back": { type: "boolean", help: "try an older version of the app on data of a newer one" },
+    strict: { type: "boolean", help: `exit code ${exitCode.appFailed} also if there are warnings` },
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken upgrade --dry-run ./bank-data bank.ts",
@@ -64,7 +66,8 @@ async function run(input: CommandInput, node?: NodeInParts): Promise<number> {
     await print(report(trial, directory, parts?.each.length));
     if (error !== null) printError(error, false);
   }
-  return error === null ? exitCode.ok : exitCodeOf(error);
+  if (error !== null) return exitCodeOf(error);
+  return input.flags["strict"] === true && trial.warnings.length > 0 ? exitCode.appFailed : exitCode.ok;
 }
 
 function report(trial: UpgradeTrial, directory: string, parts: number | undefined): string {
@@ -117,7 +120,15 @@ function report(trial: UpgradeTrial, directory: string, parts: number | undefine
     const where = parts === undefined ? `turn ${turn + 1}` : "all parts together";
     section("to write", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in ${where}`]);
   }
-  const starts = isWayBack ? "It would start with --take-back." : "It would start.";
+  section(
+    "warnings",
+    trial.warnings.flatMap(({ message, remedy }) => [`! ${message}`, `  ${remedy}`]),
+  );
+  const warned =
+    trial.warnings.length === 0
+      ? ""
+      : ` There ${trial.warnings.length === 1 ? "is" : "are"} ${countOf(trial.warnings.length, "warning")}.`;
+  const starts = `It would start${isWayBack ? " with --take-back" : ""}.${warned}`;
   lines.push(error === null ? `${starts} Nothing was changed.` : "It would be refused. Nothing was changed.");
   if (error === null && peers.length > 0)
     lines.push(

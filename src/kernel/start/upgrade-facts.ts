@@ -7,6 +7,15 @@ import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 
+/** Harm that is likely, but no reason to refuse the start. `upgrade --dry-run --strict` fails on it. */
+export interface UpgradeWarning {
+  /** For programs that read `--json`, such as "field-replaced". */
+  readonly kind: string;
+  /** It has no counts and no keys, so that it is the same in all parts of a node. */
+  readonly message: string;
+  readonly remedy: string;
+}
+
 export interface UpgradeFacts {
   readonly fromVersion: number;
   /** The services in the data. */
@@ -20,6 +29,12 @@ export interface UpgradeFacts {
   readonly moved: readonly string[];
   /** Functions of held calls that cannot go on. */
   readonly stuck: readonly string[];
+  /** Known at the end of the first turn, because `upgraded` may remove their causes. */
+  readonly warnings: readonly UpgradeWarning[];
+}
+
+export function warningNote({ message, remedy }: UpgradeWarning): Note {
+  return { level: "warn", message: `${message}. ${remedy}` };
 }
 
 export function* upgradeNotes(
