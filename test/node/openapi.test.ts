@@ -15,6 +15,7 @@ import { z } from "zod";
 import * as mini from "zod/mini";
 import { app, Service, startNode, type HttpOptions, type MaceNode, type Messages } from "#maceken/index.js";
 import { describe } from "#maceken/node/openapi/document.js";
+import { Schemas } from "#maceken/node/openapi/json-schemas.js";
 import { classesOfApp } from "#maceken/node/openapi/service-classes.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { Counter } from "../lib/services.ts";
@@ -109,6 +110,29 @@ test("arguments are tuples, and what has no schema may be anything", () => {
 test("answers are described as JSON has them", () => {
   assert.deepEqual(answerOf("/orders/place").properties.at, { type: "string", format: "date-time" });
   assert.deepEqual(answerOf("/orders/find"), { anyOf: [{ type: "string" }, { type: "null" }] });
+});
+
+test("a type that JSON lacks allows no value and causes a warning, unless the schema converts to it", () => {
+  const described = (use: "argument" | "answer", schema: Parameters<Schemas["of"]>[0]): [string, string] => {
+    const schemas = new Schemas({});
+    return [JSON.stringify(schemas.of(schema, use, "it")), schemas.warnings.join()];
+  };
+  const never = [z.bigint(), z.literal(5n), z.object({ a: z.map(z.string(), z.number()) }), z.instanceof(Uint8Array)];
+  for (const schema of [...never, mini.set(mini.string()), type("bigint"), type("Map"), type({ a: "Set[]" })])
+    for (const use of ["argument", "answer"] as const) {
+      const [text, warning] = described(use, schema);
+      assert.match(text, /"not":\{\}/);
+      assert.match(warning, use === "answer" ? /JSON lacks.*406/ : /JSON lacks.*400/);
+    }
+  for (const schema of [z.date(), type("Date")]) {
+    assert.match(described("argument", schema)[1], /JSON lacks \(Date\)/);
+    assert.deepEqual(described("answer", schema), ['{"type":"string","format":"date-time"}', ""]);
+  }
+  const converting = [z.coerce.date(), z.coerce.bigint(), z.preprocess((given) => new Date(String(given)), z.date())];
+  for (const schema of [...converting, z.date().catch(new Date(0)), type("string.date.parse")]) {
+    const [text, warning] = described("argument", schema);
+    assert.deepEqual([text.includes('"not"'), warning], [false, ""]);
+  }
 });
 
 test("a shared schema has one name, another of the same name gets its own, and every reference has a target", () => {

@@ -14,7 +14,7 @@ import { anyKey, type ServiceClasses } from "./service-classes.ts";
 export interface Description {
   /** `server`: the URL in front of the paths. */
   at(server: string): object;
-  /** Which schemas are not described, and why. */
+  /** Which schemas are not described or cannot be met over HTTP, and why. */
   readonly warnings: readonly string[];
 }
 
@@ -38,7 +38,10 @@ const errors = {
   409: ["Rejected", "The service has rejected the request, or does not accept it in its present state."],
   422: ["KeyReused", "This Idempotency-Key was used for another request."],
   503: ["Unavailable", "Try again later, with the same Idempotency-Key."],
-  default: ["Failed", "Another error, such as a handler that has failed, or a Rejection with a status of its own."],
+  default: [
+    "Failed",
+    "Another error, such as a handler that has failed, an answer that JSON cannot express (406), or a Rejection with a status of its own.",
+  ],
 } as const;
 
 type ErrorStatus = keyof typeof errors;

@@ -1,7 +1,7 @@
 /**
  * Turns the schemas of a program into JSON Schema, for one OpenAPI document. Each library describes one schema at a time,
  * with references into that description; here the parts that are referred to get names in the whole document. A schema that
- * cannot be described allows every value, and says why.
+ * cannot be described allows every value, one that JSON cannot carry allows none, and both say why.
  */
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -16,23 +16,108 @@ export type Use = "argument" | "answer";
 const target = "draft-2020-12";
 const dateTime = { type: "string", format: "date-time" };
 
-/** With these options, a part that JSON Schema cannot express allows every value, and the other parts are still described. */
+/** In the description of a part that JSON cannot carry: the name of its type. */
+const notJsonKey = "x-maceken-not-json";
+const noValue = { not: {} };
+
+/** By the names that the libraries have for them. */
+const typesWithoutJson: ReadonlyMap<unknown, string> = new Map([
+  ["date", "Date"],
+  ["bigint", "bigint"],
+  ["map", "Map"],
+  ["set", "Set"],
+  ["symbol", "symbol"],
+  ["nan", "NaN"],
+  ["file", "File"],
+  ["blob", "Blob"],
+  ["function", "function"],
+]);
+
+/** For a type that JSON does not have, given by a library's name for it or as a class; undefined for any other. */
+function beyondJson(type: unknown, use: Use): JsonSchema | undefined {
+  if (type === "undefined" || type === "void") return use === "argument" ? noValue : undefined;
+  const name = typeof type === "function" ? type.name : typesWithoutJson.get(type);
+  if (name === undefined || name === "Object" || name === "Array") return undefined;
+  if (use === "answer" && name === "Date") return dateTime;
+  if (use === "answer" && typeof type === "function" && "toJSON" in type.prototype) return undefined;
+  return { ...noValue, [notJsonKey]: name };
+}
+
+/** The names of the types in a description that JSON cannot carry. */
+function typesBeyondJson(description: unknown): string[] {
+  const names = new Set<string>();
+  JSON.stringify(description, (key, value: unknown) => {
+    if (key === notJsonKey) names.add(String(value));
+    return typeof value === "bigint" ? undefined : value;
+  });
+  return [...names];
+}
+
+interface ZodPart {
+  readonly _zod: {
+    readonly def: {
+      readonly type: string;
+      readonly coerce?: boolean;
+      readonly values?: unknown[];
+      readonly in?: ZodPart;
+    };
+    readonly bag?: { readonly Class?: unknown };
+  };
+}
+
+/** What to say of a part instead of `said`, which is Zod's description; undefined if that is right. */
+function correctedForZod({ _zod: { def, bag } }: ZodPart, said: JsonSchema, use: Use): JsonSchema | undefined {
+  if (use === "argument") {
+    if (def.coerce === true && def.type === "date") return dateTime;
+    if (def.coerce === true && def.type === "bigint") return { type: ["string", "integer"], pattern: "^-?\\d+$" };
+    // `preprocess` and `catch` make their value of anything.
+    const takesAnything = def.type === "catch" || def.in?._zod.def.type === "transform";
+    if (takesAnything && typesBeyondJson(said).length > 0) return {};
+  }
+  const isBigint = def.type === "literal" && def.values!.every((value) => typeof value === "bigint");
+  return beyondJson(isBigint ? "bigint" : (bag?.Class ?? def.type), use);
+}
+
+/** What ArkType says about a part that JSON Schema cannot express. */
+interface ArkPart {
+  readonly code: string;
+  readonly base: unknown;
+  readonly domain?: string;
+  readonly proto?: unknown;
+  readonly unit?: unknown;
+}
+
+/** With these options, a part that JSON Schema cannot express does not keep the other parts from being described. */
 const lenient: Readonly<Record<string, (use: Use) => Record<string, unknown>>> = {
   zod: (use) => ({
     unrepresentable: "any",
-    override({ zodSchema, jsonSchema }: { zodSchema: { _zod: { def: JsonSchema } }; jsonSchema: object }): void {
-      const { type, coerce } = zodSchema._zod.def;
-      if (type === "date" && (use === "answer" || coerce === true)) Object.assign(jsonSchema, dateTime);
+    override({ zodSchema, jsonSchema }: { zodSchema: ZodPart; jsonSchema: Record<string, unknown> }): void {
+      const corrected = correctedForZod(zodSchema, jsonSchema, use);
+      if (corrected === undefined) return;
+      for (const key of Object.keys(jsonSchema)) if (!annotations.has(key)) delete jsonSchema[key];
+      Object.assign(jsonSchema, corrected);
     },
   }),
   valibot: (use) => ({
     errorMode: "ignore",
-    overrideSchema: ({ valibotSchema }: { valibotSchema: JsonSchema }) =>
-      valibotSchema["type"] === "date" && use === "answer" ? dateTime : undefined,
+    overrideSchema: ({ valibotSchema: part }: { valibotSchema: JsonSchema }) =>
+      beyondJson(typeof part["literal"] === "bigint" ? "bigint" : (part["class"] ?? part["type"]), use),
   }),
   arktype: (use) => ({
-    fallback: { default: ({ base }: { base: unknown }) => base, ...(use === "answer" && { date: () => dateTime }) },
+    fallback: {
+      default: ({ code, base, domain, proto, unit }: ArkPart) =>
+        beyondJson(code === "unit" ? typeof unit : (domain ?? proto ?? code), use) ?? base,
+    },
   }),
+};
+
+/** They stay when the description of a part is replaced. */
+const annotations: ReadonlySet<string> = new Set(["id", "title", "description", "deprecated", "default", "examples"]);
+
+/** What happens to a caller over HTTP, and how to avoid it. */
+const consequences: Readonly<Record<Use, string>> = {
+  argument: "so callers over HTTP cannot send it (400): take a text or an array, and convert it",
+  answer: "so callers over HTTP get 406 instead: return a text, an array or a plain object",
 };
 
 /** Valibot and Zod Mini leave the description to another module, to keep bundles small. */
@@ -129,7 +214,7 @@ function split(reference: string, parts: Parts): readonly [part: string, rest: s
 export class Schemas {
   /** For `components.schemas`. */
   readonly named: Map<string, unknown>;
-  /** Which schemas are not described, and why. */
+  /** Which schemas are not described or cannot be met over HTTP, and why. */
   readonly warnings: string[] = [];
   /** By content, so that a part which many messages use has one name. */
   readonly #names = new Map<string, string>();
@@ -142,6 +227,9 @@ export class Schemas {
   of(schema: StandardSchemaV1, use: Use, what: string): JsonSchema {
     try {
       const parts = partsOf(described(schema, use));
+      const types = typesBeyondJson([...parts.values()]);
+      if (types.length > 0)
+        this.warnings.push(`${what} has a type that JSON lacks (${types.join(", ")}), ${consequences[use]}`);
       return this.#placed(wholeSchema, parts, what) as JsonSchema;
     } catch (error) {
       const why = firstLine(messageOf(error));
