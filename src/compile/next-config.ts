@@ -4,8 +4,10 @@
  * Declares the few types of Next.js that it uses, so that maceken does not depend on it.
  */
 import { readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { createRequire } from "node:module";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { MaceKenError } from "../base/error.ts";
 import { buildUrl } from "../base/package-place-node.ts";
 
 interface WebpackConfig {
@@ -52,12 +54,13 @@ export function withMaceKen<T extends object>(config: T = {} as T): T {
   const use = [{ loader: fileURLToPath(new URL("bundle/next-loader.js", buildUrl)), options }];
   const files = { any: [{ path: scripts }, { path: components, content: /["']maceken["'/]/ }] };
   const rule = { condition: { all: ["node", { not: { path: leftOut } }, files] }, loaders: use };
+  const rules = { ...turbopack?.rules, "*": [turbopack?.rules?.["*"] ?? [], rule].flat() };
   // A node loads parts of itself by their paths, which tracing does not follow.
   const own = `${relative(process.cwd(), build).replaceAll("\\", "/")}/bundle/**`;
   const settings: Settings = {
     serverExternalPackages: [...new Set([...serverExternalPackages, "maceken"])],
     outputFileTracingIncludes: { ...traced, "/**": [...(traced?.["/**"] ?? []), own] },
-    turbopack: { ...turbopack, rules: { ...turbopack?.rules, "*": [turbopack?.rules?.["*"] ?? [], rule].flat() } },
+    ...(takesRules() && { turbopack: { ...turbopack, rules } }),
     webpack(given, context) {
       if (context.nextRuntime === "nodejs")
         given.module.rules.push({ test: [scripts, components], exclude: leftOut, enforce: "pre", use });
@@ -65,6 +68,32 @@ export function withMaceKen<T extends object>(config: T = {} as T): T {
     },
   };
   return { ...config, ...settings };
+}
+
+const minNextMajor = 16;
+
+/**
+ * Whether the project's Next.js understands our rule for Turbopack. An older one still works with webpack, and gets a
+ * warning. Errors: MK_USAGE if an older one runs with Turbopack.
+ */
+function takesRules(): boolean {
+  const version = installedNext();
+  if (version === undefined || !(Number.parseInt(version, 10) < minNextMajor)) return true;
+  const message = `MaceKen needs Next.js ${minNextMajor} or later, and this is ${version}`;
+  const remedy = "Run `npm install next@latest`. Until then, use webpack: leave out --turbopack.";
+  if (process.env["TURBOPACK"]) throw new MaceKenError("MK_USAGE", `${message}. ${remedy}`, { remedy });
+  process.emitWarning(`${message}. ${remedy}`, "MaceKenWarning");
+  return false;
+}
+
+/** Its version; undefined if it is not found from the working directory. */
+function installedNext(): string | undefined {
+  try {
+    const file = createRequire(join(process.cwd(), "_")).resolve("next/package.json");
+    return (JSON.parse(readFileSync(file, "utf8")) as { readonly version?: string }).version;
+  } catch {
+    return undefined;
+  }
 }
 
 export default withMaceKen;

@@ -19,9 +19,12 @@ export function withAnsweredErrors(filename: string, code: string): string {
   const { program, errors } = parseSync(filename, code, filename.endsWith(".ts") ? {} : { lang: "tsx" });
   if (errors.length > 0) return code;
   let [text, added] = [code, ""];
-  for (const statement of program.body as unknown as Node[]) {
+  const statements = program.body as unknown as Node[];
+  const named = new Set<string>();
+  for (const statement of statements) {
     if (statement.type !== "ExportNamedDeclaration" || statement["exportKind"] === "type") continue;
     const exported = exportsOf(statement);
+    for (const [, name] of exported) named.add(name);
     if (!exported.some(([, name]) => methods.has(name))) continue;
     const end: number = statement["declaration"]?.start ?? statement.end;
     text = text.slice(0, statement.start) + text.slice(statement.start, end).replace(/[^\r\n]/g, " ") + text.slice(end);
@@ -35,7 +38,26 @@ export function withAnsweredErrors(filename: string, code: string): string {
       else added += `export {${value} as ${name}};`;
     }
   }
+  added += starredHandlers(statements, named);
   return added === "" ? code : `${text}\n;${wrapper}${added}\n`;
+}
+
+/**
+ * Wraps the handlers that come from `export * from`. Their names are only known when the route runs, so every method that
+ * it does not export by name is exported here, which takes precedence. Next.js treats one that is undefined as absent.
+ */
+function starredHandlers(statements: readonly Node[], named: ReadonlySet<string>): string {
+  const sources = statements
+    .filter((each) => each.type === "ExportAllDeclaration" && each["exportKind"] !== "type" && !each["exported"])
+    .map((each): string => each["source"].raw);
+  if (sources.length === 0) return "";
+  const imports = sources.map((source, i) => `import * as __all${i} from ${source};`);
+  // Bundlers refuse `__all0.PUT` if the module has no such export.
+  const find = `const __starred=(n)=>[${sources.map((_, i) => `__all${i}`)}].find((m)=>m[n])?.[n];`;
+  const handlers = [...methods]
+    .filter((name) => !named.has(name))
+    .map((name) => `const __${name}=__answering(__starred("${name}"));export {__${name} as ${name}};`);
+  return [...imports, find, ...handlers].join("");
 }
 
 function exportsOf(statement: Node): (readonly [local: string, name: string])[] {

@@ -49,6 +49,18 @@ test("a configuration keeps its own packages, rules and webpack function, also i
   }
 });
 
+test("Next.js 15 gets a warning and no rule that it would refuse, and with Turbopack an error", async (t) => {
+  const { withMaceKen } = await load("next-config");
+  writeFiles(project, { "old/node_modules/next/package.json": '{ "version": "15.5.2" }' });
+  t.mock.method(process, "cwd", () => join(project, "old"));
+  const warn = t.mock.method(process, "emitWarning", () => {});
+  assert.equal(withMaceKen({}).turbopack, undefined);
+  assert.match(String(warn.mock.calls[0]!.arguments[0]), /needs Next\.js 16 or later, and this is 15\.5\.2/);
+  process.env["TURBOPACK"] = "1";
+  t.after(() => delete process.env["TURBOPACK"]);
+  assert.throws(() => withMaceKen({}), /needs Next\.js 16/);
+});
+
 test("components, their libraries, and what only Next.js can read stay as they are", async () => {
   writeFiles(project, { "node_modules/ui/package.json": '{ "name": "ui", "peerDependencies": { "react": "*" } }' });
   const writes = "export const f = (o) => { o.x = 1; };";
@@ -86,6 +98,8 @@ test("the handlers of a route answer the errors of calls, however they are expor
     "export const { GET, POST } = both; export { runtime };",
     "export { fail as GET, fail as POST,\n  runtime };",
     'export { GET, runtime } from "./shared.mjs";',
+    'export * from "./shared.mjs";',
+    'export * from "node:os"; export * from "./shared.mjs"; export { fail as POST };',
   ];
   const ofCall = Object.assign(new Error("sold out"), { expose: true, getResponse: () => "409" });
   const ofHono = Object.assign(new Error("other"), { getResponse: () => "418" });
