@@ -15,7 +15,7 @@ const sections = {
   Operate: ["running", "deploying", "upgrades", "data", "replicated-log", "parts", "troubleshooting"].map(
     (page) => `docs/guide/${page}.md`,
   ),
-  Reference: ["docs/reference/"],
+  Reference: ["docs/reference/", "docs/settings.md"],
   "Error codes": ["docs/errors/"],
   Examples: ["examples/"],
   Changes: ["CHANGELOG.md"],

@@ -22,6 +22,9 @@
 // - Handlers and effects can add to their span with
 //   trace.getActiveSpan()?.setAttribute("order", id). An effect's calls over
 //   HTTP or to a database appear below its span.
+// - tracestate is passed on, up to 512 characters. A peer older than 0.4.0
+//   drops it, and if such a version takes over stored work that has one, that
+//   work begins a new trace.
 // - A request continues the trace in its traceparent header. Periodic timers
 //   begin new traces, and so do messages to nodes of MaceKen 0.1.0. If a node
 //   crashes before it has delivered a message whose answer nobody awaits,

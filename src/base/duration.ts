@@ -1,23 +1,94 @@
-/** Lengths of time, as programs write them: a number of milliseconds, or a number with its unit. */
+/** Lengths of time, as programs and operators write them. Every option, flag and setting that takes one is read here. */
+import { MaceKenError } from "./error.ts";
+import { exactSpan } from "./span.ts";
 
 /**
- * `1500` is milliseconds; `"29 min"` says its unit.
+ * `1500` is milliseconds. A text has a unit, with or without a space, in short or in full: ms, s, m or min, h, d, w.
  * @example
- * const limits: Duration[] = [1500, "30 s", "29 min", "7 d"];
+ * const limits: Duration[] = [1500, "30s", "29 min", "1h30m", "7 days"];
  */
-export type Duration = number | `${number} ${"ms" | "s" | "min" | "h" | "d"}`;
+export type Duration =
+  | number
+  | `${number}${"" | " "}${"ms" | "s" | "m" | "h" | "d" | "w"}`
+  | `${number}${"" | " "}${"millisecond" | "sec" | "second" | "min" | "minute" | "hr" | "hour" | "day" | "week"}${"" | "s"}`
+  | `${number}${"d" | "h" | "m"}${number}${"h" | "m" | "min" | "s"}`;
 
-const units: Readonly<Record<string, number>> = { ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
+const dayMs = 86_400_000;
+
+/** Milliseconds by the name of a unit. */
+const unitsMs: ReadonlyMap<string, number> = new Map(
+  Object.entries({
+    "ms msec msecs millis millisecond milliseconds": 1,
+    "s sec secs second seconds": 1_000,
+    "m min mins minute minutes": 60_000,
+    "h hr hrs hour hours": 3_600_000,
+    "d day days": dayMs,
+    "w wk wks week weeks": 7 * dayMs,
+  }).flatMap(([names, ms]) => names.split(" ").map((name) => [name, ms] as const)),
+);
+
+/** The units that all versions read, from the largest. */
+const standardUnits = ["d", "h", "min", "s", "ms"] as const;
+const standardForm = /^(\d+(?:\.\d+)?) (ms|s|min|h|d)$/;
+const term = /(\d+(?:_\d+)*(?:\.\d+)?|\.\d+)\s*([a-z]+)(?:,?\s+(?:and\s+)?(?=\d))?/giy;
+/** ISO 8601 without months and years, as Java and XML write it: `PT30S`, `P1DT12H`. */
+const isoForm = /^P((?:[\d.]+[WD])*)(?:T((?:[\d.]+[HMS])+))?$/i;
 
 /** The remedy for a text that is not a duration. */
 export const unitRemedy =
-  'Write a number and its unit with a space between them: "500 ms", "30 s", "29 min", "12 h" or "7 d".';
+  'Write a number and its unit, such as "500ms", "30s", "29 min", "4h" or "7 days". Use a point for fractions, and days instead of months or years, whose length varies.';
 /** The same where a number may be given too. */
 export const durationRemedy = `${unitRemedy} In code, a number alone is milliseconds.`;
 
-/** NaN for anything that is not a duration. */
+/** NaN for anything that is not a duration, such as a text without a unit. */
 export function millisecondsOf(duration: Duration): number {
   if (typeof duration === "number") return duration;
-  const [, amount, unit] = /^(\d+(?:\.\d+)?) (ms|s|min|h|d)$/.exec(String(duration)) ?? [];
-  return unit === undefined ? Number.NaN : Number(amount) * units[unit]!;
+  const text = String(duration);
+  // Turns come here with each timer that they set.
+  const standard = standardForm.exec(text);
+  if (standard !== null) return Number(standard[1]) * unitsMs.get(standard[2]!)!;
+  return termsOf(text)?.reduce((sum, { amount, unitMs }) => sum + amount * unitMs, 0) ?? Number.NaN;
+}
+
+/** The duration as "4 h" or "90 min". Undefined if the text is not a duration. */
+export function standardDuration(text: string): Duration | undefined {
+  const ms = millisecondsOf(text as Duration);
+  if (!Number.isFinite(ms)) return undefined;
+  if (standardForm.test(text)) return text as Duration;
+  const { unitMs } = termsOf(text)!.at(-1)!;
+  const unit = standardUnits.find((name) => unitsMs.get(name) === unitMs);
+  const inLastUnit = `${ms / unitMs} ${unit}` as Duration;
+  return millisecondsOf(inLastUnit) === ms ? inLastUnit : (exactSpan(ms) as Duration);
+}
+
+/** For an option whose name ends in `Ms`, so that a text without a unit is milliseconds too. Errors: MK_USAGE. */
+export function optionMs(name: string, given: Duration): number {
+  if (typeof given !== "string") return given;
+  const ms = /^\s*\d+\s*$/.test(given) ? Number(given) : millisecondsOf(given);
+  if (!Number.isNaN(ms)) return ms;
+  throw new MaceKenError("MK_USAGE", `${name} is ${JSON.stringify(given)}, which is not a duration`, {
+    remedy: durationRemedy,
+  });
+}
+
+interface Term {
+  readonly amount: number;
+  readonly unitMs: number;
+}
+
+/** One term, or several with ever smaller units. Undefined if the text is not a duration. */
+function termsOf(given: string): Term[] | undefined {
+  const trimmed = given.trim();
+  const iso = isoForm.exec(trimmed);
+  const text = iso === null ? trimmed : `${iso[1]}${iso[2] ?? ""}`.toLowerCase();
+  const terms: Term[] = [];
+  let length = 0;
+  for (const [whole, amount, unit] of text.matchAll(term)) {
+    // A capital M means minutes to some tools and months to others.
+    const unitMs = unit === "M" ? undefined : unitsMs.get(unit!.toLowerCase());
+    if (unitMs === undefined || unitMs >= (terms.at(-1)?.unitMs ?? Infinity)) return undefined;
+    terms.push({ amount: Number(amount!.replaceAll("_", "")), unitMs });
+    length += whole.length;
+  }
+  return length > 0 && length === text.length ? terms : undefined;
 }

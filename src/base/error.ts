@@ -136,7 +136,20 @@ function cut(text: string, length: number): string {
 
 /** The message, after the name of the error's class, as at the beginning of a stack. */
 export function nameAndMessageOf(thrown: unknown): string {
-  return isError(thrown) ? `${textOf(thrown, "name") ?? "Error"}: ${messageOf(thrown)}` : messageOf(thrown);
+  const text = isError(thrown) ? `${textOf(thrown, "name") ?? "Error"}: ${messageOf(thrown)}` : messageOf(thrown);
+  return withoutFalseCalls(text);
+}
+
+/** A message may quote a caller's text. A line of it that looks like a call in a stack is joined to the line before. */
+export function withoutFalseCalls(message: string): string {
+  return message.replace(/\n(?=[^\S\n]*(?:at|caused by) )/g, " ");
+}
+
+/** The error's `stack`, in which only the calls look like calls. */
+export function ownStackOf(error: object): string | undefined {
+  const stack = textOf(error, "stack");
+  const message = textOf(error, "message") ?? "";
+  return message.includes("\n") ? stack?.replace(message, () => withoutFalseCalls(message)) : stack;
 }
 
 /** What the stack of a cause, or of an error that another joins, begins with. */
@@ -147,7 +160,7 @@ export const causedBy = "    caused by ";
  * joins, follow.
  */
 export function stackOf(thrown: unknown): string | undefined {
-  const stack = isError(thrown) ? textOf(thrown, "stack") : undefined;
+  const stack = isError(thrown) ? ownStackOf(thrown) : undefined;
   if (stack === undefined) return undefined;
   const own = textOf(thrown as Error, "message") ?? "";
   const whole = messageOf(thrown);
@@ -174,7 +187,7 @@ function stacksBelow(thrown: object, told: unknown[]): string {
   for (const each of [...joinedBy(thrown), propertyOf(thrown, "cause")]) {
     if (!isError(each) || told.includes(each) || told.length >= reasonsMax) continue;
     told.push(each);
-    const calls = callsIn(textOf(each, "stack") ?? "");
+    const calls = callsIn(ownStackOf(each) ?? "");
     if (calls !== "") text += `\n${causedBy}${cut(firstLine(nameAndMessageOf(each)), 200)}${calls}`;
     text += stacksBelow(each, told);
   }

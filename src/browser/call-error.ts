@@ -26,7 +26,9 @@ export class CallError extends Error {
     certainlyDidNotRun = false,
   ) {
     super(`HTTP status ${status}`);
-    const code = status === 401 || status === 403 ? "MK_UNAUTHENTICATED" : "MK_CLIENT_UNREACHABLE";
+    // A server in front of the node refuses a body, a URL or a head that is too long without a code of ours.
+    const other = /413|414|431/.test(`${status}`) ? "MK_TOO_LARGE" : "MK_CLIENT_UNREACHABLE";
+    const code = status === 401 || status === 403 ? "MK_UNAUTHENTICATED" : other;
     Object.assign(this, { code }, told, { status, certainlyDidNotRun });
   }
 }

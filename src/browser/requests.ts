@@ -24,7 +24,7 @@ export interface Requests {
 export const ticketHeaders = { accept: "application/vnd.maceken.ticket+json" };
 
 export function requestsTo(base: string, options: BrowserOptions): Requests {
-  const url = base.replace(/\/$/, "");
+  const url = base.replace(/[\s/]+$/, "");
   const paused = new Set<() => void>();
   const ofProgram = options.headers;
   const fetchFrom: Requests["send"] = async (path, headers, signal, body, given) =>
@@ -84,7 +84,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
  * there were earlier tries.
  */
 const refusalOfNode = /^(40[0145]MK_(UNAUTH|HTTP)|41[35]MK_|422MK_KEY)/;
-const refusalOfProxy = /^4(0[01345]|1[35]|29)/;
+const refusalOfProxy = /^4(0[01345]|1[345]|29|31)/;
 
 /** A browser would take the keys "." and ".." for steps between folders. The node knows no such keys. */
 export const messagePath = (service: string, method: string): string =>

@@ -2,6 +2,7 @@
  * `maceken/check`, the model checker: explores every state that a declared world can reach and checks the world's
  * properties in each. Its verdict is true, or names what it leaves out.
  */
+import type { Duration } from "../base/duration.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
@@ -49,8 +50,8 @@ export {
 export interface CheckOptions {
   /** The search ends after this many states. Default: limited only by memory. */
   readonly maxStates?: number | undefined;
-  /** The search ends after this time. Default: no limit. */
-  readonly maxSeconds?: number | undefined;
+  /** The search ends after this time: a number of seconds, or a text such as "5 min". Default: no limit. */
+  readonly maxSeconds?: number | Extract<Duration, string> | undefined;
   /** How many turns from the initial state the search goes. Default: no limit. */
   readonly maxDepth?: number | undefined;
   /**

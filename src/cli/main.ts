@@ -9,7 +9,7 @@ import { commands, loadCommands } from "./commands.ts";
 import { exitCodeOf } from "./command/exit-codes.ts";
 import { withLogOption } from "./command/log-option.ts";
 import { print, printError } from "./command/output.ts";
-import { parseCommand, suggestion } from "./command/parse.ts";
+import { cleanArguments, parseCommand, suggestion } from "./command/parse.ts";
 
 async function main(args: readonly string[]): Promise<number> {
   const [name, ...rest] = args;
@@ -42,7 +42,7 @@ async function find(name: string): Promise<CommandSpec> {
   );
 }
 
-const args = process.argv.slice(2);
+const args = cleanArguments(process.argv.slice(2));
 try {
   process.exitCode = await main(args);
 } catch (error) {

@@ -26,7 +26,8 @@ const ignored = ["application_name", "binary", "query_timeout", "statement_timeo
 
 /** Errors: MK_USAGE. */
 export function parseLogUrl(text: string, ports = nodePorts): LogUrl {
-  const [, scheme, user, hosts, path = "", query = ""] = form.exec(text) ?? [];
+  const [, scheme, user, hosts, givenPath = "", query = ""] = form.exec(String(text).trim()) ?? [];
+  const path = givenPath.replace(/(?<=[^/])\/+$/, "");
   if (scheme === undefined || hosts === undefined) throw notUrl("--log is not a URL such as postgres://db1,db2/app");
   const parameters = new URLSearchParams(query);
   const copies = parameters.get("copies");

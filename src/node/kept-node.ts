@@ -7,7 +7,7 @@ import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { setImmediate } from "../base/timers-node.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
-import { showHostPort } from "../transport/addresses.ts";
+import { parseHostPort, showHostPort } from "../transport/addresses.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { nodeInternals, standFor } from "./node.ts";
@@ -205,7 +205,9 @@ export class KeptNode<S> {
 /** Where the options leave the port to the system, those who know the node's port go on using it. */
 function onSamePorts<S>(options: NodeOptions<S>, { address }: MaceNode<S>): NodeOptions<S> {
   const kept = (["listen", "http", "admin"] as const).flatMap((name) =>
-    /(?:^|:)0$/.test(options[name] ?? "") && address[name] !== undefined ? [[name, showHostPort(address[name])]] : [],
+    options[name] !== undefined && address[name] !== undefined && parseHostPort(options[name], name).port === 0
+      ? [[name, showHostPort(address[name])]]
+      : [],
   );
   return { ...options, ...Object.fromEntries(kept) };
 }

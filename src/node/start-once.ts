@@ -6,6 +6,7 @@ import type { MaceNode } from "./clients/mace-node.ts";
 import { StartAgain } from "./moving/new-process.ts";
 import { start } from "./node.ts";
 import { checkedOptions } from "./running/checked-options.ts";
+import { withoutLineEnds } from "./running/line-ends.ts";
 import type { NodeOptions } from "./running/node-options.ts";
 import { OpenedParts } from "./running/opened-parts.ts";
 import { loadRetired } from "./running/retired-modules.ts";
@@ -28,7 +29,7 @@ export async function startOnce<S>(
   opened.closeWith(useInstancesOf(app.servicesAt));
   try {
     await enterEmptyContext(() => loadRetired(app));
-    return await enterEmptyContext(() => start(checkedOptions(options, app), opened, earlier));
+    return await enterEmptyContext(() => start(checkedOptions(withoutLineEnds(options), app), opened, earlier));
   } catch (error) {
     await enterEmptyContext(() => opened.close());
     if (error instanceof StartAgain) return startOnce({ ...options, ...error.options }, earlier);

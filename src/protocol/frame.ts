@@ -35,6 +35,9 @@ export const partFrame = 66;
 /** Between the parts of one node: about requests from outside. Drivers write and read it, and nothing of it is stored. */
 export const passedFrame = 67;
 
+/** The `tracestate` of the trace in the frame before. It has a frame of its own, which older nodes skip without losing the trace. */
+export const traceStateFrame = 68;
+
 /**
  * Whether this frame says that the peer skips unknown frames. It is an acknowledgement of message 0, before everything
  * else on an open connection. Nodes of commit 1d47747 never send one, and ignore it. The greeting has no room for this:

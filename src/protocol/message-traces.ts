@@ -8,12 +8,31 @@
 const most = 10_000;
 
 export const longestTrace = 100;
+/** As much as W3C Trace Context asks everybody to pass on. */
+export const maxTraceStateLength = 512;
+
+/** A trace is a `traceparent`, and then a space and a `tracestate` if there is one. */
+export function joinTrace(parent: string, state: string): string {
+  return state === "" ? parent : `${parent} ${state}`;
+}
+
+export function splitTrace(trace: string): readonly [parent: string, state: string] {
+  const space = trace.indexOf(" ");
+  return space < 0 ? [trace, ""] : [trace.slice(0, space), trace.slice(space + 1)];
+}
 
 export class MessageTraces {
   readonly #byNumber = new Map<number, string>();
 
   set(number: number, trace: string): void {
     if (this.#byNumber.size < most) this.#byNumber.set(number, trace);
+  }
+
+  /** Adds the `tracestate` to a trace that has just come. */
+  addState(number: number, state: string): void {
+    const trace = this.#byNumber.get(number);
+    if (trace === undefined || state.length > maxTraceStateLength) return;
+    this.#byNumber.set(number, joinTrace(splitTrace(trace)[0], state));
   }
 
   of(number: number): string | undefined {

@@ -3,11 +3,12 @@
  * channel allows: released messages, durable acknowledgements. Losing a session loses nothing; the next one goes on from
  * what the handshake says. Output is collected as length-prefixed frames for the transport to write at once.
  */
+import { splitTrace } from "./message-traces.ts";
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
 import { Writer } from "../codec/writer.ts";
 import type { Channel } from "./channel.ts";
-import { fateFrame, frameType, partFrame, traceFrame, writeHello, type Hello } from "./frame.ts";
+import { fateFrame, frameType, partFrame, traceFrame, traceStateFrame, writeHello, type Hello } from "./frame.ts";
 
 /** Room for the names and numbers around the arguments: the limit of a message counts only the arguments. */
 export const frameOverheadBytes = 4096;
@@ -147,7 +148,11 @@ export class Session {
    */
   #announce(trace: string | undefined, fate: number | undefined): boolean {
     const { output, peerSkips } = this;
-    if (peerSkips === "yes" && trace !== undefined) this.#about(traceFrame, () => output.string(trace));
+    if (peerSkips === "yes" && trace !== undefined) {
+      const [parent, state] = splitTrace(trace);
+      this.#about(traceFrame, () => output.string(parent));
+      if (state !== "") this.#about(traceStateFrame, () => output.string(state));
+    }
     if (peerSkips === "yes" && fate !== undefined) this.#about(fateFrame, () => output.u8(fate));
     // Peers of the first release say nothing by themselves.
     if (peerSkips === "unknown" && !this.#isAsked) this.#frame(() => output.u8(frameType.ping));

@@ -132,7 +132,8 @@ export function checkedHttpOptions<U>(options: HttpOptions<U>): HttpOptions<U> {
   if (other !== undefined) throw invalid(`has no option ${JSON.stringify(other)}`);
   for (const [name, hook] of Object.entries({ authenticate, status }))
     if (hook !== undefined && typeof hook !== "function") throw invalid(`needs a function as \`${name}\``);
-  if (basePath !== undefined && !/^(?:\/[^/?#]+)+$/.test(basePath))
+  const path = typeof basePath === "string" ? basePath.trim().replace(/\/$/, "") : basePath;
+  if (path !== undefined && (String(basePath).trim() === "" || !/^(?:\/[^/?#]+)*$/.test(path)))
     throw invalid(`needs a path such as "/api" as \`basePath\`, not ${JSON.stringify(basePath)}`);
   if (typeof openapi !== "boolean" && (typeof openapi !== "object" || openapi === null))
     throw invalid("needs true or an object as `openapi`");
@@ -141,7 +142,7 @@ export function checkedHttpOptions<U>(options: HttpOptions<U>): HttpOptions<U> {
     if (value !== undefined && typeof value !== openApiTypes[name])
       throw invalid(`needs the type ${openApiTypes[name]} as \`openapi.${name}\``);
   }
-  return options;
+  return path === basePath ? options : { ...options, basePath: (path || undefined) as typeof basePath };
 }
 
 function invalid(why: string): MaceKenError {

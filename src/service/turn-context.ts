@@ -28,13 +28,15 @@ export interface Timer {
   readonly dueAt: number;
 }
 
-/** At least five fields: what lacks one does not compile. */
-export type CronExpression = `${string} ${string} ${string} ${string} ${string}`;
+/** At least five fields, or a shortcut: an expression that lacks a field does not compile. */
+export type CronExpression =
+  | `${string} ${string} ${string} ${string} ${string}`
+  | `@${"yearly" | "annually" | "monthly" | "weekly" | "daily" | "midnight" | "hourly"}`;
 
 /**
  * When a periodic timer fires: every so often, or at the times of a cron expression. `timeZone` is one of Intl's, default "UTC", never the machine's.
  * With a `name`, `every` may be called again, as in `restarted()`: the same schedule leaves the timer as it is, and another one replaces it.
- * `0 18 L * *` is 18:00 on the last day of each month.
+ * `0 18 L * *` is 18:00 on the last day of each month. A sixth field, in front, is the second.
  *
  * When the clocks change, a schedule that names every hour, such as `30 * * * *`, keeps its rhythm: it fires in both passes of a repeated hour, and
  * not for a skipped one. Any other schedule fires once for a repeated time, and right after the gap for a skipped one.

@@ -2,6 +2,7 @@
  * Simulates a declared world for a number of seeds. If a seed fails, it finds out which faults and calls are needed for
  * the same violation. A single run is in world.ts.
  */
+import { type Duration, optionMs } from "../base/duration.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { SeededChoices } from "./time/choices.ts";
 import {
@@ -46,12 +47,12 @@ export interface SimulateOptions {
   /** The largest number of faults that are drawn for a run. Default 12. */
   readonly maxFaults?: number | undefined;
   /** For how long faults happen, in simulated ms. Default: 300 ms, 3 s or 30 s, depending on the seed. */
-  readonly faultyMs?: number | undefined;
+  readonly faultyMs?: Duration | undefined;
   /**
    * How long a world has to finish its work after all faults are over, in simulated ms. At least 60,000; default
    * 130,000.
    */
-  readonly settleMs?: number | undefined;
+  readonly settleMs?: Duration | undefined;
   /**
    * "when needed": nodes that all dial each other connect only when one has a message for the other, and know each
    * other's keys from the start. For worlds of hundreds of nodes, each of which talks to few others. Default "at once".
@@ -269,7 +270,8 @@ function resultOfRun({ timeline, clients }: World): Pick<SimulationResult, "trac
 }
 
 function settingsOf(seed: number, options: SimulateOptions): WorldSettings {
-  const settings = drawSettings(new SeededChoices(seed), options.faultyMs);
+  const faultyMs = options.faultyMs === undefined ? undefined : optionMs("faultyMs", options.faultyMs);
+  const settings = drawSettings(new SeededChoices(seed), faultyMs);
   // Without faults no process restarts, so the logs are never read. They need neither snapshots nor many files, and no
   // memory.
   const unread =
@@ -320,7 +322,7 @@ async function runSeed(
     plan: plan.faults,
     faultyUntilMs: Math.max(0, ...(options.schedule ?? []).map(endOfFault)),
     calls: plan.calls,
-    settleMs: options.settleMs ?? settleMs,
+    settleMs: optionMs("settleMs", options.settleMs ?? settleMs),
     maxTurnsInARow: options.maxTurnsInARow,
     onCircling,
     checksReference: options.reference ?? true,

@@ -3,10 +3,10 @@ import { MaceKenError } from "../base/error.ts";
 import type { HostPort } from "./transport.ts";
 import { isFingerprint } from "./identity-node.ts";
 
-/** Errors: MK_USAGE, which names `what`. */
+/** Also takes an address that was copied from a URL: `http://HOST:PORT/`. Errors: MK_USAGE, which names `what`. */
 export function parseHostPort(given: string, what: string): HostPort {
   // A program without types may give a port as a number.
-  const text = typeof given === "string" ? given : "";
+  const text = typeof given === "string" ? given.trim().replace(/^(?:http|tcp):\/\/|\/$/gi, "") : "";
   const colon = text.lastIndexOf(":");
   const host = text.slice(0, Math.max(colon, 0)).replace(/^\[(.*)\]$/, "$1");
   const digits = text.slice(colon + 1);
@@ -38,9 +38,9 @@ interface PeerAddress {
 
 /** `label` says in error messages where the text comes from. Errors: MK_USAGE. */
 export function parsePeerAddress(text: string | null, label: string): PeerAddress {
-  if (text === null || text === "") return { address: undefined, key: undefined };
+  if (text === null) return { address: undefined, key: undefined };
   if (typeof text !== "string") return { address: parseHostPort(text, label), key: undefined };
-  const [where = "", key, ...more] = text.split("#");
+  const [where = "", key, ...more] = text.split("#").map((piece) => piece.trim());
   if (more.length > 0 || (key !== undefined && !isFingerprint(key))) {
     throw new MaceKenError(
       "MK_USAGE",

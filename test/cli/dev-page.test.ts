@@ -20,8 +20,10 @@ test("another site can neither kill a node, nor show the page in a frame to have
 
   for (const method of ["GET", "POST", "OPTIONS"]) assert.equal((await ask(method, "/nodes/shop")).statusCode, 405);
   assert.equal((await ask("DELETE", "/nodes/shop", { host: "other.example" })).statusCode, 403);
+  for (const headers of [{ origin: "http://other.example" }, { "sec-fetch-site": "same-site" }])
+    assert.equal((await ask("DELETE", "/nodes/shop", headers)).statusCode, 403);
   assert.equal(kills, 0);
   assert.equal((await ask("GET", "/")).headers["content-security-policy"], "frame-ancestors 'self'");
-  await ask("DELETE", "/nodes/shop");
+  await ask("DELETE", "/nodes/shop", { origin: `http://127.0.0.1:${port}` });
   assert.equal(kills, 1);
 });

@@ -38,7 +38,7 @@ test("a length of time may have a unit; what is none is refused", () => {
   node.call("clock.every", ["1 d"]);
   world.pass(2 * 86_400_000);
   assert.deepEqual(fired(), ["2026-01-01T01:30 once", "2026-01-02T00:00 tick", "2026-01-03T00:00 tick"]);
-  for (const wrong of ["90min", "-1 min", "x", "1 year", Number.NaN, -1])
+  for (const wrong of ["90", "-1 min", "x", "1 year", Number.NaN, -1])
     assert.equal(codeOf(node.call("clock.schedule", [wrong])), "MK_TIMER_PERIOD", String(wrong));
   for (const wrong of [
     "0 ms",

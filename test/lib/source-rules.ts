@@ -63,7 +63,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "@opentelemetry/api": ["node"],
   "@standard-schema/spec": ["service", "turn", "node", "check"],
   asn1js: ["transport"],
-  croner: ["turn"],
+  croner: ["service", "turn"],
   // The public interface, by its name: the library is a program like any other.
   maceken: ["library"],
   "magic-string": ["compile"],

@@ -11,7 +11,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { context, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
+import { context, createTraceState, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import {
   BasicTracerProvider,
@@ -99,7 +99,9 @@ async function finished(name: string): Promise<void> {
 
 test("a trace follows an order over three nodes and a restart", async () => {
   const first = await startShop();
-  const root = trace.getTracer("test").startSpan("POST /order");
+  const traceState = createTraceState("ot=th:c,shop=1");
+  const caller = { traceId: "56".repeat(16), spanId: "78".repeat(8), traceFlags: 1, traceState };
+  const root = trace.getTracer("test").startSpan("POST /order", {}, trace.setSpanContext(context.active(), caller));
   const key = { idempotencyKey: "order-1" };
   const order = (node: typeof first): Promise<unknown> => (node.client as any)("shop", key).order("a piano");
   const lost = context.with(trace.setSpan(context.active(), root), () => order(first));
@@ -115,7 +117,7 @@ test("a trace follows an order over three nodes and a restart", async () => {
   ];
   assert.equal(await order(nodes[2]!), "sent: a van for a piano");
   const traceparent = `00-${"12".repeat(16)}-${"34".repeat(8)}-01`;
-  const headers = { traceparent, "content-type": "application/json" };
+  const headers = { traceparent, tracestate: "a=1, b=2", "content-type": "application/json" };
   await fetch(`http://${at(nodes[2]!.address.http!.port)}/shop/forget`, { method: "POST", headers, body: "[]" });
   await finished("stock.run");
   for (const node of nodes) await node.stop();
@@ -125,6 +127,8 @@ test("a trace follows an order over three nodes and a restart", async () => {
   assert.deepEqual(failed.status, { code: SpanStatusCode.ERROR, message: "not written yet" });
   const { traceId } = root.spanContext();
   const spans = all.filter((span) => span.spanContext().traceId === traceId);
+  assert.equal(failed.spanContext().traceState?.serialize(), "a=1,b=2");
+  for (const span of spans) assert.equal(span.spanContext().traceState?.serialize(), "ot=th:c,shop=1", pathOf(span));
   const order1 = "POST /order > shop.order";
   const reserved = `${order1} > stock.runAfter`;
   // Below each turn are those that it caused, also the later turns of its own handler.

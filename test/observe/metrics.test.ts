@@ -94,8 +94,8 @@ test("the program's own metrics are read from the state; one that throws is left
   const program = programMetrics(definition, state, ({ message }) => notes.push(message));
   const text = metricsText(newKernel(), { unanswered: 0, isHeldBack: false, program });
   assert.equal(
-    text.slice(text.indexOf("# TYPE shop")),
-    `# TYPE shop_orders gauge\nshop_orders 1\n# TYPE shop_orders_total counter\nshop_orders_total{kind="pack\\"ing"} 2\nshop_orders_total{kind="sent"} 3\n`,
+    text.slice(text.indexOf("# TYPE shop")).replace(/^# HELP shop_orders_total \S.*\n/m, "(help)"),
+    `# TYPE shop_orders gauge\nshop_orders 1\n(help)# TYPE shop_orders_total counter\nshop_orders_total{kind="pack\\"ing"} 2\nshop_orders_total{kind="sent"} 3\n`,
   );
   assert.deepEqual(notes, [
     "the metric shop_broken cannot be read: no stock",

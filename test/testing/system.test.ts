@@ -449,7 +449,7 @@ describe("a mistake is named", () => {
     // @ts-expect-error: no such node
     assert.throws(() => system.crash("stocks"), { message: /did you mean stock\?/ });
     // @ts-expect-error: no such unit
-    await assert.rejects(system.advance("5 minutes"), { code: "MK_USAGE", remedy: /"500 ms", "30 s", "29 min"/ });
+    await assert.rejects(system.advance("5 months"), { code: "MK_USAGE", remedy: /"500ms", "30s", "29 min"/ });
     assert.throws(() => system.partition("stock", "stock"), { code: "MK_USAGE" });
     for (const now of ["2026-11-03", new Date("?")])
       await assert.rejects(startSystem({ stock }, { now: now as Date }), { code: "MK_USAGE" });

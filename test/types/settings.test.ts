@@ -79,6 +79,6 @@ test("settings from the environment set timers, and options that are undefined h
 });
 
 test("a setting that is missing or misspelt is refused", () => {
-  for (const text of [undefined, "", "5", "5s", "-1 s", "5 minutes", "* * * *"])
+  for (const text of [undefined, "", "5", "5 ss", "-1 s", "5 months", "* * * *"])
     for (const check of [duration, cron]) assert.throws(() => check(text), { code: "MK_USAGE" }, text);
 });

@@ -1,5 +1,6 @@
 /** Runs a search in slices: reports its progress, and stops it when time is up or it is asked to, even inside a handler. */
 import { createContext, Script } from "node:vm";
+import { type Duration, optionMs } from "../../base/duration.ts";
 import { leaveTrapped } from "../../sim/time/turn-traps.ts";
 
 const sliceMs = 200;
@@ -7,7 +8,7 @@ const sliceMs = 200;
 const patienceMs = 300;
 
 export interface WatchOptions {
-  readonly maxSeconds?: number | undefined;
+  readonly maxSeconds?: number | Extract<Duration, string> | undefined;
   readonly signal?: { readonly aborted: boolean } | undefined;
   /** Ctrl-C stops the search, wherever it is. */
   readonly heedsInterrupt?: boolean | undefined;
@@ -15,12 +16,17 @@ export interface WatchOptions {
 
 export class SearchWatch {
   readonly #options: WatchOptions;
+  readonly #maxSeconds: number;
   readonly #begun = performance.now();
   #isEnded = false;
   #guarded: { readonly script: Script; readonly context: { run?: () => void } } | undefined;
 
   constructor(options: WatchOptions) {
     this.#options = options;
+    const { maxSeconds = Infinity } = options;
+    // A bare number is seconds, also as a text.
+    const hasUnit = typeof maxSeconds === "string" && Number.isNaN(Number(maxSeconds));
+    this.#maxSeconds = hasUnit ? optionMs("maxSeconds", maxSeconds) / 1000 : Number(maxSeconds ?? Infinity);
   }
 
   get seconds(): number {
@@ -28,14 +34,13 @@ export class SearchWatch {
   }
 
   get isOver(): boolean {
-    const { signal, maxSeconds = Infinity } = this.#options;
-    return this.#isEnded || signal?.aborted === true || this.seconds >= maxSeconds;
+    return this.#isEnded || this.#options.signal?.aborted === true || this.seconds >= this.#maxSeconds;
   }
 
   /** Calls `step` until it returns something. `tell` is called several times a second. */
   async run<End>(step: () => End | undefined, tell: () => void): Promise<End | "stopped"> {
     let end: End | undefined;
-    const leftMs = (): number => ((this.#options.maxSeconds ?? Infinity) - this.seconds) * 1000;
+    const leftMs = (): number => (this.#maxSeconds - this.seconds) * 1000;
     let slices = 0;
     const slice = (): void => {
       // In here, because Node may lose a Ctrl-C that comes just before a slice, as the answer to this line would.

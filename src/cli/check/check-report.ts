@@ -91,7 +91,7 @@ function endInWords(result: CheckResult, { definition, options }: ReportFacts): 
     case "walked":
       return `${whole(transitions)} steps of random walks, seed ${options.walk?.seed}; random walks do not visit every state`;
     default:
-      if (options.maxSeconds !== undefined && seconds >= options.maxSeconds)
+      if (typeof options.maxSeconds === "number" && seconds >= options.maxSeconds)
         return `stopped after ${whole(seconds)} s because of --max-seconds${options.walk === undefined ? `; ${open}` : ""}`;
       return options.walk === undefined ? `stopped; ${open}` : `stopped, seed ${options.walk.seed}`;
   }

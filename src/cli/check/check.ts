@@ -13,7 +13,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { loadApps, loadWorld } from "../command/load-world.ts";
 import { print, printJson, printStyled } from "../command/output.ts";
-import { usage } from "../command/parse.ts";
+import { usage, wholeNumber } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { partDirectory, readParts } from "../../node/places/parts-directory.ts";
@@ -53,7 +53,13 @@ export const command: CommandSpec = {
   options: {
     "max-states": { type: "string", value: "N", help: "stop after this many states" },
     "max-depth": { type: "string", value: "N", help: "go no further than this many turns from the initial state" },
-    "max-seconds": { type: "string", value: "N", help: "stop after this time" },
+    "max-seconds": {
+      type: "number",
+      least: 0,
+      unit: "s",
+      value: "TIME",
+      help: "stop after this time, such as 90 or 5min",
+    },
     walk: {
       type: "string",
       value: "STEPS",
@@ -85,6 +91,7 @@ export const command: CommandSpec = {
       type: "string",
       value: "KIND",
       multiple: true,
+      isList: true,
       help: "also try this fault at any time: lost disk, or restored backup",
     },
     crashes: {
@@ -225,16 +232,14 @@ function exitOf({ verdict }: CheckResult, isStrict: boolean): number {
 
 function countOf(input: CommandInput, name: string): number | undefined {
   const text = input.values[name];
-  if (text === undefined) return undefined;
-  if (!/^\d{1,15}$/.test(text)) throw usage(command, `--${name} must be a whole number, not ${JSON.stringify(text)}`);
-  return Number(text);
+  return text === undefined ? undefined : wholeNumber(command, `--${name}`, text, { least: 0 });
 }
 
 function optionsOf(input: CommandInput): CheckOptions {
   const count = (name: string): number | undefined => countOf(input, name);
   const [maxStates, maxSeconds, maxDepth, steps, crashes] = [
     count("max-states"),
-    count("max-seconds"),
+    input.numbers["max-seconds"],
     count("max-depth"),
     count("walk"),
     count("crashes"),

@@ -2,6 +2,7 @@
  * `maceken simulate`: runs a declared world with injected faults, seed after seed, until a property or a guarantee is
  * violated or all seeds are done. The simulation itself is in sim/.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import { maskedFaults, unmaskedFaults, type FaultKind, type TraceLine } from "../../sim/sim.ts";
 import { simulate, type InternalOptions, type SimulationResult, type SimulationViolation } from "../../sim/simulate.ts";
 import { membersOf } from "../../sim/world/members.ts";
@@ -28,23 +29,36 @@ export const command: CommandSpec = {
     `Exit code ${exitCode.incomplete}: nothing was violated, but a \`sometimes\` property was never reached.`,
   arguments: [{ name: "FILE", help: "the world's module, TypeScript or JavaScript" }],
   options: {
-    seed: { type: "string", value: "N", help: "first seed; default 1" },
-    seeds: { type: "string", value: "M", help: "number of seeds to run; default 100, or 1 with --verbose" },
+    seed: { type: "number", least: 0, anyNotation: true, value: "N", help: "first seed; default 1" },
+    seeds: {
+      type: "number",
+      least: 0,
+      anyNotation: true,
+      value: "M",
+      help: "number of seeds to run; default 100, or 1 with --verbose",
+    },
     faults: {
       type: "string",
       value: "KIND",
       multiple: true,
+      isList: true,
       help: "only this kind of fault, or none; default: every kind that an app cannot notice",
     },
     "faulty-ms": {
-      type: "string",
-      value: "MS",
+      type: "number",
+      unit: "ms",
+      least: 0,
+      anyNotation: true,
+      value: "TIME",
       help: "how long faults occur, in simulated time; default: depends on the seed",
     },
     "settle-ms": {
-      type: "string",
-      value: "MS",
-      help: "time allowed afterwards to finish all pending work; default 130000",
+      type: "number",
+      unit: "ms",
+      least: 0,
+      anyNotation: true,
+      value: "TIME",
+      help: "time allowed afterwards to finish all pending work; default 130s; a bare number is milliseconds",
     },
     "no-shrink": { type: "boolean", help: "show the failing run as it was found, without looking for a smaller one" },
     verbose: { type: "boolean", help: "print every event of every run" },
@@ -62,14 +76,14 @@ async function run(input: CommandInput): Promise<number> {
   const unknown = faults.find((kind) => kind !== "none" && !(kinds as readonly string[]).includes(kind));
   if (unknown !== undefined)
     throw usage(command, `--faults must be none or one of ${kinds.join(", ")}, not ${JSON.stringify(unknown)}`);
-  const seed = numberOf(input, "seed", 1);
+  const seed = input.numbers["seed"] ?? 1;
   const definition = await loadWorld(file);
   const progress = progressLine(process.stderr);
-  const seeds = numberOf(input, "seeds", isVerbose ? 1 : 100);
+  const seeds = input.numbers["seeds"] ?? (isVerbose ? 1 : 100);
   const options = {
     ...(faults.length === 0 ? {} : { faults: kinds.filter((kind) => faults.includes(kind)) }),
-    ...(input.values["faulty-ms"] === undefined ? {} : { faultyMs: numberOf(input, "faulty-ms", 0) }),
-    ...(input.values["settle-ms"] === undefined ? {} : { settleMs: numberOf(input, "settle-ms", 0) }),
+    faultyMs: input.numbers["faulty-ms"],
+    settleMs: input.numbers["settle-ms"],
   };
   const result = await simulate(definition, {
     seed,
@@ -84,7 +98,7 @@ async function run(input: CommandInput): Promise<number> {
   const flags = [
     ...faults.map((kind) => `--faults ${kind.includes(" ") ? JSON.stringify(kind) : kind}`),
     ...["faulty-ms", "settle-ms"].flatMap((name) =>
-      input.values[name] === undefined ? [] : [`--${name} ${input.values[name]}`],
+      input.numbers[name] === undefined ? [] : [`--${name} ${input.numbers[name]}`],
     ),
   ];
   const again = ["maceken simulate", file, ...flags].join(" ");
@@ -92,15 +106,6 @@ async function run(input: CommandInput): Promise<number> {
   else await print(`${asText(result, definition, again, seed)}${test === undefined ? "" : `or as a test:\n\n${test}`}`);
   if (result.violation !== undefined) return exitCode.failure;
   return result.unreached.length === 0 ? exitCode.ok : exitCode.incomplete;
-}
-
-function numberOf(input: CommandInput, name: string, usual: number): number {
-  const text = input.values[name];
-  if (text === undefined) return usual;
-  const number = Number(text);
-  if (!Number.isSafeInteger(number) || number < 0)
-    throw usage(command, `--${name} must be a whole number, not ${JSON.stringify(text)}`);
-  return number;
 }
 
 /** Says which seed is running. */
@@ -172,7 +177,7 @@ function violationText(
 }
 
 function lineOf({ atMs, node, what }: TraceLine, width: number): string {
-  return `${atMs.toFixed(3).padStart(14)}  ${node.padEnd(width)}  ${what.split("\n")[0]}`;
+  return `${atMs.toFixed(3).padStart(14)}  ${node.padEnd(width)}  ${visibleLine(what.split("\n")[0]!)}`;
 }
 
 function widthOf(definition: WorldDefinition): number {

@@ -14,8 +14,14 @@ export interface ArgumentSpec {
 }
 
 export interface OptionSpec {
-  /** "number" is a whole number from `least` to `most`. */
+  /** "number" is a whole number from `least` to `most`, or else a duration or size if the option has a `unit`. */
   readonly type: "string" | "boolean" | "number";
+  /** The unit of a bare number, of `least` and `most`, and of the result, which may then be a fraction. */
+  readonly unit?: "ms" | "s" | "MB";
+  /** A bare number may also be written as `1e6` or `0xff`. */
+  readonly anyNotation?: boolean;
+  /** With `multiple`: one value may name several, with commas between them. */
+  readonly isList?: boolean;
   readonly help: string;
   /** An earlier name of the option, which still works. Only for options without a value. */
   readonly formerly?: string;

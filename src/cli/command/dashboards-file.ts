@@ -5,7 +5,8 @@
 import { createReadStream } from "node:fs";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { dashboardAddress, isToken, mostNodes, type NodeDashboard } from "../../node/operators/find-client.ts";
+import { tokenProblem } from "../../node/http/admin-token.ts";
+import { dashboardAddress, mostNodes, type NodeDashboard } from "../../node/operators/find-client.ts";
 
 /** Its name beside the data directories of `maceken dev`. */
 export const devDashboardsName = "dashboards.txt";
@@ -27,18 +28,36 @@ export async function readDashboards(path: string): Promise<NodeDashboard[]> {
   const bytes = Buffer.concat(pieces);
   if (bytes.length > mostBytes) throw wrong(" is larger than 1 MiB");
   const found = new Map<string, NodeDashboard>();
-  for (const [i, line] of bytes.toString().split("\n").entries()) {
-    const [node = "", given = "", token, more] = line.trim().split(/\s+/);
-    if (node === "" || node.startsWith("#")) continue;
+  for (const [i, line] of decoded(bytes)
+    .split(/\r*\n|\r/)
+    .entries()) {
+    const words = withoutComment(line.trim().split(/\s+/));
+    const [node = "", given = "", token, more] = words;
+    if (node === "") continue;
     const address = dashboardAddress(given);
     const at = `, line ${i + 1}: `;
+    if (words.join("").includes("\ufffd")) throw wrong(`${at}the file is not saved as UTF-8`);
     if (!isName(node)) throw wrong(`${at}the first word is not the name of a node`);
     if (address === undefined) throw wrong(`${at}the second word is not HOST:PORT, or a URL without a password`);
-    if (token !== undefined && !isToken(token)) throw wrong(`${at}a token has at least 16 characters, without accents`);
+    const problem = token === undefined ? undefined : tokenProblem(token);
+    if (problem !== undefined) throw wrong(`${at}the token ${problem}`);
     if (more !== undefined) throw wrong(`${at}there are more than three words`);
     if (found.has(node)) throw wrong(`${at}an earlier line names the same node`);
     found.set(node, { node, address, ...(token === undefined ? {} : { token }) });
   }
   if (found.size === 0 || found.size > mostNodes) throw wrong(` must name 1 to ${mostNodes} nodes`);
   return [...found.values()];
+}
+
+/** UTF-8, or UTF-16 as PowerShell and Notepad write it, in which every other byte of this file is zero. */
+function decoded(bytes: Buffer): string {
+  if (bytes.length % 2 === 1 || !bytes.includes(0)) return bytes.toString();
+  const isBigEndian = bytes[0] === 0xfe || bytes[0] === 0;
+  return (isBigEndian ? bytes.swap16() : bytes).toString("utf16le");
+}
+
+/** A comment begins with `#`, and so may a token. */
+function withoutComment(words: readonly string[]): readonly string[] {
+  const start = words.findIndex((word, i) => word.startsWith("#") && (i !== 2 || tokenProblem(word) !== undefined));
+  return start < 0 ? words : words.slice(0, start);
 }

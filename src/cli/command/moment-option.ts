@@ -6,9 +6,10 @@ import { usage, wholeNumber } from "./parse.ts";
 export type TurnOrTime = { readonly turn: number } | { readonly ms: number };
 
 /** A time without a zone is local. Errors: MK_USAGE. */
-export function parseMoment(command: CommandSpec, at: string | undefined): TurnOrTime | undefined {
-  if (at === undefined) return undefined;
-  if (/^\d+$/.test(at)) return { turn: wholeNumber(command, "--at", at) };
+export function parseMoment(command: CommandSpec, given: string | undefined): TurnOrTime | undefined {
+  if (given === undefined) return undefined;
+  const at = given.trim();
+  if (/^[\d_]+$/.test(at)) return { turn: wholeNumber(command, "--at", at) };
   // Without a time, JavaScript takes a day for one of Greenwich.
   const ms = Date.parse(/^\d{4}-\d\d-\d\d$/.test(at) ? `${at}T00:00` : at);
   if (!/^\d{4}-\d\d-\d\d/.test(at) || Number.isNaN(ms))

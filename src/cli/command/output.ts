@@ -4,8 +4,8 @@
  * ends.
  */
 import { writeSync } from "node:fs";
-import { MaceKenError } from "../../base/error.ts";
-import { visibleText } from "../../base/visible-text.ts";
+import { MaceKenError, messageOf, ownStackOf } from "../../base/error.ts";
+import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import { programFrames } from "../../observe/words/program-frames.ts";
 
 /** Writes to stdout immediately, because `process.stdout` is a stream that takes milliseconds to create. */
@@ -51,10 +51,19 @@ export function printError(error: unknown, json: boolean): void {
 function errorAsText(error: unknown): string {
   if (error instanceof MaceKenError) {
     const debug = process.env["DEBUG"] === undefined ? "" : `\n${error.stack ?? ""}`;
-    return `${error.code}: ${error.message}${placeOf(error)}\n  remedy: ${error.remedy}${debug}`;
+    return `${error.code}: ${messageText(error)}${placeOf(error)}\n  remedy: ${error.remedy}${debug}`;
   }
   const what = error instanceof Error ? (error.stack ?? `${error.name}: ${error.message}`) : String(error);
   return `internal error: ${what}\n  remedy: This is a bug in maceken: please report it with these lines.`;
+}
+
+const codesOfRunningCode: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_UNCAUGHT"]);
+
+/** MaceKen's own messages may have several lines. That of the program's error, which may quote a caller, stays on one. */
+function messageText({ code, message, cause }: MaceKenError): string {
+  if (!codesOfRunningCode.has(code) || cause === undefined || cause instanceof MaceKenError) return message;
+  const quoted = messageOf(cause);
+  return message.replace(quoted, () => visibleLine(quoted));
 }
 
 const codesWithPlace: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_WORLD_INVALID"]);
@@ -62,7 +71,7 @@ const codesWithPlace: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGR
 /** The lines of the program that threw in a start, or in a function of a world. */
 function placeOf({ code, cause }: MaceKenError): string {
   if (!codesWithPlace.has(code) || !(cause instanceof Error)) return "";
-  const frames = programFrames(cause.stack ?? "", "");
+  const frames = programFrames(ownStackOf(cause) ?? "", "");
   return frames === "" ? "" : `\n${frames}`;
 }
 
@@ -77,9 +86,9 @@ export function errorAsJson(error: unknown): object {
   };
 }
 
-/** Rows with aligned columns; numbers to the right. */
+/** Rows with aligned columns; numbers to the right. A row is one line, whatever its texts contain. */
 export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string {
-  const all = [head, ...rows.map((row) => row.map(String))];
+  const all = [head, ...rows].map((row) => row.map((cell) => visibleLine(String(cell))));
   const widths = head.map((_, i) => Math.max(...all.map((row) => row[i]!.length)));
   const right = head.map((_, i) => rows.length > 0 && rows.every((row) => typeof row[i] === "number"));
   const line = (row: readonly string[]): string =>

@@ -3,8 +3,11 @@
  * error that names the argument. Nothing is run or changed here.
  */
 import { parseArgs } from "node:util";
+import { type Duration, millisecondsOf, unitRemedy } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
+import { withoutLineEnd } from "../../node/running/line-ends.ts";
+import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 
 export function parseCommand(spec: CommandSpec, args: readonly string[]): CommandInput {
@@ -34,12 +37,27 @@ export function parseCommand(spec: CommandSpec, args: readonly string[]): Comman
     const list = given[name] ?? [];
     if (option.required === true && list.length === 0)
       throw usage(spec, `--${name} ${option.value ?? ""} is missing`.replace("  ", " "));
-    if (option.multiple === true) lists[name] = list;
+    if (option.multiple === true) lists[name] = option.isList === true ? list.flatMap(itemsIn) : list;
     else if (option.type === "number")
-      numbers[name] = list[0] === undefined ? undefined : wholeNumber(spec, `--${name}`, list[0], option);
+      numbers[name] = list[0] === undefined ? undefined : numberOf(spec, `--${name}`, list[0], option);
     else values[name] = list[0];
   }
   return { arguments: takePositionals(spec, positionals, lists), values, numbers, lists, flags };
+}
+
+/** A script that was saved on Windows leaves a CR on the last word of each line, or as a word of its own. */
+export function cleanArguments(args: readonly string[]): string[] {
+  return args
+    .filter((text) => text !== "\r")
+    .map((text) => {
+      const [option = ""] = /^--[\w-]+=/.exec(text) ?? [];
+      return option + withoutLineEnd(text.slice(option.length));
+    });
+}
+
+function itemsIn(text: string): string[] {
+  const items = text.split(",").map((item) => item.trim());
+  return items.filter((item, i) => item !== "" || i === 0);
 }
 
 /** Completes options whose value may be left out: `--wait` becomes `--wait=60`, unless a number follows. */
@@ -108,17 +126,46 @@ export function choicesInWords(choices: readonly string[]): string {
   return choices.join(", ").replace(/, ([^,]*)$/, " or $1");
 }
 
-/** Reads a whole number that consists of digits and nothing else. */
+/** Reads digits, which may be grouped as in `1_000`. NaN for other texts, unless `anyNotation` is set and JavaScript reads them. */
+export function numberIn(text: string, anyNotation = false): number {
+  const digits = text.trim().replace(/(?<=\d)_(?=\d)/g, "");
+  return anyNotation || /^\d+$/.test(digits) ? Number(digits) : Number.NaN;
+}
+
 export function wholeNumber(
   spec: { readonly name: string },
   what: string,
   text: string,
-  { least = 1, most }: { readonly least?: number; readonly most?: number } = {},
+  { least = 1, most, anyNotation }: Pick<OptionSpec, "least" | "most" | "anyNotation"> = {},
 ): number {
-  const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+  const value = numberIn(text, anyNotation);
   if (Number.isSafeInteger(value) && value >= least && value <= (most ?? value)) return value;
-  const range = most === undefined ? `, ${least} or more` : ` from ${least} to ${most}`;
-  throw usage(spec, `${what} must be a whole number${range}, not ${JSON.stringify(text)}`);
+  throw usage(spec, `${what} must be a whole number${rangeText(least, most)}, not ${JSON.stringify(text)}`);
+}
+
+function rangeText(min: number, max: number | undefined): string {
+  return max === undefined ? `, ${min} or more` : ` from ${min} to ${max}`;
+}
+
+/** How a text with a unit becomes a number of the option's own unit. */
+const unitReaders = {
+  ms: (text: string): number => Math.ceil(millisecondsOf(text as Duration)),
+  s: (text: string): number => millisecondsOf(text as Duration) / 1000,
+  MB: (text: string): number => sizeInBytes(text as Size) / 2 ** 20,
+} as const;
+
+function numberOf(spec: CommandSpec, what: string, text: string, option: OptionSpec): number {
+  const { unit, least = 1, most } = option;
+  if (unit === undefined || !Number.isNaN(numberIn(text, option.anyNotation)))
+    return wholeNumber(spec, what, text, option);
+  const value = unitReaders[unit](text);
+  if ((value > 0 || value === least) && value <= (most ?? Number.MAX_SAFE_INTEGER)) return value;
+  const [kind, remedy] = unit === "MB" ? ["a size", sizeRemedy] : ["a duration", unitRemedy];
+  throw new MaceKenError(
+    "MK_USAGE",
+    `${what} must be a whole number${rangeText(least, most)} (${unit}), or ${kind} in that range, not ${JSON.stringify(text)}`,
+    { remedy },
+  );
 }
 
 export function usage(spec: { readonly name: string }, message: string): MaceKenError {

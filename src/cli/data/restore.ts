@@ -23,7 +23,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
 import { demandDirectory, readDirectory } from "../../observe/log/read-directory.ts";
-import { usage } from "../command/parse.ts";
+import { numberIn, usage } from "../command/parse.ts";
 import { demandWhole, wrongPart, report, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
 import { type ReadyLog, tryTarget, writeTarget, type TargetReport } from "./restore-target.ts";
 
@@ -117,7 +117,7 @@ async function run(input: CommandInput): Promise<number> {
 
 /** Errors: MK_USAGE. */
 function countOf(text: string | undefined): number | undefined {
-  return text === undefined ? undefined : demandPartCount(/^\d+$/.test(text) ? Number(text) : text, "--parts");
+  return text === undefined ? undefined : demandPartCount(numberIn(text) || text, "--parts");
 }
 
 interface Source {

@@ -129,7 +129,7 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
     ["ID", "AT", "WHAT", "TRIES", "CALLER", "ERROR"],
     letters.map((letter) => {
       const { at, attempts, caller = "-", error } = letter;
-      return [idText(letter), at, letterText(letter, width), attempts, caller, visibleLine(error)];
+      return [idText(letter), at, letterText(letter, width), attempts, caller, error];
     }),
   );
 }
@@ -178,6 +178,6 @@ function count(letters: number): string {
 
 function whole(letter: InPart<DeadLetterReport>): string {
   const { at, what, attempts, caller, error, stack = [], input } = letter;
-  const thrown = [error, ...stack].join("\n         ");
+  const thrown = [error, ...stack].map(visibleLine).join("\n         ");
   return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(what)}\ntries  ${attempts}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
 }

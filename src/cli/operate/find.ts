@@ -1,5 +1,6 @@
 /** `maceken find`: asks all nodes at once, over the network, where a word is and what waits for it. */
 import { join } from "node:path";
+import { withoutLineEnd } from "../../node/running/line-ends.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import {
   DashboardLine,
@@ -42,9 +43,10 @@ export const command: CommandSpec = {
     },
     timeout: {
       type: "number",
-      value: "SECONDS",
+      unit: "s",
+      value: "TIME",
       most: 600,
-      help: `how long each node may take; default ${defaultFindMs / 1000}`,
+      help: `how long each node may take, such as 30s; default ${defaultFindMs / 1000} seconds`,
     },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -54,8 +56,9 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput): Promise<number> {
   const word = demandWord(input.arguments["WORD"], "MK_USAGE");
-  const file = input.values["nodes"] ?? (process.env["MACEKEN_NODES"] || join("data", devDashboardsName));
-  const timeoutMs = (input.numbers["timeout"] ?? defaultFindMs / 1000) * 1000;
+  const file =
+    input.values["nodes"] ?? (withoutLineEnd(process.env["MACEKEN_NODES"] ?? "") || join("data", devDashboardsName));
+  const timeoutMs = Math.ceil((input.numbers["timeout"] ?? defaultFindMs / 1000) * 1000);
   const dashboards = await readDashboards(file);
   const asked = await Promise.all(
     dashboards.map((dashboard) => findAt(new DashboardLine(dashboard, timeoutMs), word, findInOlder)),

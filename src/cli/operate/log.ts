@@ -2,6 +2,7 @@
  * `maceken log`: prints the turns in a node's log in words, or its groups of records as they are on disk. Changes
  * nothing.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -128,7 +129,7 @@ function replacedText({ snapshotTurn }: TurnsRead): string {
 async function printAll(lines: Iterable<string>): Promise<void> {
   let page: string[] = [];
   for (const line of lines) {
-    page.push(line);
+    page.push(visibleLine(line));
     if (page.length < linesAtOnce) continue;
     await print(`${page.join("\n")}\n`);
     page = [];

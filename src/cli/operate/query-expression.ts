@@ -7,17 +7,29 @@ import { stripTypes } from "../../compile/text/strip-types.ts";
 import { fieldsOf } from "../../observe/words/view.ts";
 
 /** Errors: MK_QUERY_FAILED. */
-export function evaluate(expression: string, services: ReadonlyMap<string, object>): unknown {
+export function evaluate(given: string, services: ReadonlyMap<string, object>): unknown {
   supplyIteratorMethods();
+  const expression = given.replace(/[;\s]+$/, "");
   const words = new Set(expression.match(/[\p{ID_Start}$_][\p{ID_Continue}$]*/gu));
   const names = [...words].filter((word) => services.has(word) && canBeVariable(word));
   try {
-    const { code } = stripTypes(`const $result = (${withPrivates(expression)}\n);`, "query.ts", "commonjs");
+    const code = compiled(withPrivates(expression));
     const run = new Function("services", ...names, `${code}\nreturn $result;`);
     return run(services, ...names.map((name) => services.get(name)));
   } catch (error) {
     const [message = ""] = (error instanceof Error ? error.message : String(error)).split("\n");
     throw new MaceKenError("MK_QUERY_FAILED", message.replace(/^query\.ts:\d+:\d+: /, ""), { cause: error });
+  }
+}
+
+/** Returns a statement that declares `$result`. */
+function compiled(expression: string): string {
+  try {
+    return stripTypes(`const $result = (${expression}\n);`, "query.ts", "commonjs").code;
+  } catch {
+    // That error would name the brackets that were added here. Without them, the parser finds the user's own mistake, if there is one.
+    stripTypes(/^\s*\{/.test(expression) ? `$result = ${expression}` : expression, "query.ts", "commonjs");
+    throw new Error("a query is one expression; to run statements, write (() => { …; return result; })()");
   }
 }
 

@@ -1,4 +1,5 @@
 /** `maceken status`: prints a node's state in figures. Changes nothing. */
+import { visibleLine } from "../../base/visible-text.ts";
 import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { nameOfOwner } from "../../log/disk/directory-lock-node.ts";
@@ -52,7 +53,7 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
   if (withCounters)
     rows.push(...Object.entries(counters).map(([name, value]): [string, unknown] => [`${name} since start`, value]));
   const width = Math.max(...rows.map(([name]) => words(name).length));
-  return rows.map(([name, value]) => `${words(name).padEnd(width)}  ${show(value)}\n`).join("");
+  return rows.map(([name, value]) => `${words(name).padEnd(width)}  ${visibleLine(show(value))}\n`).join("");
 }
 
 /** Turns `deadLetters` into `dead letters`. Some fields of the JSON have plainer names here. */

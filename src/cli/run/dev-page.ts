@@ -6,6 +6,7 @@ import { createReadStream, statSync } from "node:fs";
 import { createServer, type IncomingMessage, request as httpRequest, type ServerResponse } from "node:http";
 import { extname, join } from "node:path";
 import { pipeline } from "node:stream";
+import { isFromElsewhere } from "../../node/http/admin-access.ts";
 import { packageFile } from "../command/package-files.ts";
 
 export interface PageNode {
@@ -40,8 +41,8 @@ export function servePage(
     const node = nodeNamed(name);
     if (node === undefined) return end(response, 404, `there is no node ${name}`);
     if (path !== undefined) return passOn(request, response, node.port, path);
-    // A browser does not let other sites send this method.
     if (request.method !== "DELETE") return end(response, 405, "DELETE kills the node");
+    if (isFromElsewhere(request.headers)) return end(response, 403, "a page of another site may not kill a node");
     node.kill();
     end(response, 200, "killed");
   });

@@ -40,6 +40,7 @@ export const command: CommandSpec = {
       type: "string",
       value: "[NAME=]N",
       multiple: true,
+      isList: true,
       help: "run this node in N parts, as `maceken run --parts` does; without NAME, each node that has keyed services",
     },
     http: {

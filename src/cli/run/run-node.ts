@@ -1,5 +1,5 @@
 /** Runs a node in this process until it stops or fails: the whole node of `maceken run`, or one part in a child. */
-import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
+import { MaceKenError, nameAndMessageOf, ownStackOf } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { KeptSources } from "../../cluster/parts/kept-sources.ts";
 import type { RunSettings } from "../../cluster/parts/launch.ts";
@@ -114,7 +114,7 @@ function catchStrays(json: boolean): void {
           : "an error was thrown outside of a turn";
       const shown =
         error instanceof Error
-          ? `${nameAndMessageOf(error)}\n${programFrames(error.stack ?? "")}`.trimEnd()
+          ? `${nameAndMessageOf(error)}\n${programFrames(ownStackOf(error) ?? "")}`.trimEnd()
           : String(error);
       // An error of our own says how to avoid it; the general remedy cannot.
       const options = error instanceof MaceKenError ? { cause: error, remedy: error.remedy } : { cause: error };

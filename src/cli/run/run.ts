@@ -8,7 +8,7 @@ import { demandPartCount } from "../../base/part.ts";
 import type { RunOptions, RunSettings } from "../../cluster/parts/launch.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
 import { notesToStderr } from "../../observe/words/notes.ts";
-import { parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
+import { parseHostPort, parsePeerAddress, showHostPort } from "../../transport/addresses.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { demandFile } from "../command/load-app.ts";
@@ -32,6 +32,7 @@ export const command: CommandSpec = {
     "Without HOST, --http and --admin listen on loopback only. Port 0 picks a free port.",
     "--http-keep-alive-ms must be longer than a load balancer in front keeps idle connections, or some requests get a 502. The",
     "default is enough for Google Cloud (600 s), but not for Envoy (an hour).",
+    "A TIME is written as 30s, 4h or 7d, a SIZE as 512MB or 1GB. A bare number is MB, milliseconds for --…-ms, and seconds for --wait.",
     "If MACEKEN_ADMIN_TOKEN is set, the dashboard asks for it; on other addresses than loopback it needs one.",
   ].join("\n"),
   arguments: [{ name: "APP", help: "the app's module, TypeScript or JavaScript, with app(…) as its default export" }],
@@ -72,6 +73,7 @@ export const command: CommandSpec = {
       type: "string",
       value: "NAME[=HOST:PORT][#KEY]",
       multiple: true,
+      isList: true,
       help: "a node to talk to; without an address, it connects to this one or is found with --log",
     },
     http: { type: "string", value: "[HOST:]PORT", help: "address for HTTP requests" },
@@ -84,8 +86,9 @@ export const command: CommandSpec = {
       type: "number",
       least: 0,
       most: 2 ** 31 - 1,
-      value: "N",
-      help: "how long to keep idle HTTP connections open; default 620000, 0 means for ever",
+      unit: "ms",
+      value: "TIME",
+      help: "how long to keep idle HTTP connections open; default 620s, 0 means for ever",
     },
     accept: {
       type: "string",
@@ -102,20 +105,23 @@ export const command: CommandSpec = {
     "outbox-quota": {
       type: "number",
       most: mostMegabytes,
-      value: "MB",
-      help: "limit for messages that wait for one peer; default 1024",
+      unit: "MB",
+      value: "SIZE",
+      help: "limit for messages that wait for one peer; default 1GB",
     },
     "answers-quota": {
       type: "number",
       most: mostMegabytes,
-      value: "MB",
-      help: "disk space for answers that are kept for idempotency keys; default 4096",
+      unit: "MB",
+      value: "SIZE",
+      help: "disk space for answers that are kept for idempotency keys; default 4GB",
     },
     "history-quota": {
       type: "number",
       least: 0,
       most: mostMegabytes,
-      value: "MB",
+      unit: "MB",
+      value: "SIZE",
       help: "space for the turns that `maceken log` shows; default what the log leaves, 0 for data of 0.2",
     },
     "keep-answers": {
@@ -126,23 +132,26 @@ export const command: CommandSpec = {
     "max-message": {
       type: "number",
       most: mostMegabytes,
-      value: "MB",
-      help: "longest message between nodes; default 16; of two nodes, the lower limit applies",
+      unit: "MB",
+      value: "SIZE",
+      help: "longest message between nodes; default 16MB; of two nodes, the lower limit applies",
     },
     "max-turn-ms": {
       type: "number",
       least: 0,
       most: 2 ** 31 - 1,
-      value: "N",
-      help: "end the process (exit code 9) when a turn runs longer than this; default 30000, 0 means never",
+      unit: "ms",
+      value: "TIME",
+      help: "end the process (exit code 9) when a turn runs longer than this; default 30s, 0 means never",
     },
     wait: {
       type: "number",
       least: 0,
       most: 86_400,
       otherwise: 60,
-      value: "[SECONDS]",
-      help: "how long to wait for a process that uses DIR (60 without a number), or to be a standby",
+      unit: "s",
+      value: "[TIME]",
+      help: "how long to wait for a process that uses DIR (60s without a value), or to be a standby",
     },
     "take-over": {
       type: "boolean",
@@ -284,7 +293,8 @@ function optionsOf(input: CommandInput): RunOptions {
   if ((data === undefined) === (log === undefined))
     throw usage(command, data === undefined ? "--data DIR is missing" : "give either --data or --log, not both");
   if (listen !== undefined) parseHostPort(listen, "--listen");
-  const scaled = (option: string, unit: number): number | undefined => numbers[option] && numbers[option] * unit;
+  const scaled = (option: string, unit: number): number | undefined =>
+    numbers[option] && Math.round(numbers[option] * unit);
   return {
     name,
     data,
@@ -318,9 +328,8 @@ function optionsOf(input: CommandInput): RunOptions {
 function httpAddress({ values }: CommandInput, option: "http" | "admin"): string | undefined {
   const text = values[option];
   if (text === undefined) return undefined;
-  const address = /^:?\d+$/.test(text) ? `127.0.0.1:${text.replace(":", "")}` : text;
-  parseHostPort(address, `--${option}`);
-  return address;
+  const [, port] = /^:?(\d+)\/?$/.exec(text.trim()) ?? [];
+  return showHostPort(parseHostPort(port === undefined ? text : `127.0.0.1:${port}`, `--${option}`));
 }
 
 function peersOf(list: readonly string[], own: string): Record<string, string | null> {

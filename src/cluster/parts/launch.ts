@@ -3,6 +3,16 @@ import type { DevAccess } from "../../node/http/admin-access.ts";
 import type { NodeOptions } from "../../node/running/node-options.ts";
 import type { ChildRuntime } from "../process/child.ts";
 
+/** The command line has converted their units. */
+type NumericOption =
+  | "httpKeepAliveMs"
+  | "maxTurnMs"
+  | "waitForDirectoryMs"
+  | "outboxQuotaBytes"
+  | "answersQuotaBytes"
+  | "historyQuotaBytes"
+  | "maxMessageBytes";
+
 /** The options of `maceken run` that `startNode` has too. */
 export type RunOptions = Pick<
   NodeOptions<unknown>,
@@ -16,22 +26,15 @@ export type RunOptions = Pick<
   | "accept"
   | "http"
   | "admin"
-  | "httpKeepAliveMs"
   | "audit"
-  | "outboxQuotaBytes"
-  | "answersQuotaBytes"
-  | "historyQuotaBytes"
   | "keepAnswers"
-  | "maxMessageBytes"
-  | "maxTurnMs"
-  | "waitForDirectoryMs"
   | "takeOver"
   | "takeBack"
   | "standbyReads"
   | "drainFrames"
   | "insecurePlaintext"
   | "durable"
-> & { readonly dev?: DevAccess | undefined };
+> & { readonly [name in NumericOption]?: number | undefined } & { readonly dev?: DevAccess | undefined };
 
 export interface RunSettings {
   /** The app's module, as the operator has named it. */

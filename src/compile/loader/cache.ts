@@ -164,7 +164,7 @@ function modified(path: string): number {
  * only used if it belongs to this user and nobody else can write to it, because its compiled text is run.
  */
 export function cacheDirectory(...starts: readonly string[]): string | undefined {
-  const chosen = process.env["MACEKEN_CACHE"];
+  const chosen = process.env["MACEKEN_CACHE"]?.replace(/[\r\n]+$/, "");
   if (chosen !== undefined && chosen !== "") return resolve(chosen);
   for (const start of starts) {
     for (let directory = start; ; directory = dirname(directory)) {

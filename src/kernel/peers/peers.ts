@@ -20,6 +20,7 @@ import {
   readHello,
   saysItSkips,
   traceFrame,
+  traceStateFrame,
   type Hello,
 } from "../../protocol/frame.ts";
 import { longestTrace } from "../../protocol/message-traces.ts";
@@ -300,6 +301,13 @@ export class Peers {
         const trace = reader.string();
         reader.expectEnd();
         if (number === channel.received + 1 && trace.length <= longestTrace) channel.traces.received.set(number, trace);
+        return;
+      }
+      case traceStateFrame: {
+        const number = reader.uint();
+        const state = reader.string();
+        reader.expectEnd();
+        if (number === channel.received + 1) channel.traces.received.addState(number, state);
         return;
       }
       case fateFrame:

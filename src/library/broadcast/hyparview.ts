@@ -4,7 +4,7 @@
  * says which parts of the original remain and which are not needed for durable nodes. A neighbour that is silent for long is
  * replaced; nothing is lost if it was only slow.
  */
-import { ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";
+import { milliseconds, type Duration, ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
 import type { Mesh } from "./mesh.ts";
@@ -30,12 +30,12 @@ export interface HyParViewOptions {
    * How often a node exchanges known members with one of its neighbours. This also shows that the neighbour is there.
    * Infinity: never. Default 30 s.
    */
-  readonly periodMs?: number | undefined;
+  readonly periodMs?: Duration | undefined;
   /**
    * A neighbour that has not answered for this long is replaced. It may be short, because a neighbour that was only away
    * loses nothing. Default 60 s.
    */
-  readonly goneAfterMs?: number | undefined;
+  readonly goneAfterMs?: Duration | undefined;
   /** Reports nodes that are gone, so that they are replaced at once. */
   readonly detector?: FailureDetector | undefined;
 }
@@ -109,7 +109,7 @@ export class HyParView extends Service implements Membership, HyParViewApi, Fail
   }: HyParViewOptions = {}) {
     super();
     this.#own = ref<HyParView>(this);
-    this.#options = { active, passive, periodMs, goneAfterMs };
+    this.#options = { active, passive, periodMs: milliseconds(periodMs), goneAfterMs: milliseconds(goneAfterMs) };
     detector?.register(this);
     const place = founders?.get(nodeOf(this.#own));
     if (place === undefined) return;

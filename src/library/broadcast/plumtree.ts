@@ -7,7 +7,7 @@
  * Links lose nothing: since two nodes became neighbours, each has sent, announced or answered everything that the other
  * may lack.
  */
-import { ref, Service, type Messages, type Ref } from "maceken";
+import { milliseconds, type Duration, ref, Service, type Messages, type Ref } from "maceken";
 import type { Broadcast, BroadcastUser } from "./broadcast.ts";
 import { keyOf } from "../overlay/key.ts";
 import type { Membership, MembershipUser } from "./membership.ts";
@@ -32,12 +32,12 @@ export interface PlumtreeOptions {
    * How long news is collected before it is announced over lazy links. Infinity: never, so a node that is cut off from
    * the tree stays so until it gets another neighbour. Default 5 s.
    */
-  readonly announceMs?: number | undefined;
+  readonly announceMs?: Duration | undefined;
   /**
    * How long a node waits for messages that others have announced before it asks for them. Some members wait up to
    * twice as long. Default 1 s.
    */
-  readonly graftAfterMs?: number | undefined;
+  readonly graftAfterMs?: Duration | undefined;
 }
 
 /** A message on its way. */
@@ -139,7 +139,7 @@ export class Plumtree extends Service implements Broadcast, MembershipUser, Plum
     // Members wait for different times. If several are cut off together, one asks first, and the others get the
     // messages from it.
     const patience = 1 + Number(`0x${keyOf(this.#own.address).slice(0, 4)}`) / 0x10000;
-    this.#options = { keep, announceMs, graftAfterMs: graftAfterMs * patience };
+    this.#options = { keep, announceMs: milliseconds(announceMs), graftAfterMs: milliseconds(graftAfterMs) * patience };
     this.progress.set(this.#own, { life: this.turn.now(), upTo: 0 });
     membership.register(this);
   }

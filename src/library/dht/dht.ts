@@ -3,7 +3,16 @@
  * and takes a request to the owner of its partition and back. How owners are found, and how partitions are copied and
  * handed over, is in replication.ts.
  */
-import { ref, Rejection, type Deferred, type Messages, type Outcome, type Timer } from "maceken";
+import {
+  milliseconds,
+  type Duration,
+  ref,
+  Rejection,
+  type Deferred,
+  type Messages,
+  type Outcome,
+  type Timer,
+} from "maceken";
 import type { Key } from "../overlay/key.ts";
 import type { Overlay, OverlayUser } from "../overlay/overlay.ts";
 import type { PartitionApi, Request } from "./partition.ts";
@@ -29,12 +38,12 @@ export interface DhtOptions {
    * How long an owner answers reads without asking its copies, after they last confirmed a request. Must be less than
    * the time in which the overlay or a detector finds out that a node is gone. 0: it always asks. Default 60 s.
    */
-  readonly leaseMs?: number | undefined;
+  readonly leaseMs?: Duration | undefined;
   /**
    * A request that is not answered for this long is sent again: it may have been with a node that has departed.
    * Infinity: never. Default 30 s.
    */
-  readonly retryMs?: number | undefined;
+  readonly retryMs?: Duration | undefined;
 }
 
 /**
@@ -108,8 +117,8 @@ export class Dht extends Replication implements OverlayUser {
     overlay: Overlay,
     { replicas = 3, partitions = 256, leaseMs = 60_000, retryMs = 30_000 }: DhtOptions = {},
   ) {
-    super(overlay, { replicas, partitions, leaseMs, retryMs });
-    this.#retryMs = retryMs;
+    super(overlay, { replicas, partitions, leaseMs: milliseconds(leaseMs), retryMs: milliseconds(retryMs) });
+    this.#retryMs = milliseconds(retryMs);
     this.#origin = ref<Dht>(this).address;
     this.#name = this.#origin.split("/")[1]!;
     overlay.register(this.#name, this);

@@ -5,6 +5,7 @@
  * Silence is counted in the service's own intervals, not read from a clock. No intervals pass while the service's own
  * node is down, so that downtime never makes other nodes look gone.
  */
+import { type Duration, milliseconds } from "maceken";
 
 /**
  * How long nodes may be silent.
@@ -13,9 +14,9 @@
  */
 export interface SilenceOptions {
   /** A node that is silent for this long should be asked. Pass the same value to `this.turn.every`. */
-  readonly intervalMs: number;
+  readonly intervalMs: Duration;
   /** A node that is silent for this long is believed to be gone. Choose more than the longest downtime of a machine. */
-  readonly timeoutMs: number;
+  readonly timeoutMs: Duration;
 }
 
 /**
@@ -53,8 +54,8 @@ export class Silence<Node> {
   readonly #ticks = new Map<Node, number>();
 
   constructor({ intervalMs, timeoutMs }: SilenceOptions) {
-    this.intervalMs = intervalMs;
-    this.#goneAfter = Math.max(1, Math.ceil(timeoutMs / intervalMs)) + 1;
+    this.intervalMs = milliseconds(intervalMs);
+    this.#goneAfter = Math.max(1, Math.ceil(milliseconds(timeoutMs) / this.intervalMs)) + 1;
   }
 
   /**

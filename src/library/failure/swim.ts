@@ -8,7 +8,7 @@
  * with a higher incarnation number, that it is there. That also corrects wrong verdicts. And as the news can go round a
  * broken link between two nodes, there are no pings through other nodes.
  */
-import { MaceKenError, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
+import { type Duration, MaceKenError, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "./failure-detector.ts";
 import { Silence } from "./silence.ts";
 
@@ -27,12 +27,12 @@ export interface SwimOptions {
    */
   readonly known?: readonly string[] | undefined;
   /** How often a node pings another. Default 10 s. */
-  readonly periodMs?: number | undefined;
+  readonly periodMs?: Duration | undefined;
   /**
    * A node that has been away for this long is believed to be gone. Choose more than the longest downtime of your
    * machines, and time to answer a suspicion: 20 periods are enough for hundreds of nodes. Default 10 minutes.
    */
-  readonly goneAfterMs?: number | undefined;
+  readonly goneAfterMs?: Duration | undefined;
 }
 
 /** For the same incarnation, a later entry outweighs an earlier one. */

@@ -7,7 +7,7 @@
  * A node is responsible for the keys after its predecessor's, up to and including its own. Fingers only shorten routes:
  * about (1/2) log2 N hops among N nodes.
  */
-import { Rejection, type Messages, type Outcome } from "maceken";
+import { milliseconds, type Duration, Rejection, type Messages, type Outcome } from "maceken";
 import { isBetween, isUpTo, keyAfter, keyDigits, type Key } from "./key.ts";
 import { indexAt, type Founders, type Found, type OverlayApi, type Place, type Stage } from "./overlay.ts";
 import { OverlayNode, type Hop } from "./overlay-node.ts";
@@ -27,14 +27,14 @@ export interface ChordOptions {
   /** How many successors a node knows. One less of these neighbours may depart at once. Default 4. */
   readonly successors?: number | undefined;
   /** How often a node checks its place in the ring. Default 30 s. */
-  readonly periodMs?: number | undefined;
+  readonly periodMs?: Duration | undefined;
   /** How often one finger is looked up. Infinity: no fingers, so a route may be as long as the ring. Default 60 s. */
-  readonly fingerMs?: number | undefined;
+  readonly fingerMs?: Duration | undefined;
   /**
    * A node that has not answered a question for this long is believed to be gone for good. Infinity: only nodes that
    * are declared gone are. Default 10 minutes.
    */
-  readonly goneAfterMs?: number | undefined;
+  readonly goneAfterMs?: Duration | undefined;
 }
 
 /**
@@ -110,12 +110,12 @@ export class Chord extends OverlayNode<ChordApi> implements ChordApi {
   #candidate: Place<ChordApi> | null = null;
 
   constructor({ founders, successors = 4, periodMs = 30_000, fingerMs = 60_000, goneAfterMs = 600_000 }: ChordOptions) {
-    super(goneAfterMs);
+    super(milliseconds(goneAfterMs));
     if (founders.length <= successors)
       throw new Rejection(`Chord with ${successors} successors begins with at least ${successors + 1} members`, {
         code: "TOO_FEW_FOUNDERS",
       });
-    this.#options = { successors, periodMs, fingerMs };
+    this.#options = { successors, periodMs: milliseconds(periodMs), fingerMs: milliseconds(fingerMs) };
     const at = indexAt(founders, this.own.key);
     if (founders[at]!.key === this.own.key) this.#found(founders, at);
   }

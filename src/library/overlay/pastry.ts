@@ -7,7 +7,7 @@
  * A node that joins takes over everything that it is told. A member adds only nodes that have answered or called it
  * themselves: otherwise nodes that are gone would be passed around for ever.
  */
-import type { Messages } from "maceken";
+import { milliseconds, type Duration, type Messages } from "maceken";
 import { sharedDigits, type Key } from "./key.ts";
 import { LeafSet, nearestOf } from "./leaf-set.ts";
 import { indexAt, type Founders, type OverlayApi, type Place, type Stage } from "./overlay.ts";
@@ -32,14 +32,14 @@ export interface PastryOptions {
    */
   readonly side?: number | undefined;
   /** How often a node asks its next neighbour, in turn, which nodes it knows. Infinity: never. Default 30 s. */
-  readonly periodMs?: number | undefined;
+  readonly periodMs?: Duration | undefined;
   /** How often a node asks the next node of its routing table, in turn. Infinity: never. Default 20 s. */
-  readonly tableMs?: number | undefined;
+  readonly tableMs?: Duration | undefined;
   /**
    * A node that has not answered a question for this long is believed to be gone for good. Infinity: only nodes that
    * are declared gone are. Default 10 minutes.
    */
-  readonly goneAfterMs?: number | undefined;
+  readonly goneAfterMs?: Duration | undefined;
 }
 
 /**
@@ -122,8 +122,8 @@ export class Pastry extends OverlayNode<PastryApi> implements PastryApi {
   #nextEntry = 0;
 
   constructor({ founders, side = 4, periodMs = 30_000, tableMs = 20_000, goneAfterMs = 600_000 }: PastryOptions) {
-    super(goneAfterMs);
-    this.#options = { periodMs, tableMs };
+    super(milliseconds(goneAfterMs));
+    this.#options = { periodMs: milliseconds(periodMs), tableMs: milliseconds(tableMs) };
     this.leaves = new LeafSet(this.own, side);
     this.table = new RoutingTable(this.own.key);
     const at = indexAt(founders, this.own.key);

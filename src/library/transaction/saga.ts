@@ -5,6 +5,8 @@
  * progress of a saga is a field.
  */
 import {
+  milliseconds,
+  type Duration,
   finalCall,
   MaceKenError,
   ref,
@@ -86,9 +88,9 @@ export function callTo<T>({ address }: Ref<T>): Calls<T> {
  */
 export interface SagasOptions {
   /** A saga that has not finished after this time is undone. Infinity: never. Default 10 minutes. */
-  readonly giveUpAfterMs?: number | undefined;
+  readonly giveUpAfterMs?: Duration | undefined;
   /** An `undo` that is refused is called again after this time, until it succeeds. Default 1 minute. */
-  readonly undoAgainAfterMs?: number | undefined;
+  readonly undoAgainAfterMs?: Duration | undefined;
 }
 
 interface RunningStep extends Step {
@@ -160,8 +162,8 @@ export class Sagas extends Service {
 
   constructor({ giveUpAfterMs = 600_000, undoAgainAfterMs = 60_000 }: SagasOptions = {}) {
     super();
-    this.#giveUpAfterMs = giveUpAfterMs;
-    this.#undoAgainAfterMs = undoAgainAfterMs;
+    this.#giveUpAfterMs = milliseconds(giveUpAfterMs);
+    this.#undoAgainAfterMs = milliseconds(undoAgainAfterMs);
   }
 
   /**

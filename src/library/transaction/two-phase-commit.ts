@@ -13,6 +13,8 @@
  * or as soon as it knows. If all have agreed and none knows the outcome, an operator decides.
  */
 import {
+  milliseconds,
+  type Duration,
   ref,
   Rejection,
   Service,
@@ -40,7 +42,7 @@ import type { Part, Transactions, TransactionUser } from "./transactions.ts";
  */
 export interface TwoPhaseCommitOptions {
   /** A transaction that is not decided after this time is aborted. Infinity: never. Default 60 s. */
-  readonly decideWithinMs?: number | undefined;
+  readonly decideWithinMs?: Duration | undefined;
   /** Reports coordinators that do not come back. A wrong verdict does no harm. */
   readonly detector?: FailureDetector | undefined;
 }
@@ -163,7 +165,7 @@ export class TwoPhaseCommit extends Service implements Transactions, FailureUser
 
   constructor({ decideWithinMs = 60_000, detector }: TwoPhaseCommitOptions = {}) {
     super();
-    this.#decideWithinMs = decideWithinMs;
+    this.#decideWithinMs = milliseconds(decideWithinMs);
     [this.#node, this.#name] = ref<TwoPhaseCommit>(this).address.split("/") as [string, string];
     this.#detector = detector;
     detector?.register(this);

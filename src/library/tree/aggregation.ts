@@ -8,7 +8,7 @@
  * be in the total twice or not at all, for as long as the messages of the move take. A node that is gone stays in the
  * total until its parent has found out.
  */
-import { ref, Service, type Messages, type Ref, type Reply, type Timer } from "maceken";
+import { milliseconds, type Duration, ref, Service, type Messages, type Ref, type Reply, type Timer } from "maceken";
 import type { Tree, TreeUser } from "./tree.ts";
 
 /**
@@ -30,7 +30,7 @@ export interface AggregationOptions<T> {
    * How long changes are collected before they are reported together. Each level of the tree delays the total by this
    * time. Default 1 s.
    */
-  readonly delayMs?: number | undefined;
+  readonly delayMs?: Duration | undefined;
 }
 
 /**
@@ -84,7 +84,7 @@ export abstract class Aggregation<T> extends Service implements TreeUser {
     super();
     this.#tree = tree;
     this.#value = value;
-    this.#delayMs = delayMs;
+    this.#delayMs = milliseconds(delayMs);
     this.isAttached = tree.isRoot || tree.parent !== null;
     tree.register(this);
   }

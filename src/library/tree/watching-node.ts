@@ -6,19 +6,19 @@
  * answer comes after all. Silence is counted in periods of this node, not read from a clock, so time in which this node
  * was down does not count.
  */
-import { ref, Service, type Messages, type Outcome, type Ref } from "maceken";
+import { milliseconds, type Duration, ref, Service, type Messages, type Outcome, type Ref } from "maceken";
 import type { FailureDetector, FailureUser } from "../failure/failure-detector.ts";
 
 export interface WatchOptions {
   /** Reports nodes that are gone. Without a detector, this node asks the nodes that it relies on, every `periodMs`. */
   readonly failures?: FailureDetector | undefined;
   /** How often this node repeats requests that may have been lost with another node. Infinity: never. Default 30 s. */
-  readonly periodMs?: number | undefined;
+  readonly periodMs?: Duration | undefined;
   /**
    * Without a failure detector: a node that has not answered for this long is believed to be gone. Choose more than the
    * longest downtime of a machine. Infinity: no node ever is. Default 10 minutes.
    */
-  readonly goneAfterMs?: number | undefined;
+  readonly goneAfterMs?: Duration | undefined;
 }
 
 export interface WatchApi {
@@ -45,8 +45,8 @@ export abstract class WatchingNode<Api extends WatchApi> extends Service impleme
     this.own = ref<object>(address) as Ref<Api>;
     [this.node, this.service] = address.split("/") as [string, string];
     this.#failures = failures ?? null;
-    this.periodMs = periodMs;
-    this.goneAfterPeriods = Math.ceil(goneAfterMs / periodMs);
+    this.periodMs = milliseconds(periodMs);
+    this.goneAfterPeriods = Math.ceil(milliseconds(goneAfterMs) / this.periodMs);
     failures?.register(this);
   }
 

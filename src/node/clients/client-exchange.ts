@@ -220,6 +220,12 @@ function judge(response: IncomingMessage, body: Buffer): Try {
     const error = new MaceKenError("MK_UNAUTHENTICATED", `HTTP status ${status}: ${beginningOf(body)}`);
     return { kind: "outcome", outcome: { ok: false, error }, isForeign: true };
   }
+  if (!isOurs && (status === 413 || status === 414 || status === 431)) {
+    const error = new MaceKenError("MK_TOO_LARGE", `HTTP status ${status}: ${beginningOf(body)}`, {
+      remedy: "Send smaller arguments or headers, or raise the limit of the server in front of the node.",
+    });
+    return { kind: "outcome", outcome: { ok: false, error }, isForeign: true };
+  }
   if (!isOurs)
     return {
       kind: "never",

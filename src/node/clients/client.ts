@@ -4,6 +4,7 @@
  * (K10). The node keeps only the answers that this session has not yet acknowledged. Loads node:http at the first call.
  */
 import { performance } from "node:perf_hooks";
+import { type Duration, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Client } from "../../service/messages.ts";
@@ -26,17 +27,17 @@ import { randomName } from "../process/random-name.ts";
  */
 export interface ClientOptions {
   /**
-   * Time limit for a call in ms, including the time that the handler takes; then the call throws MK_CLIENT_UNREACHABLE. Default 30,000. If the name of
-   * the host was never found, the limit is 2,000.
+   * Time limit for a call, including the time that the handler takes; then the call throws MK_CLIENT_UNREACHABLE. Default "30 s". If the name of
+   * the host was never found, the limit is 2 s.
    */
-  readonly deadlineMs?: number | undefined;
+  readonly deadlineMs?: Duration | undefined;
   /**
    * If the deadline ends while the call is waiting at a node that is running, throw MK_CLIENT_WAITING. Default false: that error is the `cause` of an
    * MK_CLIENT_UNREACHABLE.
    */
   readonly reportWaiting?: boolean | undefined;
-  /** Pause in ms before a call is sent again. Default 50. */
-  readonly retryDelayMs?: number | undefined;
+  /** Pause before a call is sent again. Default 50 ms. */
+  readonly retryDelayMs?: Duration | undefined;
   /** Limit for simultaneous connections; further calls wait for a free one. Default 256. */
   readonly maxConnections?: number | undefined;
   /**
@@ -69,7 +70,7 @@ export interface ClientSettings {
  * the answer once the call is on disk. Calls are sent again until they are answered, and run at most once.
  *
  * Calls throw the handler's Rejection, or a MaceKenError: after MK_CLIENT_UNREACHABLE the call may or may not have run. `client` itself throws
- * MK_ADDRESS_INVALID if the URL is invalid, and MK_USAGE if the key is. It keeps the process alive only while a call is in progress.
+ * MK_ADDRESS_INVALID if the URL is invalid, and MK_USAGE if the key or a duration is. It keeps the process alive only while a call is in progress.
  * @example
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
@@ -77,7 +78,12 @@ export interface ClientSettings {
 export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
   const { origin, path } = parseTarget(url);
   const { deadlineMs = 30_000, retryDelayMs = 50, maxConnections = 256, reportWaiting = false } = options;
-  const settings = { deadlineMs, retryDelayMs, maxConnections, reportWaiting };
+  const settings = {
+    deadlineMs: optionMs("deadlineMs", deadlineMs),
+    retryDelayMs: optionMs("retryDelayMs", retryDelayMs),
+    maxConnections,
+    reportWaiting,
+  };
   const { headers, idempotencyKey } = options;
   if (idempotencyKey !== undefined) demandKey(idempotencyKey);
   let exchange: Promise<Exchange> | undefined;
@@ -114,7 +120,7 @@ export function client<T>(url: string, options: ClientOptions = {}): Client<T> {
 /** The path ends with the name of the service. */
 function parseTarget(url: string): { readonly origin: URL; readonly path: string } {
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
-  const path = parsed?.pathname.replace(/\/$/, "") ?? "";
+  const path = parsed?.pathname.replace(/\/+$/, "") ?? "";
   if (parsed === undefined || (parsed.protocol !== "http:" && parsed.protocol !== "https:") || path === "") {
     const remedy = 'Write it as client("http://HOST:PORT/SERVICE").';
     const message = `${JSON.stringify(url)} is not the address of a service`;

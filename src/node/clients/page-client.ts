@@ -2,6 +2,7 @@
  * What `maceken` is when a bundler builds for a browser: `client`, and the errors that it throws. Unlike `maceken/browser` it
  * carries every value that a message can, for which it brings the codec into the page, and it has no live answers.
  */
+import { optionMs } from "../../base/duration.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
@@ -19,12 +20,14 @@ export { Rejection } from "../../base/rejection.ts";
 
 /** `url` may be relative to the page, such as "/api/orders". Each call has an Idempotency-Key. */
 export function client(url: string, options: ClientOptions = {}): object {
-  const { deadlineMs = 30_000, retryDelayMs = 50, headers, idempotencyKey } = options;
+  const { headers, idempotencyKey } = options;
+  const deadlineMs = optionMs("deadlineMs", options.deadlineMs ?? 30_000);
+  const retryDelayMs = optionMs("retryDelayMs", options.retryDelayMs ?? 50);
   if (idempotencyKey !== undefined) demandKey(idempotencyKey);
   /** The tag of the user in the latest answer that has named one. */
   let user: string | null = null;
   return methodProxy(async (method, args) => {
-    const address = `${url.replace(/\/$/, "")}/${encodeURIComponent(method)}`;
+    const address = `${url.trim().replace(/\/+$/, "")}/${encodeURIComponent(method)}`;
     const writer = new Writer();
     writeMessageValue(writer, args, `${address}: arguments`);
     const body = writer.view().slice();

@@ -6,7 +6,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { type AsyncContext, currentContext, enterContext } from "../../base/async-context.ts";
-import { callsIn, MaceKenError, messageOf } from "../../base/error.ts";
+import { callsIn, MaceKenError, messageOf, withoutFalseCalls } from "../../base/error.ts";
 import { Histograms } from "../../base/histogram.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
@@ -399,7 +399,7 @@ function failed({ name, tries, stack = "" }: Run, error: unknown): MaceKenError 
     `the effect ${name} failed ${tries} ${tries === 1 ? "time" : "times"}: ${message}`,
     { details: { message, tries } },
   );
-  made.stack = `${made.name}: ${made.message}${callsIn(stack)}`;
+  made.stack = `${made.name}: ${withoutFalseCalls(made.message)}${callsIn(stack)}`;
   return made;
 }
 

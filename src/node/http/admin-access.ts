@@ -7,6 +7,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { isLoopback } from "../../transport/addresses.ts";
+import { tokenProblem } from "./admin-token.ts";
 
 /** "mounted": the program has a login of its own. "local": the port is on loopback. "closed": it is not, and there is no token. */
 export type AdminAccess = "mounted" | "local" | "closed" | { readonly token: string } | DevAccess;
@@ -29,17 +30,15 @@ export function maySearch({ origin }: IncomingHttpHeaders, access: AdminAccess):
   return !isDev(access) || Object.values(access.dashboards).includes(origin.replace("//localhost:", "//127.0.0.1:"));
 }
 
-const leastToken = 16;
-
-/** Errors: MK_USAGE for a token that is easily guessed. */
-export function accessOn({ host }: HostPort, token: string | undefined): AdminAccess {
-  if (token === undefined) return isLoopback(host) ? "local" : "closed";
-  if (/^[\x21-\x7e]+$/.test(token) && token.length >= leastToken) return { token };
-  throw new MaceKenError(
-    "MK_USAGE",
-    `the token for the dashboard needs at least ${leastToken} characters, without blanks and accents`,
-    { remedy: "Make one with `openssl rand -hex 16`." },
-  );
+/** Blanks and line ends around the token are no part of it. Errors: MK_USAGE for a token that is easily guessed. */
+export function accessOn({ host }: HostPort, given: string | undefined): AdminAccess {
+  if (given === undefined) return isLoopback(host) ? "local" : "closed";
+  const token = String(given).trim();
+  const problem = tokenProblem(token);
+  if (problem === undefined) return { token };
+  throw new MaceKenError("MK_USAGE", `the token for the dashboard ${problem}`, {
+    remedy: "Make one with `openssl rand -hex 16`.",
+  });
 }
 
 /** The reason why a question is not answered; undefined if it is. */
@@ -69,7 +68,7 @@ export function refusalOf(
 }
 
 /** Browsers say where a request comes from, and pages cannot change it. Other programs say nothing. */
-function isFromElsewhere(headers: IncomingHttpHeaders): boolean {
+export function isFromElsewhere(headers: IncomingHttpHeaders): boolean {
   const site = headers["sec-fetch-site"];
   if (site !== undefined) return site !== "same-origin";
   const { origin, host } = headers;

@@ -54,6 +54,7 @@ export type MessageHeaders = Partial<
     | "idempotency-key"
     | "maceken-session"
     | "traceparent"
+    | "tracestate"
   >
 > & { readonly [effectsHeader]?: string | string[] | undefined };
 

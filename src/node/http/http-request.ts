@@ -3,6 +3,7 @@
  * MaceKenError to refuse the request. Does not read the body. This runs for every request, so the usual cases need no
  * regular expression.
  */
+import { isUtf8 } from "node:buffer";
 import { MaceKenError } from "../../base/error.ts";
 import type { MessageHeaders } from "./http-exchange.ts";
 import { parseArguments } from "./json-arguments.ts";
@@ -52,7 +53,18 @@ export function withoutBase(path: string, base: string): string | undefined {
 export function queriedArguments(url: string, maxDepth: number): readonly unknown[] {
   const query = url.indexOf("?");
   const args = query < 0 ? null : new URLSearchParams(url.slice(query)).get("args");
-  return args === null ? [] : parseArguments(Buffer.from(args), maxDepth, "`args`");
+  if (args === null) return [];
+  // URLSearchParams puts this character in place of bytes that are not UTF-8.
+  if (args.includes("\ufffd") && !hasUtf8Escapes(url.slice(query)))
+    throw new MaceKenError("MK_HTTP_BAD_REQUEST", "`args` is not UTF-8", {
+      remedy: "Percent-encode the bytes of UTF-8, as encodeURIComponent does: ü is %C3%BC, not %FC.",
+    });
+  return parseArguments(Buffer.from(args), maxDepth, "`args`");
+}
+
+function hasUtf8Escapes(query: string): boolean {
+  const runs = query.match(/(?:%[\da-f]{2})+/gi) ?? [];
+  return runs.every((run) => isUtf8(Buffer.from(run.replaceAll("%", ""), "hex")));
 }
 
 /**
@@ -108,6 +120,10 @@ export function bodyFormat(headers: MessageHeaders): BodyFormat {
       .replaceAll('"', "") ?? "utf-8";
   if (name === "application/json" && (charset === "utf-8" || charset === "utf8")) return "json";
   if (name === valueMediaType) return "value";
+  if (name === "application/json")
+    throw new MaceKenError("MK_HTTP_MEDIA_TYPE", `a body of type ${type} is not supported: JSON must be UTF-8`, {
+      remedy: "Encode the body as UTF-8, and send content-type: application/json without another charset.",
+    });
   throw new MaceKenError(
     "MK_HTTP_MEDIA_TYPE",
     type === undefined ? "the request has no content-type" : `a body of type ${type} is not supported`,

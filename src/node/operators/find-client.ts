@@ -2,6 +2,7 @@
  * Asks nodes for a word, each at its own dashboard: for `maceken find`, and for the dashboard's page, so it runs in a browser
  * too. Addresses and tokens come from the operator. A node's answer only adds names of peers, and is not trusted.
  */
+import { tokenProblem } from "../http/admin-token.ts";
 import { isName } from "../../base/address.ts";
 import type { Findings, Hit, HitKind } from "../../observe/state/hits.ts";
 
@@ -61,7 +62,7 @@ export function dashboardAddress(text: string): string | undefined {
 }
 
 export function isToken(text: string): boolean {
-  return /^[\x21-\x7e]{16,}$/.test(text);
+  return tokenProblem(text) === undefined;
 }
 
 /** Why a node was not searched. */

@@ -1,7 +1,7 @@
 /** The options of a node, checked and with their defaults. Opens nothing and writes nothing. */
 import { isName } from "../../base/address.ts";
 import { enterEmptyContext } from "../../base/async-context.ts";
-import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
+import { type Duration, durationRemedy, millisecondsOf, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart, type NodePart, otherParts, parsePart } from "../../base/part.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
@@ -9,6 +9,7 @@ import type { KernelLimits, KernelOptions, Peering } from "../../kernel/contract
 import { notesToStderr, warningsToStderr } from "../../observe/words/notes.ts";
 import { leastMaxMessageBytes } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { accessOn, type AdminAccess, type DevAccess } from "../http/admin-access.ts";
 import { isLoopback, parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
@@ -97,7 +98,7 @@ export function checkedOptions(
       name,
       part,
       waitMs: durationOf(options.waitForDirectoryMs, "waitForDirectoryMs"),
-      history: historyOf(options),
+      history: sizeOf(options.historyQuotaBytes, "historyQuotaBytes", 0),
       takeOver: takeOver && durable,
       standbyReads,
       signal,
@@ -173,17 +174,23 @@ function addressOf(given: string | undefined, label: string): HostPort | undefin
   return given === undefined ? undefined : parseHostPort(given, label);
 }
 
-function durationOf(given: number | undefined, what: string): number | undefined {
-  if (given === undefined || (Number.isInteger(given) && given >= 0 && given <= maxDurationMs)) return given;
+function durationOf(given: Duration | undefined, what: string): number | undefined {
+  if (given === undefined) return undefined;
+  const ms = typeof given === "string" ? Math.round(optionMs(what, given)) : given;
+  if (Number.isInteger(ms) && ms >= 0 && ms <= maxDurationMs) return ms;
   throw new MaceKenError(
     "MK_USAGE",
     `${what} is ${given}, not a whole number of milliseconds from 0 to ${maxDurationMs}`,
   );
 }
 
-function historyOf({ historyQuotaBytes: bytes }: NodeOptions<unknown>): number | undefined {
-  if (bytes === undefined || (Number.isSafeInteger(bytes) && bytes >= 0)) return bytes;
-  throw new MaceKenError("MK_USAGE", `historyQuotaBytes is a whole number, 0 at least, not ${bytes}`);
+function sizeOf(given: Size | undefined, what: string, minBytes: number): number | undefined {
+  if (given === undefined) return undefined;
+  const bytes = sizeInBytes(given);
+  if (Number.isSafeInteger(bytes) && bytes >= minBytes) return bytes;
+  throw new MaceKenError("MK_USAGE", `${what} is a whole number, ${minBytes} at least, not ${given}`, {
+    remedy: `${sizeRemedy} In code, a number alone is bytes.`,
+  });
 }
 
 function limitsOf({
@@ -192,14 +199,11 @@ function limitsOf({
   maxMessageBytes,
   keepAnswers,
 }: NodeOptions<unknown>): Partial<KernelLimits> {
-  const given = Object.entries({ outboxQuotaBytes, answersQuotaBytes, maxMessageBytes }).filter(
-    ([, value]) => value !== undefined,
-  );
-  for (const [name, value] of given) {
-    const least = name === "maxMessageBytes" ? leastMaxMessageBytes : 1;
-    if (!Number.isSafeInteger(value) || value! < least)
-      throw new MaceKenError("MK_USAGE", `${name} is a whole number, ${least} at least, not ${value}`);
-  }
+  const given = Object.entries({
+    outboxQuotaBytes: sizeOf(outboxQuotaBytes, "outboxQuotaBytes", 1),
+    answersQuotaBytes: sizeOf(answersQuotaBytes, "answersQuotaBytes", 1),
+    maxMessageBytes: sizeOf(maxMessageBytes, "maxMessageBytes", leastMaxMessageBytes),
+  }).filter(([, bytes]) => bytes !== undefined);
   const idempotencyKeepMs = keepAnswers === undefined ? undefined : millisecondsOf(keepAnswers);
   if (idempotencyKeepMs !== undefined && !(idempotencyKeepMs > 0 && idempotencyKeepMs < Infinity))
     throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${JSON.stringify(keepAnswers)}`, {

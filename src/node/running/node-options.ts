@@ -4,6 +4,7 @@ import type { Duration } from "../../base/duration.ts";
 import type { Part } from "../../base/part.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { App } from "../../service/app.ts";
+import type { Size } from "../../service/size.ts";
 
 /**
  * How `startNode` runs a node. `maceken run` has an option for each that operators need.
@@ -39,11 +40,11 @@ export interface NodeOptions<S> extends ArchiveOptions {
   /** `HOST:PORT` where HTTP requests arrive. */
   readonly http?: string | undefined;
   /**
-   * How long an idle HTTP connection is kept, in ms. It must be longer than the keep-alive time of a load balancer in front of the node,
-   * or some requests get a 502. Default 620,000, enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
-   * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: 3_700_000 });
+   * How long an idle HTTP connection is kept. It must be longer than the keep-alive time of a load balancer in front of the node,
+   * or some requests get a 502. Default "620 s", enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
+   * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: "65 min" });
    */
-  readonly httpKeepAliveMs?: number | undefined;
+  readonly httpKeepAliveMs?: Duration | undefined;
   /**
    * `HOST:PORT` for operators: a dashboard, `/metrics`, `/livez` and `/readyz`. Without it, the last three are where `http` is.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", admin: "127.0.0.1:9090" });
@@ -82,30 +83,30 @@ export interface NodeOptions<S> extends ArchiveOptions {
    * Space for messages that wait for one peer, most of it on disk. When it is half full, requests from outside that send to this peer get
    * MK_OUTBOX_FULL (503); when it is full, every call to the peer throws it. Default 1 GiB.
    */
-  readonly outboxQuotaBytes?: number | undefined;
+  readonly outboxQuotaBytes?: Size | undefined;
   /** Space for kept answers, most of it on disk. When it is full, requests with a new key get MK_KEYS_FULL (503) until older ones expire. Default 4 GiB. */
-  readonly answersQuotaBytes?: number | undefined;
+  readonly answersQuotaBytes?: Size | undefined;
   /**
    * Space for turns that a snapshot has replaced, which `maceken log` and the dashboard still show; 0 keeps none. By default they get what the
    * log leaves unused of its own space, or nothing if the node's data come from version 0.1 or 0.2.
-   * @example await startNode({ app, name: "shop", data: "./data", historyQuotaBytes: 2 ** 30 });
+   * @example await startNode({ app, name: "shop", data: "./data", historyQuotaBytes: "1GB" });
    */
-  readonly historyQuotaBytes?: number | undefined;
+  readonly historyQuotaBytes?: Size | undefined;
   /** Limit for the arguments of one message between nodes. The smaller limit of two peers applies. Default 16 MiB, at least 300 bytes. */
-  readonly maxMessageBytes?: number | undefined;
+  readonly maxMessageBytes?: Size | undefined;
   /**
    * A turn that runs longer ends the process with exit code 9, because nothing else can run meanwhile. Default 30,000 ms; 0 means no limit.
    * Start, recovery and upgrades do not count.
    */
-  readonly maxTurnMs?: number | undefined;
+  readonly maxTurnMs?: Duration | undefined;
   /** A turn that ran longer is noted with the name of its handler (MK_TURN_SLOW), at most once a second for each. Default 100 ms; 0 notes none. */
-  readonly slowTurnMs?: number | undefined;
+  readonly slowTurnMs?: Duration | undefined;
   /**
-   * How long to wait for another process that uses the data directory, in ms. For supervisors that start the next process before the last one
+   * How long to wait for another process that uses the data directory. For supervisors that start the next process before the last one
    * has ended. Default 0: the start fails at once with MK_DIRECTORY_LOCKED. With `log`, how long to be a standby; default for ever.
-   * @example await startNode({ app, name: "shop", data: "./data", waitForDirectoryMs: 30_000 });
+   * @example await startNode({ app, name: "shop", data: "./data", waitForDirectoryMs: "30s" });
    */
-  readonly waitForDirectoryMs?: number | undefined;
+  readonly waitForDirectoryMs?: Duration | undefined;
   /**
    * True takes the node over from the process that runs it on this data directory, without a gap: requests wait for a moment, and none fails. If
    * this process cannot go on with the data, the start fails and the old process continues. If no process runs, this is a usual start.

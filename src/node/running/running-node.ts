@@ -27,6 +27,7 @@ import type { Tracer } from "../watching/tracer.ts";
 import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 import { loadedSoon } from "./loaded-soon.ts";
 import { hasParent } from "../server/parent-ports.ts";
+import { KeepAlive } from "../process/keep-alive.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 const hasMoved = "another process has taken over the node";
@@ -64,6 +65,7 @@ export class RunningNode {
   /** When clients had to wait for a hand-over lately, in ms since 1970; also for one that failed. */
   readonly takenOver: number[] = [];
   readonly #parts: NodeParts;
+  readonly #keepAlive = new KeepAlive();
   /** "moved": the node is in another process, and this one only passes requests and answers on. */
   #phase: "starting" | "ready" | "moved" | "stopping" = "starting";
   /** Set while another process takes over, and may fail. */
@@ -97,7 +99,7 @@ export class RunningNode {
         keyFile: join(storage.directory, identityName),
         parts,
       },
-      traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"])),
+      traceOf: tracer && ((headers) => tracer.incoming(headers["traceparent"], headers["tracestate"])),
       activeRoute: tracer && (() => tracer.activeRoute()),
       knownKeys: () => this.#isKeyQuoted,
       notReady: () => {
@@ -118,6 +120,7 @@ export class RunningNode {
         log: driver.log,
         parts: parts?.view,
       }),
+      keepAlive: this.#keepAlive,
       onRefused: (error) => this.noteRefused(error),
       onNote: options.onNote,
       limits: options.httpLimits,
@@ -136,9 +139,15 @@ export class RunningNode {
   readonly submit = (request: SubmittedRequest): Promise<Outcome<unknown>> =>
     new Promise((resolve) => this.call(request, resolve));
 
-  /** The same without a promise. */
-  readonly call = (request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void =>
-    this.#ask(request, answered, this.driver.gathersCalls);
+  /** The same without a promise. The process stays alive until the answer has come. */
+  readonly call = (request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void): void => {
+    this.#keepAlive.begin();
+    const ended = (outcome: Outcome<unknown>): void => {
+      this.#keepAlive.end();
+      answered(outcome);
+    };
+    this.#ask(request, ended, this.driver.gathersCalls);
+  };
 
   /** `more`: see Driver.submit. */
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
@@ -267,6 +276,7 @@ export class RunningNode {
 
   /** The driver cannot go on. */
   failed(error: unknown): void {
+    this.#keepAlive.abandon();
     try {
       enterEmptyContext(() => this.options.onFatal(error));
     } catch (thrown) {

@@ -11,6 +11,7 @@ import {
   type RefusedBody,
   type RequestHead,
 } from "../http/http-exchange.ts";
+import type { KeepAlive } from "../process/keep-alive.ts";
 
 /** With more in its stream, a client does not keep up. */
 const unreadBytes = 16 * 1024;
@@ -24,14 +25,25 @@ export class FetchExchange implements HttpExchange {
   readonly #request: Request;
   readonly #resolve: (response: Response) => void;
   #free: () => void = () => {};
+  /** As with a request over the network, the process stays alive until the answer has ended or the caller has given up. */
+  readonly #stopKeepingAlive: () => void;
 
-  constructor(request: Request, resolve: (response: Response) => void, native?: unknown) {
+  constructor(request: Request, resolve: (response: Response) => void, native?: unknown, keepAlive?: KeepAlive) {
     this.native = native;
     this.#request = request;
     this.#resolve = resolve;
     this.headers = Object.fromEntries(request.headers);
     // What follows a `#` is for the client.
     [this.url = ""] = request.url.split("#", 1);
+    this.#stopKeepingAlive = keepAlive?.hold() ?? (() => {});
+    if (request.signal.aborted) this.#stopKeepingAlive();
+    else request.signal.addEventListener("abort", this.#stopKeepingAlive);
+  }
+
+  /** Nobody waits for this exchange any more. */
+  release(): void {
+    this.#request.signal.removeEventListener("abort", this.#stopKeepingAlive);
+    this.#stopKeepingAlive();
   }
 
   get method(): string {
@@ -71,6 +83,7 @@ export class FetchExchange implements HttpExchange {
 
   answer({ status, headers, body }: HttpAnswer): void {
     this.#free();
+    this.release();
     const isEmpty = status === 204 || status === 304 || this.method === "HEAD";
     this.#resolve(new Response(isEmpty ? null : body, { status, headers: inPairs(headers) }));
   }
@@ -81,6 +94,7 @@ export class FetchExchange implements HttpExchange {
     let isOpen = true;
     const cancel = (): void => {
       isOpen = false;
+      this.release();
       closed();
     };
     const body = new ReadableStream<Uint8Array>(
@@ -98,6 +112,7 @@ export class FetchExchange implements HttpExchange {
         return !isOpen || events.desiredSize! > 0;
       },
       end: () => {
+        this.release();
         signal.removeEventListener("abort", closed);
         if (!isOpen) return;
         isOpen = false;

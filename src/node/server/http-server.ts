@@ -127,6 +127,7 @@ export class HttpServer {
       open.add(socket);
       if (this.#isForwarding && plain.isContinued) this.#idleAtBytes.set(socket, socket.bytesRead);
       socket.once("close", () => open.delete(socket));
+      socket.once("end", () => this.#halfClosed(socket));
       if (open.size >= this.#limits.maxConnections) makeRoom();
     });
     server.on("drop", makeRoom);
@@ -135,6 +136,18 @@ export class HttpServer {
       else this.#request(request, response);
     });
     return open;
+  }
+
+  /**
+   * The client has closed its sending side. It may wait for its answer, as `nc -N` does, or be gone: TCP does not say
+   * which. So the connection stays open for a limited time, and not at all for live answers that have begun.
+   */
+  #halfClosed(socket: Socket): void {
+    const latest = this.#latest.get(socket);
+    if (latest?.headersSent === true && !latest.writableEnded) socket.end();
+    if (!socket.writable) return;
+    const timer = setTimeout(() => socket.destroySoon(), this.#limits.requestTimeoutMs).unref();
+    socket.once("close", () => clearTimeout(timer));
   }
 
   #makeServer(): Server {
@@ -150,6 +163,8 @@ export class HttpServer {
       // Checked here, so that the refusal is JSON like every other.
       requireHostHeader: false,
     });
+    // Otherwise Node ends the connection as soon as the client has closed its sending side, and drops the answer.
+    Object.assign(server, { httpAllowHalfOpen: true });
     server.maxConnections = limits.maxConnections;
     // Their length is limited, and Node would ignore those beyond a number.
     server.maxHeadersCount = 0;
@@ -168,14 +183,15 @@ export class HttpServer {
   }
 
   /**
-   * Closes connections whose last answer has been sent, because all places are taken. Node's own closeIdleConnections
-   * could also close those that have just been opened.
+   * Closes connections whose last answer has been sent, or whose client may be gone, because all places are taken.
+   * Node's own closeIdleConnections could also close those that have just been opened.
    */
   #makeRoom(open: ReadonlySet<Socket>, plain: PlainConnections): void {
     if (performance.now() < this.#roomMadeMs + makeRoomEveryMs) return;
     this.#roomMadeMs = performance.now();
     for (const socket of open)
-      if (plain.get(socket)?.isIdle ?? this.#latest.get(socket)?.writableFinished === true) socket.destroy();
+      if (socket.readableEnded || (plain.get(socket)?.isIdle ?? this.#latest.get(socket)?.writableFinished === true))
+        socket.destroy();
   }
 
   /**

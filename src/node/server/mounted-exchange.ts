@@ -3,6 +3,8 @@
  * answer already. Fastify has objects of its own around those of Node.
  */
 import type { IncomingMessage, OutgoingHttpHeader, ServerResponse } from "node:http";
+import { Socket } from "node:net";
+import type { KeepAlive } from "../process/keep-alive.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 
 interface FastifyReply {
@@ -20,13 +22,17 @@ export class MountedExchange extends NodeExchange {
   readonly #response: ServerResponse;
   readonly #reply: FastifyReply | undefined;
 
-  constructor(request: FrameworkRequest, response: FrameworkResponse, options: ExchangeOptions) {
+  constructor(request: FrameworkRequest, response: FrameworkResponse, options: ExchangeOptions, keepAlive?: KeepAlive) {
     const isWrapped = "hijack" in response;
     const raw = isWrapped ? response.raw : response;
     super("rawHeaders" in request ? request : request.raw, raw, options);
     this.native = request;
     this.#response = raw;
     this.#reply = isWrapped ? response : undefined;
+    if (keepAlive !== undefined && isInjected("rawHeaders" in request ? request : request.raw)) {
+      const stopKeepingAlive = keepAlive.hold();
+      raw.once("finish", stopKeepingAlive).once("close", stopKeepingAlive);
+    }
   }
 
   protected override get parsedBody(): unknown {
@@ -45,4 +51,9 @@ export class MountedExchange extends NodeExchange {
     }
     response.writeHead(status);
   }
+}
+
+/** A request that the program has made up, as with Fastify's `inject`, has no connection that would keep the process alive. */
+function isInjected({ httpVersionMajor, socket }: IncomingMessage): boolean {
+  return httpVersionMajor !== 2 && !(socket instanceof Socket) && (socket as Socket | null)?.destroyed !== true;
 }

@@ -6,6 +6,7 @@
 import type { MaceKenError } from "../../base/error.ts";
 import type { LiveFigures } from "../../observe/state/metrics.ts";
 import type { HostPort } from "../../transport/transport.ts";
+import type { KeepAlive } from "../process/keep-alive.ts";
 import { FetchExchange } from "./fetch-exchange.ts";
 import { isDev, type AdminAccess } from "../http/admin-access.ts";
 import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
@@ -19,6 +20,8 @@ import { MountedExchange, type FrameworkRequest, type FrameworkResponse } from "
 export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOptions {
   /** Who may use the dashboard on the port for operators; undefined if there is no such port. */
   readonly access?: AdminAccess | undefined;
+  /** Absent in a simulated node, whose answers need no event loop. */
+  readonly keepAlive?: KeepAlive;
   onRefused(error: MaceKenError): void;
 }
 
@@ -132,11 +135,15 @@ export class NodeHttp {
 
   /** `given`: what the program passes on to `authenticate`, if anything. It may be undefined, as a user who is not logged in. */
   fetch(request: Request, ...given: unknown[]): Promise<Response> {
-    return answered(request, (exchange) => this.#edge.handle(exchange, {}), given.length === 0 ? request : given[0]);
+    return this.#answered(
+      request,
+      (exchange) => this.#edge.handle(exchange, {}),
+      given.length === 0 ? request : given[0],
+    );
   }
 
   admin(request: Request): Promise<Response> {
-    return answered(request, (exchange) => this.#admin.mounted(exchange));
+    return this.#answered(request, (exchange) => this.#admin.mounted(exchange));
   }
 
   middleware(request: FrameworkRequest, response: FrameworkResponse, next?: () => void): void {
@@ -149,10 +156,19 @@ export class NodeHttp {
 
   #mounted(request: FrameworkRequest, response: FrameworkResponse): MountedExchange {
     const { memory, limits } = this.#edge;
-    return new MountedExchange(request, response, { memory, unfetchedMs: limits.unfetchedMs, isClosing: false });
+    const options = { memory, unfetchedMs: limits.unfetchedMs, isClosing: false };
+    return new MountedExchange(request, response, options, this.#options.keepAlive);
   }
-}
 
-function answered(request: Request, handle: HttpHandler["handle"], native?: unknown): Promise<Response> {
-  return new Promise((resolve) => handle(new FetchExchange(request, resolve, native)));
+  #answered(request: Request, handle: HttpHandler["handle"], native?: unknown): Promise<Response> {
+    return new Promise((resolve) => {
+      const exchange = new FetchExchange(request, resolve, native, this.#options.keepAlive);
+      try {
+        handle(exchange);
+      } catch (error) {
+        exchange.release();
+        throw error;
+      }
+    });
+  }
 }

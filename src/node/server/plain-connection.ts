@@ -116,6 +116,8 @@ export class PlainConnections {
   takeResponse(request: IncomingMessage, response: ServerResponse): boolean {
     const moving = this.#moving;
     this.#moving = undefined;
+    // Node's server has not seen the client close its sending side.
+    if (moving !== undefined && request.socket.readableEnded) response.shouldKeepAlive = false;
     moving?.goOn(new NodeExchange(request, response, this.ports.exchanges));
     return moving !== undefined;
   }
@@ -177,7 +179,10 @@ class PlainConnection implements HttpExchange {
     handler.handle(this);
   };
 
-  readonly #end = (): void => void this.#socket.end();
+  /** A client that has closed its sending side may still read, so an answer that is due ends the connection. */
+  readonly #end = (): void => {
+    if (!this.isBusy) this.#socket.end();
+  };
 
   /** Its last answer has been sent. */
   get isIdle(): boolean {
@@ -253,6 +258,7 @@ class PlainConnection implements HttpExchange {
     if (!socket.writable) return;
     const length = Buffer.byteLength(answer.body);
     socket.write(this.#all.textOf(answer, length), length === answer.body.length ? "latin1" : "utf8");
+    if (socket.readableEnded) socket.end();
   }
 
   stream(headers: readonly string[], events: StreamEvents): AnswerStream {

@@ -35,6 +35,7 @@ const read = [
   "idempotency-key",
   "maceken-session",
   "traceparent",
+  "tracestate",
   "connection",
 ] as const;
 const noValues = read.map((): undefined => undefined);
@@ -63,7 +64,8 @@ export function readPlainRequest(data: Buffer, maxHeadBytes: number): PlainReque
     }
     at = end + 2;
   }
-  const [host, length, type, encoding, , accept, key, session, traceparent, connection = "keep-alive"] = values;
+  const [host, length, type, encoding, , accept, key, session, traceparent, tracestate, connection = "keep-alive"] =
+    values;
   if (host === undefined || !isHost(host) || length !== String(data.length - headEnd)) return undefined;
   if (connection !== "keep-alive" && connection.toLowerCase() !== "keep-alive") return undefined;
   const body = text.slice(headEnd);
@@ -78,6 +80,7 @@ export function readPlainRequest(data: Buffer, maxHeadBytes: number): PlainReque
       "idempotency-key": key,
       "maceken-session": session,
       traceparent,
+      tracestate,
     },
     head: text.slice(0, headEnd),
     body: text.length === data.length && ascii.test(body) ? body : data.subarray(headEnd),

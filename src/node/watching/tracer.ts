@@ -1,13 +1,14 @@
 /**
  * Traces turns and effects with OpenTelemetry, if the program has registered a provider before its node starts. Each is a
  * span below that of the turn which caused it, also on other nodes and after a restart. In the heap and in messages, a
- * span is named as in the `traceparent` header of the W3C (https://www.w3.org/TR/trace-context/). `run` and `effect` make
- * the span the active one, so that the program can add to it, and its own spans are below.
+ * span is named as in the headers `traceparent` and `tracestate` of the W3C (https://www.w3.org/TR/trace-context/).
+ * `run` and `effect` make the span the active one, so that the program can add to it, and its own spans are below.
  */
 import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName } from "../../base/service-key.ts";
+import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
 import type { TurnTracer } from "../../turn/running/turn-ports.ts";
 import { anyKey } from "./turn-stopwatch.ts";
 
@@ -55,16 +56,22 @@ export class Tracer implements TurnTracer {
   readonly #context: Otel.ContextAPI;
   readonly #trace: Otel.TraceAPI;
   readonly #tracer: Otel.Tracer;
+  readonly #parseState: typeof Otel.createTraceState;
   readonly #node: string;
   readonly #isKeyed: (service: string) => boolean;
   /** Of the turn that runs. */
   #turn: Otel.Span | undefined;
 
-  private constructor({ context, trace }: typeof Otel, node: string, isKeyed: (service: string) => boolean) {
+  private constructor(
+    { context, trace, createTraceState }: typeof Otel,
+    node: string,
+    isKeyed: (service: string) => boolean,
+  ) {
     this.#node = node;
     this.#isKeyed = isKeyed;
     this.#context = context;
     this.#trace = trace;
+    this.#parseState = createTraceState;
     this.#tracer = trace.getTracer("maceken");
   }
 
@@ -112,10 +119,11 @@ export class Tracer implements TurnTracer {
   }
 
   /** The trace of a request that comes from outside: the active span, or what the caller says in its headers. */
-  incoming(header?: string | string[]): string | undefined {
+  incoming(parent?: string | string[], state?: string | string[]): string | undefined {
     const active = this.#trace.getActiveSpan();
     if (active !== undefined) return nameOf(active);
-    return typeof header === "string" && traceparent.test(header) ? header : undefined;
+    if (typeof parent !== "string" || !traceparent.test(parent)) return undefined;
+    return typeof state === "string" ? joinTrace(parent, this.#parseState(withinLimit(state)).serialize()) : parent;
   }
 
   /** The HTTP request that is being handled, if it has a span. */
@@ -142,7 +150,8 @@ export class Tracer implements TurnTracer {
   }
 
   #begin(name: string, options: Otel.SpanOptions, cause: string | undefined): Otel.Span {
-    const parts = cause === undefined ? null : traceparent.exec(cause);
+    const [parentName, state] = splitTrace(cause ?? "");
+    const parts = traceparent.exec(parentName);
     const parent =
       parts === null
         ? root
@@ -151,6 +160,7 @@ export class Tracer implements TurnTracer {
             spanId: parts[2]!,
             traceFlags: Number.parseInt(parts[3]!, 16) & 1,
             isRemote: true,
+            ...(state !== "" && { traceState: this.#parseState(state) }),
           });
     return this.#tracer.startSpan(name, options, parent);
   }
@@ -168,6 +178,12 @@ function typeOf(error: unknown): string {
 }
 
 function nameOf(span: Otel.Span): string {
-  const { traceId, spanId, traceFlags } = span.spanContext();
-  return `00-${traceId}-${spanId}-0${traceFlags & 1}`;
+  const { traceId, spanId, traceFlags, traceState } = span.spanContext();
+  return joinTrace(`00-${traceId}-${spanId}-0${traceFlags & 1}`, withinLimit(traceState?.serialize() ?? ""));
+}
+
+/** Drops whole entries from the end of a `tracestate` that is too long. */
+function withinLimit(state: string): string {
+  if (state.length <= maxTraceStateLength) return state;
+  return state.slice(0, Math.max(0, state.lastIndexOf(",", maxTraceStateLength)));
 }

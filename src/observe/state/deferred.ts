@@ -2,6 +2,7 @@
  * Describes deferred messages for operators: calls that have not begun, because their guard is closed or their
  * `exclusive` group is locked. Reads the heap between turns, and asks no guard.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { isLockedOut } from "../../turn/running/exclusive.ts";
@@ -52,5 +53,5 @@ function obstacleOf({ service, method }: RequestMessage, state: NodeState): stri
 
 /** `deferred  gate.enter("ann"), from http, waits for its guard` */
 export function deferredText({ what, from, waitsFor }: DeferredReport): string {
-  return `deferred  ${what}, from ${from}, waits for ${waitsFor}\n`;
+  return `${visibleLine(`deferred  ${what}, from ${from}, waits for ${waitsFor}`)}\n`;
 }

@@ -3,6 +3,7 @@
  * Reads the heap between turns and changes nothing. Brackets hold the key of a Map, a property, or a position in an
  * array or Set.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import type { Heap } from "../../heap/heap.ts";
@@ -205,7 +206,7 @@ function hint(value: unknown): string {
   if (value instanceof Set) return `; it is a Set of ${value.size} values`;
   if (Array.isArray(value)) return `; it is an array of ${value.length}`;
   const names = fieldsOf(value).map(([name]) => name);
-  const shown = names.slice(0, 10).join(", ");
+  const shown = visibleLine(names.slice(0, 10).join(", "));
   return `; ${classNameOf(value) ?? "it"} has ${shown === "" ? "no fields" : shown}${names.length > 10 ? ", …" : ""}`;
 }
 

@@ -268,7 +268,8 @@ function histogramText(
 }
 
 function programText([name, value]: ProgramMetric): string {
-  const type = `# TYPE ${name} ${name.endsWith("_total") ? "counter" : "gauge"}\n`;
+  const help = `# HELP ${name} A metric of the app, read from its state.\n`;
+  const type = `${help}# TYPE ${name} ${name.endsWith("_total") ? "counter" : "gauge"}\n`;
   if (typeof value === "number") return `${type}${name} ${value}\n`;
   const samples = Object.entries(value).map(([kind, each]) => `${name}{kind=${quoted(kind)}} ${each}\n`);
   return type + samples.join("");

@@ -2,6 +2,7 @@
  * Lists the work that a node still has to do: timers, calls whose outcome is awaited, messages to itself, deferred
  * messages, running effects, dead letters. The lists are bounded, and come as data and as text for people.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { say, sayAll } from "../words/print-view.ts";
 import { suspendedCallReports, suspendedCallText } from "./suspended.ts";
@@ -99,7 +100,7 @@ export function printPending({
     .map(([title, count, rows]) => {
       const more =
         title !== "dead letters" && count > rows.length ? [`… ${(count - rows.length).toLocaleString("en")} more`] : [];
-      return `${title} (${count.toLocaleString("en")})\n${[...rows, ...more].map((row) => `  ${row}\n`).join("")}`;
+      return `${title} (${count.toLocaleString("en")})\n${[...rows, ...more].map((row) => `  ${visibleLine(row)}\n`).join("")}`;
     })
     .join("");
 }

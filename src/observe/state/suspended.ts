@@ -2,6 +2,7 @@
  * Describes suspended calls for operators: their functions, lines and variables, the things they wait for, and since
  * when. Reads the heap between turns.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import type { CallFrame } from "../../async/call-frame.ts";
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
@@ -126,9 +127,10 @@ export function suspendedCallText({ id, what, since, waitsFor, functions }: Susp
     const values = Object.entries(locals)
       .map(([name, value]) => `${name}=${value}`)
       .join(" ");
-    return `    at ${title}${place}${values === "" ? "" : `  ${values}`}\n`;
+    return `    at ${title}${place}${values === "" ? "" : `  ${values}`}`;
   });
   const sources = waitsFor.join(", ") || "nothing";
   const waits = sources.startsWith("until ") ? `waits ${sources}` : `waits for ${sources}`;
-  return `${id}  ${what === "" ? "a call that nobody awaits" : what}${since === null ? "" : `, since ${since}`}, ${waits}\n${lines.join("")}`;
+  const head = `${id}  ${what === "" ? "a call that nobody awaits" : what}${since === null ? "" : `, since ${since}`}, ${waits}`;
+  return [head, ...lines].map((line) => `${visibleLine(line)}\n`).join("");
 }

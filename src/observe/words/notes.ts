@@ -56,7 +56,7 @@ function jsonLine({ level, code, service, message, fields }: Note, now: Date, pa
     message,
     ...(fields === undefined ? {} : { fields: plain(fields) }),
   };
-  return `${JSON.stringify(line)}\n`;
+  return `${visibleText(JSON.stringify(line))}\n`;
 }
 
 function textLine(
@@ -65,7 +65,7 @@ function textLine(
   part: number | undefined,
   paint = (_: Note["level"], text: string): string => text,
 ): string {
-  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${service}: `}${visibleLine(message)}`;
+  let line = `${timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(service)}: `}${visibleLine(message)}`;
   let stack: string | undefined;
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {

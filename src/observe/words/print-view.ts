@@ -2,6 +2,7 @@
  * Prints pictures of values (view.ts) in the style of Node's own inspect: `Map(2) { "a" => 1 }`. An object shown before
  * is printed as `-> its path`. A container that does not fit on one line shows its size, if it was measured.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import { readableBytes } from "./readable-bytes.ts";
 import { type ContainerView, type Sized, type View, viewOf, type ViewBounds } from "./view.ts";
 
@@ -28,7 +29,7 @@ export function printView(view: View, indent = "", width = lineWidth): string {
     case "regexp":
     case "symbol":
     case "words":
-      return view.value;
+      return visibleLine(view.value);
     case "bytes":
       return `${view.type}(${view.length})${view.hex === "" ? "" : ` <${view.hex}${view.hex.length === 64 ? "…" : ""}>`}`;
     case "seen":
@@ -93,7 +94,11 @@ function labelOf(view: ContainerView): string {
     case "array":
       return view.size > 6 ? `(${view.size.toLocaleString("en")}) ` : "";
     default:
-      return view.class === undefined ? "" : view.class === "null prototype" ? "[null prototype] " : `${view.class} `;
+      return view.class === undefined
+        ? ""
+        : view.class === "null prototype"
+          ? "[null prototype] "
+          : `${visibleLine(view.class)} `;
   }
 }
 

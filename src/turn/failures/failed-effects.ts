@@ -2,7 +2,7 @@
  * Effects that failed at every try, and of which the program has not learned: nobody waits for them, or the call
  * that does is held (held-calls.ts). They are dead letters. An operator runs them again, with the same key, or drops them.
  */
-import { callsIn, MaceKenError } from "../../base/error.ts";
+import { callsIn, MaceKenError, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -20,7 +20,7 @@ export function keepFailedEffect(turn: ActiveTurn, effect: EffectState, error: E
   demandRoomForLetter(turn.state, turn.ports, error);
   turn.addLetter(
     { kind: "effect", what: `outside ${effect.name}`, effect },
-    `${String(error)}${callsIn(error.stack ?? "")}`,
+    `${withoutFalseCalls(String(error))}${callsIn(ownStackOf(error) ?? "")}`,
     triesOf(error),
   );
 }

@@ -1,6 +1,7 @@
 /**
  * `this.turn`: checks what a handler asks for, and passes it on to the running turn (active-turn.ts).
  */
+import { cronWarning } from "../../service/cron-expression.ts";
 import { runningFrame } from "../../async/call-frame.ts";
 import { DurablePromise, promiseOf } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
@@ -145,6 +146,8 @@ export class TurnFacade {
         `${JSON.stringify(period)} is not a period for a timer`,
         Number.isNaN(periodMs) ? { remedy: durationRemedy } : {},
       );
+    const warning = timetable?.cron === undefined ? undefined : cronWarning(timetable.cron);
+    if (warning !== undefined) this.log.warn(warning);
     const before = timetable?.name === undefined ? undefined : turn.namedTimer(service, timetable.name);
     if (before !== undefined && before.follows(name, args, planned)) return before;
     before?.cancel();

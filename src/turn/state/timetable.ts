@@ -5,7 +5,8 @@
  */
 import { Cron, CronPattern } from "croner";
 import { millisecondsOf } from "../../base/duration.ts";
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { cronMode as mode, cronProblem, rewrittenCron } from "../../service/cron-expression.ts";
 import type { Schedule } from "../../service/turn-context.ts";
 
 /** What a timer keeps of its schedule, beside its period. */
@@ -34,7 +35,9 @@ export function plan(schedule: Schedule, now: number): Planned {
     return { dueAt: now + periodMs, periodMs, timetable: name === undefined ? undefined : named };
   }
   const { cron, timeZone = "UTC" } = schedule;
-  const timetable = { ...named, cron, timeZone };
+  if (typeof cron !== "string" || typeof timeZone !== "string")
+    throw new MaceKenError("MK_TIMER_PERIOD", "`cron` and `timeZone` of a schedule must be texts");
+  const timetable = { ...named, cron: rewrittenCron(cron), timeZone: timeZone.trim() };
   const dueAt = nextTime(timetable, now);
   return { dueAt, periodMs: Math.max(1, nextTime(timetable, dueAt) - dueAt), timetable };
 }
@@ -57,14 +60,12 @@ function findNextTime(cron: string, timeZone: string, now: number): number {
   let time: number;
   try {
     const zone = zoneOf(timeZone);
-    // croner also takes expressions with seconds, in front.
-    const mode = "5-or-6-parts";
     const readings = new Cron(cron, { utcOffset: 0, paused: true, mode });
     const nextReading: NextReading = (after) => readings.nextRun(new Date(after))?.getTime() ?? Infinity;
     const namesEveryHour = new CronPattern(cron, undefined, { mode }).hour.every(Boolean);
     time = namesEveryHour ? nextIntervalTime(nextReading, zone, now) : nextFixedTime(nextReading, zone, now);
   } catch (error) {
-    throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" in ${timeZone} is no schedule: ${messageOf(error)}`);
+    throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" in ${timeZone} is no schedule: ${cronProblem(cron, error)}`);
   }
   if (time === Infinity) throw new MaceKenError("MK_TIMER_PERIOD", `"${cron}" never comes`);
   return time;

@@ -120,4 +120,12 @@ export const unpromisedExpectations: readonly {
     why: "Since 0.3.0, the span of a turn has attributes that name its node, service and method.",
     at: { "0.2.0": inFile("node/tracer", 151) },
   },
+  {
+    about: "the absence of a later feature",
+    why: 'Since 0.4.0, "5s" and "5 minutes" are durations.',
+    at: {
+      "0.2.0": inFile("testing/system", 475),
+      "0.3.0": [...inFile("testing/system", 452), ...inFile("types/settings", 83)],
+    },
+  },
 ];

@@ -32,7 +32,16 @@ for (const release of releases()) {
     });
 
     test(`${version}: templates, examples and tests compile`, async () => {
-      assert.deepEqual(await tree.compile(), []);
+      // The type error that is expected just above a listed assertion may be gone with it.
+      const isListed = (error: string): boolean => {
+        const [, file, line] = /^(.*)\((\d+),\d+\): error TS2578:/.exec(error) ?? [];
+        return places.includes(`${file}:${Number(line) + 1}`);
+      };
+      const errors = await tree.compile();
+      assert.deepEqual(
+        errors.filter((error) => !isListed(error)),
+        [],
+      );
     });
 
     for (const [world, before] of Object.entries(release.worlds()))
