@@ -52,7 +52,7 @@ export function sharedNode<S>(options: NodeOptions<S>): SharedNode<S> {
     kept = new KeptNode(given);
     nodes.set(options.name, kept as KeptNode<unknown>);
     warnOfLoss(options);
-  } else if (options.followEdits ?? process.env["NODE_ENV"] !== "production") kept.replace(given);
+  } else if (options.followEdits ?? process.env["NODE_ENV"]?.trim() !== "production") kept.replace(given);
   return { ...kept.calls, started: kept.started.bind(kept) };
 }
 

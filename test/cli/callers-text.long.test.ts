@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { traceTable } from "#maceken/check/trace/trace-table.js";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "./harness.ts";
 
@@ -40,6 +41,11 @@ function assertHarmless(output: string, what: string): void {
   assert.doesNotMatch(output, /^\s*(?:at |caused by )?FORGED/m, what);
   assert.doesNotMatch(output, /[^\P{Cc}\n\t]|[\u2028\u2029]/u, what);
 }
+
+test("the table of a counterexample has one line for each step and change", () => {
+  const step = { node: "n", what: text, threw: text, changes: [text], sent: [], answered: [] };
+  assertHarmless(traceTable({ steps: [step as never] }), "the table");
+});
 
 for (const format of [[], ["--json"]])
   test(`a caller's text stays within its line ${format}`, async () => {

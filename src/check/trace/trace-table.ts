@@ -2,6 +2,7 @@
  * Writes a counterexample as a table for people. Each event has a line, with what it changed indented below. The
  * critical transition and the circle are marked in the margin. Plain text, as wide as it needs to be.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import type { PropertyViolation, SentMessage, TraceStep } from "./counterexample.ts";
 
 export type ShownTrace = Pick<PropertyViolation, "circleFrom" | "criticalAt"> & {
@@ -37,7 +38,7 @@ export function traceTable(trace: ShownTrace): string {
     const margin = isInCircle(at + 1, trace) && at + 1 < steps.length && at !== trace.circleFrom ? "│ " : "  ";
     for (const change of changes) lines.push(margin + indent + change);
   });
-  return [...lines, ...legend(trace), ""].join("\n");
+  return [...lines.map(visibleLine), ...legend(trace), ""].join("\n");
 }
 
 export function whatOf({ what, from, sentBy, isCrash, threw, drawn }: TraceStep): string {

@@ -1,5 +1,6 @@
 /** Describes the progress and the result of a search in words and a table. Prints nothing itself. */
 import { styleText } from "node:util";
+import { visibleText } from "../../base/visible-text.ts";
 import type { CheckOptions, CheckResult, CheckProgress, Verdict } from "../../check/check.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
@@ -42,7 +43,7 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
     );
   } else {
     const { property, what, trace, ...marks } = violation;
-    const [first, ...stack] = what.split("\n");
+    const [first, ...stack] = visibleText(what).split("\n");
     const told = [
       `${paint("red", "violated")}: ${paint("bold", property)}`,
       `  ${first!}`,

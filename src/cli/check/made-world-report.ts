@@ -1,4 +1,5 @@
 /** Describes a world that `check` has made, and what was found in it, in words or as JSON. Prints nothing itself. */
+import { visibleText } from "../../base/visible-text.ts";
 import type { RaceSearch } from "../../check/made-world/find-races.ts";
 import { asIfOneAtATime, callInWords } from "../../check/made-world/one-at-a-time.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
@@ -65,7 +66,7 @@ export function reportOfSearch(
     made,
     block(`violated: ${found.property}`, [
       ...(setup.length === 0 ? [] : [`after ${before.join(", ")}:`]),
-      ...found.what.split("\n"),
+      ...visibleText(found.what).split("\n"),
     ]),
     traceTable(found),
   ].join("\n");

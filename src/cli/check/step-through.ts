@@ -1,4 +1,5 @@
 /** Shows the steps of a trace on the whole terminal until the user quits (replay-screen.ts). */
+import { visibleLine } from "../../base/visible-text.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { emitKeypressEvents } from "node:readline";
 import type { Explorer } from "../../check/trace/replay.ts";
@@ -16,7 +17,7 @@ export async function stepThrough(trace: ShownSteps, explorer: Explorer): Promis
   const screen = new ReplayScreen(trace, stateText, explorer);
   const draw = (): void => {
     const lines = screen.lines({ columns: stdout.columns || 80, rows: stdout.rows || 24 });
-    stdout.write(`\x1b[H${lines.map((line) => `${line}\x1b[K`).join("\r\n")}\x1b[J`);
+    stdout.write(`\x1b[H${lines.map((line) => `${visibleLine(line)}\x1b[K`).join("\r\n")}\x1b[J`);
   };
   emitKeypressEvents(stdin);
   stdin.setRawMode(true);

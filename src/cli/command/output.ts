@@ -4,7 +4,7 @@
  * ends.
  */
 import { writeSync } from "node:fs";
-import { MaceKenError, messageOf, ownStackOf } from "../../base/error.ts";
+import { MaceKenError, messageOf, ownStackOf, withoutFalseCalls } from "../../base/error.ts";
 import { visibleLine, visibleText } from "../../base/visible-text.ts";
 import { programFrames } from "../../observe/words/program-frames.ts";
 
@@ -62,7 +62,7 @@ const codesOfRunningCode: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_
 /** MaceKen's own messages may have several lines. That of the program's error, which may quote a caller, stays on one. */
 function messageText({ code, message, cause }: MaceKenError): string {
   if (!codesOfRunningCode.has(code) || cause === undefined || cause instanceof MaceKenError) return message;
-  const quoted = messageOf(cause);
+  const quoted = message.includes(messageOf(cause)) ? messageOf(cause) : withoutFalseCalls(messageOf(cause));
   return message.replace(quoted, () => visibleLine(quoted));
 }
 

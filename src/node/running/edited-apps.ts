@@ -12,7 +12,7 @@ import { isUnderTest } from "./checked-options.ts";
 
 /** Whether a node follows edits of this app unless its options say. A test that imports two versions of a module wants a node with each. */
 export function isInDevelopment({ madeAt }: AppDefinition): boolean {
-  const mode = process.env["NODE_ENV"];
+  const mode = process.env["NODE_ENV"]?.trim();
   if (mode === "production" || isUnderTest()) return false;
   return mode === "development" || [...madeAt.files.values()].some(isServed);
 }
