@@ -55,7 +55,7 @@ test("a length of time may have a unit; what is none is refused", () => {
 test("a schedule that looks like one for AWS is noted", () => {
   const { node } = clockAt("2026-01-01T00:00Z");
   node.call("clock.every", [{ cron: "0 12 * * ? *" }]);
-  assert.match(JSON.stringify(node.notes), /looks like one for AWS/);
+  assert.match(JSON.stringify(node.node.notes), /looks like one for AWS/);
 });
 
 test("a delay may be as long as a program likes, and operators can still see its timer", () => {

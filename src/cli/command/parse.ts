@@ -160,12 +160,10 @@ function numberOf(spec: CommandSpec, what: string, text: string, option: OptionS
     return wholeNumber(spec, what, text, option);
   const value = unitReaders[unit](text);
   if ((value > 0 || value === least) && value <= (most ?? Number.MAX_SAFE_INTEGER)) return value;
-  const [kind, remedy] = unit === "MB" ? ["a size", sizeRemedy] : ["a duration", unitRemedy];
-  throw new MaceKenError(
-    "MK_USAGE",
-    `${what} must be a whole number${rangeText(least, most)} (${unit}), or ${kind} in that range, not ${JSON.stringify(text)}`,
-    { remedy },
-  );
+  const range = rangeText(least, most);
+  throw new MaceKenError("MK_USAGE", `${what} must be a whole number${range}, not ${JSON.stringify(text)}`, {
+    remedy: `That number is in ${unit}, and another unit may be named. ${unit === "MB" ? sizeRemedy : unitRemedy}`,
+  });
 }
 
 export function usage(spec: { readonly name: string }, message: string): MaceKenError {
