@@ -6,6 +6,7 @@ import zlib
 from values import Reader
 
 RECORD_FORMAT = 2
+APPENDING_FORMAT = 4
 KNOWN_FLAGS = 511
 
 
@@ -56,8 +57,8 @@ def checked_record(data):
     """Returns a reader for the record, unless it is of another format."""
     head = Reader(data[4 + number(data[:4]) :])
     flags = head.uint()
-    if flags & 32:
-        demand_format("a record", head.uint(), RECORD_FORMAT)
+    if flags & 32 and (found := head.uint()) != APPENDING_FORMAT:
+        demand_format("a record", found, RECORD_FORMAT)
     if flags & ~KNOWN_FLAGS:
         raise ValueError(f"a record has the flags {flags}, of a newer format")
     return Reader(data)

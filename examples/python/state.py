@@ -10,6 +10,7 @@ from values import Reader
 
 KINDS = "plain plain plain array sparse map set date regexp buffer view error dictionary dictionary".split()
 FIXED = KINDS[3:] + ["array changes", "dictionary changes", "buffer changes"]
+UTF16 = ("utf-16-le", "surrogatepass")
 
 
 class Shape:
@@ -106,7 +107,12 @@ class State:
     def names(self, reader):
         return [reader.string() for _ in range(reader.uint())]
 
-    def slot(self, reader):
+    def slot(self, reader, before=None):
+        """`before`: the value in the slot's place, of which a string may keep the beginning."""
+        if reader.data[reader.at] == 34:
+            _, units, end = reader.byte(), reader.uint(), reader.string()
+            kept = (before if isinstance(before, str) else "").encode(*UTF16)[: 2 * units]
+            return (kept + end.encode(*UTF16)).decode(*UTF16)
         if reader.data[reader.at] not in (32, 33):
             return reader.value()
         first, id = reader.byte(), reader.uint()
@@ -161,10 +167,12 @@ class State:
     def own(self, reader, target, shape):
         if shape.is_defined:
             target.shape = shape.number
-            values = self.slots(reader, len(shape.keys))
+            before = target.properties
+            values = [self.slot(reader, before.get(key)) for key in shape.keys]
+            privates = [self.slot(reader, before.get(name)) for name in shape.privates]
             if shape.kind not in ("array", "sparse", "dictionary"):
                 target.properties = dict(zip(shape.keys, values))
-            target.properties.update(zip(shape.privates, self.slots(reader, len(shape.privates))))
+            target.properties.update(zip(shape.privates, privates))
 
     def keyed(self, reader, entries, has_values):
         """`entries`: keys and values by what makes keys equal."""
@@ -177,7 +185,8 @@ class State:
             if change == 1:
                 entries.pop(same(key), None)
             else:
-                entries[same(key)] = (key, self.slot(reader) if has_values else None)
+                _, before = entries.get(same(key), (key, None))
+                entries[same(key)] = (key, self.slot(reader, before) if has_values else None)
 
     def changes(self, reader, target, kind):
         if kind == "dictionary changes":
@@ -201,7 +210,9 @@ class State:
                 target.content = target.content[gone:][:length]
             for _ in range(reader.uint()):
                 at += reader.uint()
-                values = self.slots(reader, reader.uint())
+                count = reader.uint()
+                before = dict(enumerate(target.content[at : at + count])) if target else {}
+                values = [self.slot(reader, before.get(index)) for index in range(count)]
                 if target:
                     target.content[at : at + len(values)] = values
                 at += len(values)

@@ -5,12 +5,13 @@
  * functions and variables once, in the shape, and a frame holds only values.
  */
 import { currentContext, runIn } from "../base/async-context.ts";
-import { type AwaitPlace, sparesField } from "../base/frame-class.ts";
-import { pathStart } from "../codec/value-path.ts";
+import { type AwaitDetails, type AwaitPlace, sparesField } from "../base/frame-class.ts";
+import { type NamedPath, namePath } from "../codec/value-path.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { contextAbove } from "./context-above.ts";
 import { type DurablePromise, promiseOf, resolveWith, settle, subscribe } from "./durable-promise.ts";
+import { pathInFrame } from "./frame-paths.ts";
 import { notePassage } from "./passages.ts";
 import { enqueue, noteThrown, type Waiter } from "./ready-jobs.ts";
 import { unwindingOf } from "./unwinding.ts";
@@ -35,6 +36,7 @@ export interface FunctionFacts {
   readonly inBlocks: readonly number[];
   /** Undefined for functions that were compiled by a release that did not describe them. */
   readonly places: (() => readonly AwaitPlace[]) | undefined;
+  readonly details: (() => AwaitDetails) | undefined;
   /**
    * Created where the function is defined, because its stack names the file. The stack becomes text only when it is
    * needed.
@@ -57,9 +59,9 @@ export abstract class CallFrame implements Waiter {
   declare readonly $facts: FunctionFacts;
 
   /** Error messages about a value that cannot persist name the function that needs it. */
-  get [pathStart](): string {
-    const { title, lines } = this.$facts;
-    return `${title} (waiting in line ${lines[this.$at] ?? 0})`;
+  [namePath](steps: readonly string[]): NamedPath {
+    const { title, lines, details } = this.$facts;
+    return pathInFrame(`${title} (waiting in line ${lines[this.$at] ?? 0})`, steps, details?.().temporaries ?? {});
   }
 
   get passesTo(): DurablePromise {

@@ -3,8 +3,9 @@
  * compile/awaits/async-contract.ts. Defines a class of frames for each function, and starts calls; the rest is in the imported
  * files.
  */
-import type { AwaitPlace } from "../base/frame-class.ts";
+import { type AwaitDetails, type AwaitPlace, notesOfAwaits } from "../base/frame-class.ts";
 import { MaceKenError } from "../base/error.ts";
+import { isEncoded } from "../codec/value-codec.ts";
 import { isTurnOpen } from "../heap/changes/barrier.ts";
 import { classOf, registerClass } from "../heap/classes/class-registry.ts";
 import { successorOf } from "../heap/loading/retired-classes.ts";
@@ -32,12 +33,13 @@ function define(
   lines: readonly number[],
   inBlocks: readonly number[] = [],
   places?: () => readonly AwaitPlace[],
+  details?: () => AwaitDetails,
 ): FrameClass {
   const record = typeof owner === "string" ? undefined : classOf(owner);
   const path = typeof owner === "string" ? owner : (record?.compiledName ?? "");
   const titleOf = (className: string): string =>
     record === undefined ? name : `${className.slice(className.lastIndexOf("#") + 1)}.${name}`;
-  const facts = { step, title: titleOf(path), lines, inBlocks, places, defined: new Error() };
+  const facts = { step, title: titleOf(path), lines, inBlocks, places, details, defined: new Error() };
   const prototype = Object.create(CallFrame.prototype, {
     constructor: { value: frames },
     $facts: { value: facts },
@@ -49,7 +51,7 @@ function define(
   Object.defineProperty(frames, "persistentName", { get: () => nameIn(record?.name ?? "") });
   const formerNames = record?.info?.former?.names;
   registerClass(frames, nameIn(path), {
-    ...(places && { notes: () => places().map((place) => JSON.stringify(place)) }),
+    ...(places && { notes: () => notesOfAwaits(places(), details?.()) }),
     ...(formerNames && { former: { names: formerNames.map(nameIn), privates: {} } }),
   });
   return frames;
@@ -72,6 +74,12 @@ function refuse(problem: string): never {
   throw new MaceKenError("MK_AWAIT_UNSUPPORTED", problem);
 }
 
+function isStorableClass(type: unknown): boolean {
+  const prototype: unknown = (type as { readonly prototype?: unknown } | undefined)?.prototype;
+  if (typeof type !== "function" || typeof prototype !== "object" || prototype === null) return true;
+  return classOf(type as never) !== undefined || isEncoded(prototype);
+}
+
 export const asyncRuntime = {
   get on(): boolean {
     return isTurnOpen();
@@ -88,5 +96,6 @@ export const asyncRuntime = {
   l: leaveBlock,
   u: (): UsingScope => new UsingScope(),
   x: refuse,
+  v: isStorableClass,
   n: successorOf,
 };

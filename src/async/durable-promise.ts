@@ -5,7 +5,7 @@
  */
 import { abandon } from "../base/abandon.ts";
 import { MaceKenError } from "../base/error.ts";
-import { touch } from "../heap/changes/barrier.ts";
+import { touch, touchArray, touchKey } from "../heap/changes/barrier.ts";
 import { describeAs } from "../codec/value-path.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { enqueue, noteHandled, noteRejected, noteUnhandled, type Waiter } from "./ready-jobs.ts";
@@ -96,7 +96,7 @@ export function subscribe(promise: DurablePromise, waiter: Waiter): void {
   const written = touch(promise);
   const { waiters } = written;
   if (waiters === null) written.waiters = waiter;
-  else if (Array.isArray(waiters)) touch(waiters).push(waiter);
+  else if (Array.isArray(waiters)) touchArray(waiters, "push").push(waiter);
   else written.waiters = [waiters, waiter];
 }
 
@@ -104,17 +104,69 @@ export function subscribe(promise: DurablePromise, waiter: Waiter): void {
 export function unsubscribe(promise: DurablePromise, waiter: Waiter): void {
   const { waiters } = promise;
   if (waiters === waiter) touch(promise).waiters = null;
+  else if (Array.isArray(waiters) && waiters.length > maxSearchedWaiters) vacate(promise, waiters, waiter);
   else if (Array.isArray(waiters) && waiters.includes(waiter)) {
     const left = waiters.filter((each) => each !== waiter);
     touch(promise).waiters = left.length === 0 ? null : left;
   }
 }
 
+/** In a longer list of waiters, one that leaves is replaced by a vacancy, so that the log needs only that element. */
+const maxSearchedWaiters = 64;
+
+/** Where the waiters of a long list were found last. An undone turn may have changed the list since. */
+interface WaiterIndex {
+  readonly places: Map<Waiter, number>;
+  length: number;
+  vacancies: number;
+}
+
+const waiterIndexes = new WeakMap<readonly Waiter[], WaiterIndex>();
+
+/** Returns -1 if the waiter is not in the list. */
+function placeOf(waiters: readonly Waiter[], waiter: Waiter): number {
+  if (waiters.length <= maxSearchedWaiters) return waiters.indexOf(waiter);
+  const index = waiterIndexes.get(waiters) ?? { places: new Map(), length: 0, vacancies: 0 };
+  waiterIndexes.set(waiters, index);
+  for (; index.length < waiters.length; index.length++) {
+    if (isVacancy(waiters[index.length]!)) index.vacancies++;
+    else index.places.set(waiters[index.length]!, index.length);
+  }
+  const place = index.places.get(waiter) ?? -1;
+  index.places.delete(waiter);
+  return waiters[place] === waiter ? place : waiters.indexOf(waiter);
+}
+
+/** A vacancy passes the outcome to a promise that has settled, so every release can read it. */
+function vacate(promise: DurablePromise, waiters: Waiter[], waiter: Waiter): void {
+  const place = placeOf(waiters, waiter);
+  if (place < 0) return;
+  const settled = Object.assign(new DurablePromise(null), { state: fulfilled });
+  touchKey(waiters, place)[place] = new Forward(settled);
+  if (2 * ++waiterIndexes.get(waiters)!.vacancies < waiters.length) return;
+  const left = waiters.filter((each) => !isVacancy(each));
+  touch(promise).waiters = left.length === 0 ? null : left;
+}
+
+/** Also true for a loser of a race, whose outcome nobody needs. */
+function isVacancy(waiter: Waiter): boolean {
+  return waiter instanceof Forward && waiter.to.state !== pending;
+}
+
 /** `after` is called in the place of `before`. */
 export function replaceWaiter(promise: DurablePromise, before: Waiter, after: Waiter): void {
   const { waiters } = promise;
   if (waiters === before) touch(promise).waiters = after;
-  else if (Array.isArray(waiters)) touch(waiters)[waiters.indexOf(before)] = after;
+  else if (Array.isArray(waiters)) {
+    const place = placeOf(waiters, before);
+    touchKey(waiters, place)[place] = after;
+  }
+}
+
+/** The one that has waited longest. */
+export function firstWaiterOf(promise: DurablePromise): Waiter | undefined {
+  const waiters = waitersOf(promise);
+  return waiters.find((each) => !isVacancy(each)) ?? waiters[0];
 }
 
 export function waitersOf({ waiters }: DurablePromise): readonly Waiter[] {

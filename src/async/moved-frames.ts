@@ -1,16 +1,16 @@
 /**
  * Lets a suspended function go on in a later text of its function. Its frame was loaded with a stand-in for its class,
- * together with what the log has kept of the old text's awaits (base/frame-class.ts). If exactly one await of the new
- * text is the same, and the frame holds all that is needed after it, a frame of the new text takes its place. Whatever
+ * together with what the log has kept of the old text's awaits (base/frame-class.ts). If the new text has the same
+ * await (same-awaits.ts), and the frame holds all that is needed after it, a frame of the new text takes its place. Whatever
  * is not certain is refused, with the reason. Does not decide which frames to move.
  */
-import { type AwaitPlace, frameClassEnding, sparesField } from "../base/frame-class.ts";
+import { type AwaitPlace, sparesField } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import { classesWithoutEnding, classOfInstance, type StandInRecord } from "../heap/classes/class-registry.ts";
-import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
-import { CallFrame } from "./call-frame.ts";
+import { classOfInstance, type StandInRecord } from "../heap/classes/class-registry.ts";
+import type { CallFrame } from "./call-frame.ts";
 import { type DurablePromise, replaceWaiter } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
+import { findSamePlace, type SamePlace } from "./same-awaits.ts";
 
 type Fields = Record<string, unknown>;
 type FrameClass = new (result: DurablePromise, self: unknown, captured: readonly object[]) => CallFrame & Fields;
@@ -23,20 +23,14 @@ export interface FrameMove {
   readonly fields: ReadonlyMap<string, (frame: object) => unknown>;
   readonly file: string;
   readonly line: number;
+  /** The new text makes the call with other arguments. The function goes on with the call that it has made. */
+  readonly hasOtherArguments: boolean;
 }
 
 /** A value of the old frame. `home`: the object that it shares with inner functions. */
 interface Kept {
   readonly value: unknown;
   readonly home: Fields | undefined;
-}
-
-/** The place in the new text that is the same as one in the old text. */
-interface SamePlace {
-  readonly before: AwaitPlace;
-  readonly now: AwaitPlace;
-  readonly type: FrameClass;
-  readonly file: string;
 }
 
 /** By stand-in and await: thousands of calls may wait at the same place. */
@@ -49,45 +43,15 @@ export function findMove(stored: object): FrameMove | string {
   let places = found.get(record);
   if (places === undefined) found.set(record, (places = new Map()));
   let same = places.get(frame.$at);
-  if (same === undefined) places.set(frame.$at, (same = findPlace(record, frame.$at)));
+  if (same === undefined) places.set(frame.$at, (same = findSamePlace(record, frame.$at)));
   if (typeof same === "string") return same;
-  const { before, now, type, file } = same;
+  const { before, now, hasOtherArguments } = same;
   const [at, , , ...fields] = now;
   const taken = takeOver(keptBy(frame, before), fields);
   if (typeof taken === "string") return taken;
-  return { type, at, fields: taken, file, line: (type.prototype as CallFrame).$facts.lines[at] ?? 0 };
-}
-
-function findPlace({ notes, compiledName }: StandInRecord, at: number): SamePlace | string {
-  if (notes.length === 0) return "an earlier release of MaceKen has stored it, without what it awaits";
-  const before = notes.map((note) => JSON.parse(note) as AwaitPlace).find((each) => each[0] === at);
-  if (before === undefined) return "it waits for the end of an iterator";
-  const functions = classesWithoutEnding(compiledName, frameClassEnding).filter(
-    (record) => record.type.prototype instanceof CallFrame && !isOfRetiredModule(record),
-  );
-  if (functions.length === 0) return "the function does not exist any more";
-  const places = functions.flatMap(({ type }) => {
-    const { $facts } = type.prototype as CallFrame;
-    const file = fileOf($facts);
-    return ($facts.places?.() ?? []).map((now) => ({ before, now, type: type as never, file }));
-  });
-  const [same, other] = places.filter(({ now }) => now[1] === before[1]);
-  if (same === undefined)
-    return whyNone(
-      before,
-      places.map(({ now }) => now),
-    );
-  return other === undefined ? same : `several functions of this name have \`await ${before[2]}\``;
-}
-
-function whyNone([, key, text]: AwaitPlace, places: readonly AwaitPlace[]): string {
-  const [hash] = key.split(" ");
-  const equal = places.filter((each) => each[1].split(" ")[0] === hash).length;
-  if (equal > 0)
-    return `\`await ${text}\` is there ${equal === 1 ? "once" : `${equal} times`} now, so it is not certain which it was`;
-  return places.some((each) => each[2] === text)
-    ? `\`await ${text}\` is inside other loops, functions or \`try\` blocks now`
-    : `\`await ${text}\` is gone`;
+  const type = same.type as FrameClass;
+  const { $facts } = type.prototype as CallFrame;
+  return { type, at, fields: taken, file: fileOf($facts), line: $facts.lines[at] ?? 0, hasOtherArguments };
 }
 
 interface Field {
@@ -121,6 +85,8 @@ function keptBy(frame: Fields, [, , , ...fields]: AwaitPlace): Map<string, Kept>
   for (const { name, content, isSpare } of fields.map(partsOf)) {
     const shared = sharedIn(content);
     if (isSpare && (!hasSpares || frame[name] === frame)) continue;
+    // Earlier releases have given a finished block with `using` the name of the block around it.
+    if (isSpare && kept.has(content)) continue;
     if (shared === undefined) kept.set(content, { value: frame[name], home: undefined });
     else {
       const home = frame[name] as Fields;

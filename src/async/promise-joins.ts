@@ -3,7 +3,7 @@
  * values. A join that waits is an object of the heap, and so is each of its parts; they settle job for job as native
  * ones do.
  */
-import { touch } from "../heap/changes/barrier.ts";
+import { touch, touchKey } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { DurablePromise, Forward, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
@@ -51,7 +51,7 @@ class JoinPart implements Waiter {
     if (join.kind !== "allSettled" && ok !== (join.kind === "all")) return settle(join.result, ok, value);
     const entry =
       join.kind !== "allSettled" ? value : ok ? { status: "fulfilled", value } : { status: "rejected", reason: value };
-    touch(join.values)[this.index] = entry;
+    touchKey(join.values, this.index)[this.index] = entry;
     join.finishPart();
   }
 }

@@ -23,7 +23,7 @@ export function* framesBelow(promise: DurablePromise | null): Generator<CallFram
     if (isFrame(source)) {
       yield source;
       stack.push(source.$awaits);
-    } else stack.push(...partsOf(source).reverse());
+    } else for (const part of partsOf(source).reverse()) stack.push(part);
   }
 }
 

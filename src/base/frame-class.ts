@@ -18,6 +18,43 @@
  */
 export type AwaitPlace = readonly [at: number, key: string, text: string, ...fields: string[]];
 
+/**
+ * What versions from 0.4.0 on also keep of an await. `number` counts the awaits of its function as a reader does. `call`
+ * is a hash of the call without its arguments, and `blocks` one of the loops, functions and `try` blocks around it. It is
+ * the `rank`th of `count` awaits that are equal in both.
+ */
+export type AwaitCall = readonly [
+  at: number,
+  number: number,
+  call: string,
+  blocks: string,
+  rank: number,
+  count: number,
+];
+
+/** What the compiler says about a function's awaits beside their places. */
+export interface AwaitDetails {
+  readonly calls: readonly AwaitCall[];
+  /** Places as earlier releases may have stored them, for which the spelling of keys counted. */
+  readonly former?: readonly AwaitPlace[];
+  /** For people: what the fields hold that belong to unfinished expressions and statements. */
+  readonly temporaries?: Readonly<Record<string, string>>;
+}
+
+/** The texts that the log keeps with a class of frames. Earlier releases skip the last one, which is no array. */
+export function notesOfAwaits(places: readonly AwaitPlace[], details: AwaitDetails | undefined): string[] {
+  return [...places, ...(details === undefined ? [] : [{ calls: details.calls }])].map((each) => JSON.stringify(each));
+}
+
+/** `calls` is empty if an earlier release has written the notes. */
+export function awaitsInNotes(notes: readonly string[]): { places: AwaitPlace[]; calls: readonly AwaitCall[] } {
+  const entries = notes.map((note) => JSON.parse(note) as AwaitPlace | AwaitDetails);
+  return {
+    places: entries.filter((each): each is AwaitPlace => Array.isArray(each)),
+    calls: entries.find((each): each is AwaitDetails => !Array.isArray(each))?.calls ?? [],
+  };
+}
+
 /** A field of the frames that hold variables which are not needed. Those of earlier releases do not have it. */
 export const sparesField = "~";
 

@@ -34,6 +34,8 @@ export const tag = {
   // Heap images: an object by its id, known before or announced here with its shape.
   object_: 32,
   newObject: 33,
+  /** In patches of record format 4: a string that begins like the one that was in its place. */
+  appended: 34,
 
   /** 128 + n is the integer n, 0 <= n < 128. */
   smallInteger: 128,

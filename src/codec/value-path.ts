@@ -4,8 +4,13 @@
  */
 import { bigintText } from "../base/bigint-text.ts";
 
-export interface RefusedPath {
+export interface NamedPath {
   readonly path: string;
+  /** What to do about any value that cannot be stored in this place. */
+  readonly remedy?: string;
+}
+
+export interface RefusedPath extends NamedPath {
   readonly what: string;
 }
 
@@ -22,8 +27,8 @@ interface Step {
  * private fields.
  */
 export function describePath(root: unknown, target: unknown, name: string, childrenOf = childrenOfValue): RefusedPath {
-  for (const { path } of findPaths([[name, root]], (value) => Object.is(value, target), childrenOf))
-    return { path, what: describeValue(target) };
+  for (const { value, ...named } of findPaths([[name, root]], (each) => Object.is(each, target), childrenOf))
+    return { ...named, what: describeValue(value) };
   return { path: name, what: `or holds ${describeValue(target)}` };
 }
 
@@ -32,7 +37,7 @@ export function* findPaths(
   roots: Iterable<readonly [label: string, value: unknown]>,
   isWanted: (value: unknown) => boolean,
   childrenOf = childrenOfValue,
-): Iterable<{ readonly path: string; readonly value: unknown }> {
+): Iterable<NamedPath & { readonly value: unknown }> {
   const seen = new Set<unknown>();
   const queue: Step[] = [];
   for (const [label, value] of roots) queue.push({ value, label, parent: undefined });
@@ -41,7 +46,7 @@ export function* findPaths(
     const { value } = step;
     const inside = (typeof value === "object" && value !== null) || typeof value === "function";
     if (inside && seen.has(value)) continue;
-    if (isWanted(value)) yield { path: pathOf(step), value };
+    if (isWanted(value)) yield { ...pathOf(step), value };
     if (!inside) continue;
     seen.add(value);
     for (const [label, child] of childrenOf(value)) queue.push({ value: child, label, parent: step });
@@ -49,27 +54,27 @@ export function* findPaths(
 }
 
 /**
- * A class can define this property to give the beginning of paths through its objects: people know them better by that
- * than by their place.
+ * A class can define this method if people know its objects better by a name than by their place. It gets the steps from
+ * the object to the value, and names the whole path.
  */
-export const pathStart: unique symbol = Symbol("maceken.pathStart");
+export const namePath: unique symbol = Symbol("maceken.namePath");
 
 /** A longer path is shortened to this many steps at either end. */
 const stepsTold = 12;
 
-function pathOf(step: Step): string {
+function pathOf(step: Step): NamedPath {
   const labels: string[] = [];
   for (let at: Step | undefined = step; at !== undefined; at = at.parent) {
-    const start: unknown =
-      at === step || typeof at.value !== "object"
-        ? undefined
-        : (at.value as { [pathStart]?: string } | null)?.[pathStart];
-    labels.push(typeof start === "string" ? start : at.label);
-    if (typeof start === "string") break;
+    const owner = (at === step ? null : at.value) as { [namePath]?: unknown } | null;
+    const name = typeof owner === "object" ? owner?.[namePath] : undefined;
+    if (typeof name === "function") return name.call(owner, shortened(labels.reverse())) as NamedPath;
+    labels.push(at.label);
   }
-  labels.reverse();
-  if (labels.length > 2 * stepsTold) labels.splice(stepsTold, labels.length - 2 * stepsTold, "…");
-  return labels.join("");
+  return { path: shortened(labels.reverse()).join("") };
+}
+
+function shortened(labels: readonly string[]): readonly string[] {
+  return labels.length > 2 * stepsTold ? labels.toSpliced(stepsTold, labels.length - 2 * stepsTold, "…") : labels;
 }
 
 export function propertyLabel(key: string): string {

@@ -12,9 +12,10 @@ import { childrenOfValue, describePath, findPaths } from "../codec/value-path.ts
 import { Writer } from "../codec/writer.ts";
 import { closeTurn, demandOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "./changes/barrier.ts";
 import { DirtyList } from "./changes/dirty-list.ts";
+import { ReplacedCollections } from "./changes/replaced-collections.ts";
 import { classCount, classOfInstance, takeNewClasses } from "./classes/class-registry.ts";
 import { registerConstructors } from "./classes/constructor-functions.ts";
-import { EncodedValues } from "./classes/encoded-values.ts";
+import { asRecovered, type Content, EncodedValues } from "./classes/encoded-values.ts";
 import { noteCount } from "./classes/unusual-objects.ts";
 import { type AuditedHeap, HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
 import type { SnapshottedHeap } from "./images/heap-snapshot.ts";
@@ -54,6 +55,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   readonly #unordered = new WeakSet<object>();
   readonly #labels: RootLabels;
   #audit: HeapAudit | undefined;
+  #replaced: ReplacedCollections | undefined;
 
   readonly classCount = classCount();
   readonly note: (note: HeapNote) => void;
@@ -104,6 +106,21 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   /** How much memory the next growth of a large collection needs at once (largest-growth.ts). */
   get growthBytes(): number {
     return this.#patch.largestGrowth.measure();
+  }
+
+  /** From now on, patches have only what was appended to a long string. Older versions cannot read them. */
+  allowAppending(): void {
+    this.#patch.mayAppend = true;
+  }
+
+  /** Whether the last patch has used that. */
+  get hasAppended(): boolean {
+    return this.#patch.texts.wasUsed;
+  }
+
+  /** From now on, notes name the fields whose large collections are replaced by copies. */
+  watchReplacedCollections(): void {
+    this.#replaced = new ReplacedCollections(this.note);
   }
 
   /** Sets the root of a new heap. It persists, with everything reachable from it, when the open turn commits. */
@@ -231,10 +248,9 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     const start = writer.length;
     const shapesBefore = this.shapes.size;
     const patch = this.#patch;
-    const newRoot = this.#rootIsNew ? this.#root : undefined;
     try {
-      while (!patch.write(writer, this.#nextId, newRoot, noteCount() !== this.#notesAtBegin))
-        this.#takeBack(writer, start, shapesBefore);
+      patch.copiesErrors = false;
+      while (!this.#writePatch(writer)) this.#takeBack(writer, start, shapesBefore);
     } catch (error) {
       const refusal = error instanceof Refused ? this.#describe(error) : error;
       this.#takeBack(writer, start, shapesBefore);
@@ -242,10 +258,24 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     }
     patch.end();
     this.#nextId = patch.nextId;
+    this.#replaced?.check(this.dirty);
     this.logged.settle();
     this.dirty.settle();
     this.#end();
     this.constants.commit();
+  }
+
+  /** Returns false if the patch must be written again. Errors get copies only in a patch that is refused without them. */
+  #writePatch(writer: Writer): boolean {
+    const patch = this.#patch;
+    const newRoot = this.#rootIsNew ? this.#root : undefined;
+    try {
+      return patch.write(writer, this.#nextId, newRoot, noteCount() !== this.#notesAtBegin);
+    } catch (error) {
+      if (!(error instanceof Refused) || !patch.hasError || patch.copiesErrors) throw error;
+      patch.copiesErrors = true;
+      return false;
+    }
   }
 
   /** Throws the patch away. The turn stays open. */
@@ -297,13 +327,14 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   readonly #childrenOf = (object: object): Iterable<[string, unknown]> => {
     if (object === this.#root) return this.#labels(object);
     const content = this.encoded.contentOf(object);
-    return content === undefined ? childrenOfObject(object) : [[".encoded", content.encoded]];
+    if (content === undefined || content instanceof Error) return childrenOfObject(object);
+    return [[".encoded", (content as Content).encoded]];
   };
 
   #describe(refused: Refused): MaceKenError {
     const { value } = refused;
     const { what: why, remedy } = refOfAnotherCopy(value) ?? { what: refused.why, remedy: refused.remedy };
-    const { path, what } = describePath(this.#root, value, "", this.#childrenOf);
+    const { path, what, remedy: ofPlace } = describePath(this.#root, value, "", this.#childrenOf);
     const record = typeof value === "object" && value !== null ? classOfInstance(value) : undefined;
     const isUnknownClass = why === undefined && what.startsWith("an instance of") && record === undefined;
     const hint = isUnknownClass
@@ -312,7 +343,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
         ? ". What a constructor puts into a WeakMap is stored with the object. What a method adds later is a cache, and is not stored"
         : "";
     const isOfKind = why === undefined || record?.base.kind === "foreign";
-    const advice = remedy ?? (isOfKind ? adviceForStored(value) : undefined);
+    const advice = ofPlace ?? remedy ?? (isOfKind ? adviceForStored(value) : undefined);
     return new MaceKenError("MK_VALUE_NOT_PERSISTENT", `${path || "a value"} is ${why ?? what}${hint}`, {
       ...(advice === undefined ? {} : { remedy: advice }),
       details: { path },
@@ -321,7 +352,8 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
 }
 
 /** An object's children, private fields included; of a value that is encoded, what it is stored as. */
-export function* childrenOfObject(object: object): Iterable<[string, unknown]> {
+export function* childrenOfObject(given: object): Iterable<[string, unknown]> {
+  const object = asRecovered(given);
   const shown = shownAs(object);
   if (shown !== undefined) return yield [".encoded", shown.encoded];
   yield* childrenOfValue(object);

@@ -9,7 +9,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import { HeapLoader } from "../heap/heap-loader.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
-import { applyFates, frameInWords } from "../turn/failures/outdated-frames.ts";
+import { applyFates, frameInWords, moveInWords } from "../turn/failures/outdated-frames.ts";
 import { callOf } from "../turn/state/payload.ts";
 import { checkApp, countEqual, demandPart } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
@@ -248,11 +248,7 @@ export class KernelLoader {
       lost: lost.map(({ what }) => what),
       resumed: resumed.map(({ frame, method }) => `${frameInWords(frame)}, goes on in ${method}`),
       stuck: countEqual(stuck),
-      moved: countEqual(
-        [...fates].flatMap(([frame, fate]) =>
-          "move" in fate ? [`${frameInWords(frame)}, goes on in ${fate.move.file}:${fate.move.line}`] : [],
-        ),
-      ),
+      moved: countEqual([...fates].flatMap(([frame, fate]) => ("move" in fate ? [moveInWords(frame, fate.move)] : []))),
     };
     for (const note of upgradeNotes(this.upgrade, kernel.options.app)) kernel.note(note);
     const { size: letters } = kernel.state.dead;

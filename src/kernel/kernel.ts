@@ -112,6 +112,7 @@ export class Kernel {
     this.options = options;
     this.limits = { ...defaultLimits, ...options.limits };
     this.heap = new Heap(labelsOfRoot, (note) => this.note({ level: "warn", ...note }));
+    if (options.givesHints === true) this.heap.watchReplacedCollections();
     this.memory = new MemoryUse(this.heap, this.counters, options.memory);
     const { outboxQuotaBytes } = this.limits;
     this.outboxes = new OutboxWatch(outboxLimits(this.limits, options.durable));
@@ -158,7 +159,13 @@ export class Kernel {
     this.peers = new Peers(this, (effect) => void this.#effects.push(effect));
     this.restarts = new ChannelRestarts(this);
     const format = options.part === undefined ? recordFormat : partRecordFormat;
-    this.recorder = new TurnCommit(this.channels, this.clock, (channel) => this.#unsynced.addChannel(channel), format);
+    this.recorder = new TurnCommit(
+      this.channels,
+      this.clock,
+      (channel) => this.#unsynced.addChannel(channel),
+      format,
+      this.heap,
+    );
     this.queue = new TurnQueue({
       requests: this.#requests,
       part: options.part,

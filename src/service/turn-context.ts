@@ -310,8 +310,8 @@ export function setRunningTurn(turn: RunningTurn | undefined): void {
   shared.turn = turn;
 }
 
-export function isRunning(turn: RunningTurn): boolean {
-  return shared.turn === turn;
+export function currentTurn(): RunningTurn | undefined {
+  return shared.turn;
 }
 
 export function runningTurn(what: string): RunningTurn {

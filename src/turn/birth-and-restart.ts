@@ -25,6 +25,7 @@ import { allServices } from "./state/service-table.ts";
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function runBirth(turn: ActiveTurn, app: AppDefinition): void {
   const { part } = turn.ports;
+  touch(turn.state).usesFormatsOf = "0.4.0";
   if (part !== undefined) touch(turn.state).part = { index: part.index, count: part.count };
   if (app.perKey !== undefined) touch(turn.state).keyed = new Map();
   for (const name of namedServices(turn.state, app))

@@ -2,12 +2,14 @@
 import { compare, shrink } from "./compare-program.ts";
 import { edits } from "./await-harness.ts";
 import { campaignOptions, ProgressLine, randomSeed } from "../lib/campaign-command.ts";
+import { comparePackageProgram } from "./package-program.ts";
 import { randomProgram } from "./random-program.ts";
 
 const { programs, seed, first, most } = campaignOptions({
   command: "npm run await:fuzz",
   about: `Runs random async programs twice: natively, and as durable handlers whose state is written and read back after each turn. Both must do the
-same, also when the text changes while functions wait, or after a turn that failed. The first program of each kind of difference is reduced and printed.`,
+same, also when the text changes while functions wait, or after a turn that failed. The first program of each kind of difference is reduced and printed.
+After every fourth program comes a handler with awaits in the arguments of the package's functions, in a node that is restarted in each wait.`,
   options: {
     programs: { default: 2000, help: "how many" },
     seed: { default: randomSeed(), help: "of the programs" },
@@ -21,18 +23,26 @@ process.on("unhandledRejection", () => {});
 const modes = ["reload", "audit", "undo", "edit", "repair"] as const;
 const progress = new ProgressLine();
 const kinds = new Map<string, number>();
+/** Counts a difference. Returns whether it is to be printed. */
+function isNewKind(kind: string): boolean {
+  const known = kinds.get(kind) ?? 0;
+  kinds.set(kind, known + 1);
+  return known === 0 && kinds.size <= most;
+}
 const startedAt = performance.now();
 for (let number = first; number < first + programs; number++) {
+  const ofPackage = number % 4 === 0 ? await comparePackageProgram(seed + number) : undefined;
+  if (ofPackage !== undefined && isNewKind(ofPackage.kind)) {
+    progress.end();
+    console.log(`\n! program ${number}: ${ofPackage.kind}\n${ofPackage.details}\n`);
+  }
   const text = randomProgram(seed + number);
   const mode = modes[number % modes.length]!;
   const difference = await compare(text, mode);
   progress.show(
     `${number - first} programs, ${((number - first) / ((performance.now() - startedAt) / 1000)).toFixed(0)}/s, ${kinds.size} kinds of failures`,
   );
-  if (difference === undefined) continue;
-  const known = kinds.get(difference.kind) ?? 0;
-  kinds.set(difference.kind, known + 1);
-  if (known > 0 || kinds.size > most) continue;
+  if (difference === undefined || !isNewKind(difference.kind)) continue;
   const small = await shrink(text, difference.kind, mode);
   progress.end();
   console.log(

@@ -6,6 +6,8 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { repository } from "../lib/consumer-project.ts";
+import { compare } from "./compare-program.ts";
+import { randomProgram } from "./random-program.ts";
 
 const programs = 12 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
 
@@ -18,4 +20,8 @@ test(`${programs} random programs do the same natively and in turns`, (t) => {
   t.diagnostic(stdout.split("\n")[0]!);
   assert.equal(status, 0, stdout + stderr);
   assert.match(stdout, /PASS/);
+});
+
+test("a block with `await using` closes its resource after an edit, also if an inner one was never entered", async () => {
+  assert.equal(await compare(randomProgram(1541104936 + 653), "edit"), undefined);
 });

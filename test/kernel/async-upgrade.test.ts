@@ -22,7 +22,7 @@ const v1 = program(
   `async transfer(who, amount) { const double = () => amount * 2; await this.turn.sleep(1000); this.entries.push(who + double()); return "v1"; }`,
 );
 const changed = (more = "", options?: string): string =>
-  program(`async transfer(who, amount) { await this.turn.sleep(10); return "v2"; } ${more}`, options);
+  program(`async transfer(who, amount) { await this.turn.send(this.log); return "v2"; } ${more}`, options);
 
 function waiting(method = "transfer"): { readonly test: TestWorld; readonly a: TestNode; answer(): unknown } {
   const test = new TestWorld();
@@ -106,7 +106,7 @@ describe("a new version, while a call waits", () => {
       'return "outer "',
       'await this.turn.sleep(5); return "new "',
     );
-    a.restart({ app: programVersion(both.replace("this.transfer(who, 5)", "this.transfer(who, 6)")) });
+    a.restart({ app: programVersion(both.replace("this.transfer(who, 5)", "this.pay(who, 5)")) });
     assert.equal(a.kernel.state.dead.size, 2);
     assert.equal(answer(), "MK_PARKED");
   });

@@ -149,16 +149,17 @@ const edits: readonly Edit[] = [
     except: {
       "pack lid": lacks("`sum`"),
       "pack pot": lacks("`sum`"),
-      charge: "`await this.charge(who, total)` is gone",
+      charge: lacks("`sum`"),
       ship: lacks("`sum`"),
     },
   },
   {
     what: "another step in place of one",
     from: 'step("release", item)',
-    to: 'step("refund", item)',
+    to: "reserve(item)",
     except: { release: '`await this.step("release", item)` is gone' },
   },
+  { what: "other arguments", from: /item\)/g, to: "item, price)", except: {} },
   {
     what: "a step that may fail now",
     from: /(await this.step."ship", item.;)/,
@@ -297,6 +298,48 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "4",
   ],
   [
+    "what a formatter changes",
+    `await this.step("one"); return [{ "a": 1, 'item': item, "1": \`t\` }, this["log"].length, await this.step({ "late": true })].length;`,
+    `await this.step("one"); return [{ a: 1, item, 1: "t" }, this.log.length, await this.step({ late: true })].length + "!";`,
+    "3!",
+  ],
+  [
+    "another delay, which does not apply to the timer that is set",
+    `await this.turn.sleep(1000); await this.turn.sleep(2000); await this.turn.sleep(3000); return "old";`,
+    `await this.turn.sleep(1000); await this.turn.sleep("5 d"); await this.turn.sleep(4000); return "new";`,
+    "new",
+  ],
+  [
+    "another delay, and one more wait",
+    `await this.turn.sleep(1000); await this.turn.sleep(2000);`,
+    `await this.turn.sleep(1000); await this.turn.sleep(500); await this.turn.sleep(4000);`,
+    "`await this.turn.sleep(2000)` is gone or has changed, and such a call is there 3 times now instead of 2 times, so it is not certain which it was",
+  ],
+  [
+    "a step that is removed, and another one added at the end",
+    `await this.step("one"); await this.step("two"); await this.step("three");`,
+    `await this.step("one"); await this.step("three"); await this.step("four");`,
+    '`await this.step("two")` has changed, and another such call is in its place now',
+  ],
+  [
+    "other arguments inside a time limit and a join",
+    `await this.step("one"); return await this.turn.within(5000, Promise.all([this.step("a", 1), ...[1].map((n) => this.step("b", n))]));`,
+    `await this.step("one"); return await this.turn.within(9000, Promise.all([this.step("a"), ...[1].map((n) => this.step("b", n, 2))]));`,
+    "1,1",
+  ],
+  [
+    "a join of more calls",
+    `await this.step("one"); return await Promise.all([this.step("a")]);`,
+    `await this.step("one"); return await Promise.all([this.step("a"), this.step("b")]);`,
+    '`await Promise.all([this.step("a")])` is gone',
+  ],
+  [
+    "other arguments in a long expression, and a new `try` block",
+    `await this.step("one"); await this.step("a text that is longer than what a message shows of it", 1);`,
+    `await this.step("one"); try { await this.step("a text that is longer than what a message shows of it", 2); } catch {}`,
+    '`await this.step("a text that is longer than what a message shows …` is inside other loops, functions or `try` blocks now',
+  ],
+  [
     "equal awaits, one more than before",
     `await this.step("same"); await this.step("same"); return this.log.length;`,
     `await this.step("same"); await this.step("same"); await this.step("same"); return this.log.length;`,
@@ -370,6 +413,21 @@ describe("when the text of a function changes", () => {
     const resume =
       'static resume = { "order@2": "goOn" }; async goOn({ item }, step) { await step; return "resumed " + item; }';
     assert.equal(answerOver(program(before), "pack lid", program(after, resume)).answer, "resumed pan");
+  });
+
+  const goOn = (entry: string): string =>
+    `static resume = { "${entry}": "goOn" }; async goOn(_, step) { await step; return "resumed"; }`;
+  const inBlocks = `try { for (const n of [1]) await this.step("one"); } finally {} await this.step(await this.step("two"));`;
+
+  it("an entry with # counts the awaits as they are written", () => {
+    assert.equal(answerOver(program(inBlocks), "reserve", program("", goOn("order#1"))).answer, "resumed");
+    assert.equal(answerOver(program(inBlocks), "pack lid", program("", goOn("order#3"))).answer, "resumed");
+    assert.equal(answerOver(program(inBlocks), "pack pot", program("", goOn("order#2"))).answer, "resumed");
+  });
+
+  it("an entry that does not match is named, with the one that would", () => {
+    const { answer } = answerOver(program(inBlocks), "pack lid", program("await this.other();", goOn("order@3")));
+    assert.match(String(answer), /`resume` has "order@3", but this call matches only "order#3"$/);
   });
 
   it("a function may have moved to another module, where another class has one like it", () => {
@@ -455,7 +513,7 @@ describe("a held call", () => {
   });
 
   it("does not keep the node from starting where its await is gone; it can only be dropped", () => {
-    const { a, operate } = repaired('const steps = await this.step("two"); return steps + item;');
+    const { a, operate } = repaired('const steps = await this.reserve("two"); return steps + item;');
     const [letter] = a.kernel.state.dead.values();
     assert.equal(canRetry(a.kernel.state, letter!), false);
     assert.equal(operate("retryDeadLetter"), "MK_HELD_BACK");

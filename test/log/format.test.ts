@@ -10,6 +10,7 @@ import { Writer } from "#maceken/codec/writer.js";
 import {
   beginRecord,
   endRecord,
+  appendingRecordFormat,
   partRecordFormat,
   readRecord,
   recordFormat,
@@ -88,9 +89,9 @@ test("newer records, and those of before the first release: by the format that t
     endRecord(writer, beginRecord(writer), { ...head, format }, new RecordNames());
     return writer.copy();
   };
-  for (const format of [undefined, recordFormat, partRecordFormat])
+  for (const format of [undefined, recordFormat, partRecordFormat, appendingRecordFormat])
     assert.deepEqual(readRecord(new Reader(encode(format)), new RecordNames()).head, { ...head, format });
-  for (const format of [partRecordFormat + 1, 1, 0])
+  for (const format of [appendingRecordFormat + 1, 1, 0])
     assert.equal(
       codeOf(() => void readRecord(new Reader(encode(format)), new RecordNames())),
       "MK_DIRECTORY_FORMAT",

@@ -58,6 +58,8 @@ export const ownWorks: readonly OwnWork[] = [
   tooLarge({ by: "messages", makes: "keyed services", steps: 36 }),
 ];
 
+const maxPauseMs = 20_000;
+
 /** Returns what has happened, in words. */
 export async function work({ plan, fits }: OwnWork): Promise<string> {
   const root = mkdtempSync(join(tmpdir(), "maceken-memory-"));
@@ -74,12 +76,13 @@ export async function work({ plan, fits }: OwnWork): Promise<string> {
     const first = await restart(smallHeapMebibytes);
     assert.equal((await first.ask("filler/begin", [plan])).status, 200);
     if (fits) {
+      let pauses = 0;
       for (let kill = 1; kill <= kills + 1; kill++) {
-        assert.equal(await follow(node!, (plan.steps * kill) / (kills + 1)), undefined);
+        pauses += await followThroughPauses(node!, (plan.steps * kill) / (kills + 1));
         await restart(smallHeapMebibytes);
       }
       assert.equal((await node!.ask("filler/progress", [])).body.trim(), `${plan.steps}`);
-      return `all ${plan.steps} steps are done, with ${kills + 1} restarts`;
+      return `all ${plan.steps} steps are done, with ${kills + 1} restarts and ${pauses} pauses`;
     }
     const why = await follow(first, plan.steps);
     assert.ok(why !== undefined, "all steps fit into the heap, so this load shows nothing");
@@ -97,6 +100,22 @@ export async function work({ plan, fits }: OwnWork): Promise<string> {
   } finally {
     await node?.kill();
     rmSync(root, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Messages for a peer stay in memory until they are written to blocks, and a start loads those of the whole log. So work
+ * that fits may have to wait for a moment, but it must go on by itself. Returns the number of such pauses.
+ */
+async function followThroughPauses(node: NodeProcess, steps: number): Promise<number> {
+  for (let pauses = 0; ; pauses++) {
+    const why = await follow(node, steps);
+    if (why === undefined) return pauses;
+    const deadlineMs = performance.now() + maxPauseMs;
+    while ((await node.ask("filler/progress", [])).status === 503) {
+      assert.ok(performance.now() < deadlineMs, `the node stays paused: ${why}`);
+      await delay(100);
+    }
   }
 }
 

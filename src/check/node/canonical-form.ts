@@ -10,6 +10,7 @@
  */
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
+import { asRecovered } from "../../heap/classes/encoded-values.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
 import { DeadLetter, EffectState, NodeState, type ReplyState, TimerState } from "../../turn/state/node-state.ts";
@@ -136,7 +137,8 @@ export class ObjectForms {
     return `@${number}`;
   }
 
-  #describe(object: object): string {
+  #describe(given: object): string {
+    const object = asRecovered(given);
     const shown = shownAs(object);
     if (shown !== undefined) return `persistent ${shown.name} ${this.#slot(shown.encoded)}`;
     const record = classOfInstance(object);

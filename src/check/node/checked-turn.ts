@@ -3,7 +3,6 @@
  * with its line, as the table in gaps.ts says.
  */
 import { assert } from "../../base/assert.ts";
-import type { Outside, Turn } from "../../service/turn-context.ts";
 import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
 import { TimerState } from "../../turn/state/node-state.ts";
 import { type Coverage, type GapKind, turnCoverage } from "../verdict/gaps.ts";
@@ -59,21 +58,16 @@ export class CheckedTurn implements TrappedTurn {
     this.#notes.gap("absent", node, this.#place(`to ${node}`)?.name);
   }
 
-  readonly watched = (turn: Turn<Outside>): Turn<Outside> => new Proxy(turn, this.#traps);
-
-  readonly #traps: ProxyHandler<Turn<Outside>> = {
-    get: (turn, key) => {
-      const member: unknown = Reflect.get(turn, key);
-      if (!Object.hasOwn(Object.getPrototypeOf(turn) as object, key) || key === "constructor") return member;
-      const coverage = (turnCoverage as Readonly<Record<string | symbol, Coverage | undefined>>)[key];
-      assert(coverage !== undefined, `gaps.ts says how a search covers this.turn.${String(key)}`);
-      if (coverage !== "explored" && coverage !== "unseen" && !coverage.startsWith("sometimes"))
-        this.#used(coverage as GapKind);
-      return typeof member === "function"
-        ? (...args: unknown[]) => this.#call(turn, key as string, member as Method, args)
-        : member;
-    },
-  };
+  readMember(turn: object, key: string): unknown {
+    const member: unknown = Reflect.get(turn, key);
+    const coverage = (turnCoverage as Readonly<Record<string, Coverage | undefined>>)[key];
+    assert(coverage !== undefined, `gaps.ts says how a search covers this.turn.${key}`);
+    if (coverage !== "explored" && coverage !== "unseen" && !coverage.startsWith("sometimes"))
+      this.#used(coverage as GapKind);
+    return typeof member === "function"
+      ? (...args: unknown[]) => this.#call(turn, key, member as Method, args)
+      : member;
+  }
 
   #call(turn: object, name: string, member: Method, args: unknown[]): unknown {
     let result: unknown;

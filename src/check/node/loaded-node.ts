@@ -142,7 +142,7 @@ export class LoadedNode {
       part,
       random: () => turn.random(),
       choose: (options) => chance.choose(options),
-      watched: turn.watched,
+      watchMember: (facade, key) => turn.readMember(facade, key),
       awake: {
         has: (service) => this.#asleep.length === 0 || !this.#asleep.includes(nameOf(service)),
         add: (service) => (this.#asleep = this.#asleep.filter((each) => each !== nameOf(service))),

@@ -5,6 +5,7 @@
  *
  * Every change can be taken back, because the heap refuses to freeze an object that persists.
  */
+import { asRecovered } from "../../heap/classes/encoded-values.ts";
 import { noteUndo } from "../../heap/changes/barrier.ts";
 import { forgetOrder } from "../../heap/changes/key-order.ts";
 import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
@@ -217,7 +218,8 @@ function makeBare(object: object, { kind }: Shape): void {
 }
 
 function wayOf(object: object, shape: Shape | undefined): Way {
-  if (shape === undefined) return codecOf(object) === undefined ? anyObject : unchanging;
+  if (shape === undefined)
+    return codecOf(object) === undefined && asRecovered(object) === object ? anyObject : unchanging;
   if (shape.isUsual && !shape.hasPrivates && Object.values(object).length === shape.keys.length) return usualObject;
   if (shape.kind === "instance" && shape.attributes === "" && shape.integrity === 0 && !isRedefined(object)) {
     const { base, volatiles, omitted } = shape.record!;

@@ -3,26 +3,35 @@
  * `maceken upgrade --dry-run`. Reads the state as it was loaded, before the first turn.
  */
 import type { CallFrame } from "../../async/call-frame.ts";
+import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
+import type { UpgradeWarning } from "../../kernel/start/upgrade-facts.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { fateOf, isSuspended } from "../../turn/failures/outdated-frames.ts";
+import { fateOf, isOutdated, isSuspended, keptArguments } from "../../turn/failures/outdated-frames.ts";
+import { entriesFor, functionOf, resumeEntriesOf } from "../../turn/failures/resume-entries.ts";
+import { findMethod } from "../../turn/running/continuation.ts";
+import { allServices } from "../../turn/state/service-table.ts";
 import { waitingCalls } from "../../turn/state/suspended-call.ts";
 
 export interface SuspendedFate {
   /** `Bank.transfer` */
   readonly function: string;
-  /** The await at which it waits, as `static resume` counts. */
+  /** The await at which it waits, as an entry of `static resume` with `@` counts, and as one with `#` does. */
   readonly await: number;
+  readonly number: number | null;
   /** `unchanged`, `moved` (to the new text), `retired` (in a retired module), `resumed` (by a method), or lost: `dead-letter` or `refused`. */
   readonly becomes: "unchanged" | "moved" | "retired" | "resumed" | "dead-letter" | "refused";
   /** `FILE:LINE`, or the name of the method; null if it is lost. */
   readonly where: string | null;
   /** Why it cannot go on. */
   readonly why: string | null;
+  /** The new text makes the call with other arguments, and the suspended call goes on with what it asked for. */
+  readonly keepsArguments?: true;
   /** How many calls are at this await. */
   count: number;
 }
@@ -37,6 +46,7 @@ export function suspendedFates(state: NodeState, app: AppDefinition): readonly S
       const fate = {
         function: describeFrame(frame).title,
         await: frame.$at,
+        number: awaitNumberOf(frame) ?? null,
         ...becomes(frame, removed, held.has(frame) || app.missingMethods !== "refuse"),
       };
       const key = JSON.stringify(fate);
@@ -51,7 +61,7 @@ function becomes(
   frame: CallFrame,
   removed: ReadonlySet<unknown>,
   mayBeLost: boolean,
-): Pick<SuspendedFate, "becomes" | "where" | "why"> {
+): Pick<SuspendedFate, "becomes" | "where" | "why" | "keepsArguments"> {
   const lost = (why: string): ReturnType<typeof becomes> => ({
     becomes: mayBeLost ? "dead-letter" : "refused",
     where: null,
@@ -65,13 +75,17 @@ function becomes(
   const fate = fateOf(frame);
   if ("method" in fate) return { becomes: "resumed", where: fate.method, why: null };
   if ("why" in fate) return lost(fate.why);
-  return { becomes: "moved", where: `${fate.move.file}:${fate.move.line}`, why: null };
+  const { move } = fate;
+  const moved = { becomes: "moved", where: `${move.file}:${move.line}`, why: null } as const;
+  return move.hasOtherArguments ? { ...moved, keepsArguments: true } : moved;
 }
 
 /** `Bank.transfer, waiting at its await 1 (3 times): goes on in the new text, bank.ts:12`. */
 export function suspendedFateText({
   function: title,
   await: at,
+  number,
+  keepsArguments,
   count,
   becomes: what,
   where,
@@ -79,11 +93,59 @@ export function suspendedFateText({
 }: SuspendedFate): string {
   const ways = {
     unchanged: `goes on in ${where}`,
-    moved: `goes on in the new text, ${where}`,
+    moved: `goes on in the new text, ${where}${keepsArguments ? `, with what it asked for: ${keptArguments}` : ""}`,
     retired: `goes on in retired code, ${where}`,
     resumed: `goes on in the method ${where}`,
     "dead-letter": `is left as a dead letter: ${why}`,
     refused: `cannot go on: ${why}`,
   };
-  return `${title}, waiting at its await ${at}${count === 1 ? "" : ` (${count} times)`}: ${ways[what]}`;
+  return `${title}, waiting at its await ${number ?? at}${count === 1 ? "" : ` (${count} times)`}: ${ways[what]}`;
+}
+
+/** An entry of `static resume`, and the suspended calls whose code has changed. */
+export interface ResumeEntry {
+  readonly class: string;
+  readonly entry: string;
+  readonly method: string;
+  readonly hasMethod: boolean;
+  /** How many calls it matches. */
+  readonly count: number;
+  /** The entries that the other calls of its function would match. */
+  readonly others: readonly string[];
+}
+
+export function resumeEntries(state: NodeState): ResumeEntry[] {
+  const frames = [...waitingCalls(state)].flatMap(({ promise }) => [...framesBelow(promise)]).filter(isOutdated);
+  const owners = [...Array.from(allServices(state), ([, service]) => service), ...frames.map(({ $this }) => $this)];
+  const byClass = new Map(owners.map((owner) => [owner ? classOfInstance(owner) : undefined, owner as object]));
+  return [...byClass].flatMap(([record, owner]) => {
+    const entries = resumeEntriesOf(owner);
+    if (record === undefined || Object.keys(entries).length === 0) return [];
+    const matches = frames.filter(({ $this }) => $this && classOfInstance($this) === record).map(entriesFor);
+    const unmatched = new Set(matches.flatMap((each) => (each.some((one) => one in entries) ? [] : each.slice(0, 1))));
+    return Object.entries(entries).map(([entry, method]) => ({
+      class: shortName(record.name),
+      entry,
+      method,
+      hasMethod: findMethod(owner, method) !== undefined,
+      count: matches.filter((each) => each.includes(entry)).length,
+      others: [...unmatched].filter((other) => functionOf(other) === functionOf(entry)),
+    }));
+  });
+}
+
+/** An entry whose calls have simply ended is no reason for a warning. */
+export function resumeWarnings(entries: readonly ResumeEntry[]): UpgradeWarning[] {
+  return entries.flatMap(({ class: name, entry, method, hasMethod, count, others }) => {
+    const warning = (problem: string, remedy: string): UpgradeWarning[] => [
+      { kind: "resume-entry", message: `the entry "${entry}" of ${name}.resume ${problem}`, remedy },
+    ];
+    if (!hasMethod) return warning(`names ${method}, which is no method`, "Name a method of the class.");
+    if (functionOf(entry) === entry) return warning("names no await", `Write "${entry}#1" for the first one.`);
+    if (count > 0 || others.length === 0) return [];
+    return warning(
+      "matches no suspended call",
+      `Calls of that function match ${others.map((each) => `"${each}"`).join(", ")}.`,
+    );
+  });
 }

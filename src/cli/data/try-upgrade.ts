@@ -29,7 +29,7 @@ import {
   type ServiceChanges,
   UpgradeTurn,
 } from "./upgrade-changes.ts";
-import { type SuspendedFate, suspendedFates } from "./suspended-fates.ts";
+import { resumeEntries, type ResumeEntry, type SuspendedFate, suspendedFates } from "./suspended-fates.ts";
 import { demandDirectory, demandSound, loadInto } from "../../observe/log/read-directory.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 
@@ -52,6 +52,7 @@ export interface UpgradeTrial {
   readonly deadLetters: readonly string[];
   /** What becomes of the calls that are suspended in async functions. */
   readonly suspended: readonly SuspendedFate[];
+  readonly resume: readonly ResumeEntry[];
   /**
    * The size of the record that the turn would write. `messages` counts the messages that it would send to each peer.
    */
@@ -122,12 +123,14 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   let effects: readonly KernelEffect[] = [];
   let error: MaceKenError | null = null;
   let suspended: readonly SuspendedFate[] = [];
+  let resume: readonly ResumeEntry[] = [];
   let waiting: PendingReport | undefined;
   let takenBack: number | undefined;
   loader.beforeCheck((state) => {
     ({ takenBack } = state);
     waiting = pendingOf(state, mostWaiting);
     suspended = suspendedFates(state, app);
+    resume = resumeEntries(state);
   });
   try {
     effects = loader.finish({ monotonicMs: performance.now(), wallMs: Date.now() });
@@ -165,6 +168,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
     classes: facts.changes,
     deadLetters: facts.lost,
     suspended,
+    resume,
     recordBytes: record?.length ?? 0,
     messages: record === undefined ? [] : messagesIn(record, kernel),
     changed: firstTurn && changesByService(firstTurn),

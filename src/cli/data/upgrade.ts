@@ -5,10 +5,11 @@ import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import type { NodeInParts } from "../command/each-part.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
+import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { suspendedFateText } from "./suspended-fates.ts";
+import { resumeWarnings, suspendedFateText } from "./suspended-fates.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
@@ -47,12 +48,13 @@ async function run(input: CommandInput, node?: NodeInParts): Promise<number> {
     throw usage(command, "add --dry-run to try the new version; to upgrade, start it with `maceken run`");
   const directory = input.arguments["DIR"]!;
   const { tryUpgrade } = await import("./try-upgrade.ts");
-  const app = await loadApp(input.arguments["APP"]!);
+  const { loaded: app, warnings: ofCode } = await withCodeWarnings(() => loadApp(input.arguments["APP"]!));
   await (await import("../../node/running/retired-modules.ts")).loadRetired(app);
   const tryIn = (path: string, part?: NodePart): Promise<UpgradeTrial> =>
     whileRunning(path, () => tryUpgrade(path, app, input.flags["take-back"] === true, part));
   const parts = node && (await (await import("./upgrade-parts.ts")).tryParts(node, tryIn));
-  const trial = parts?.whole ?? (await tryIn(directory));
+  const tried = parts?.whole ?? (await tryIn(directory));
+  const trial = { ...tried, warnings: [...tried.warnings, ...resumeWarnings(tried.resume), ...ofCode] };
   const { error } = trial;
   if (input.flags["json"] === true) {
     const asJson = (one: UpgradeTrial): object => ({
@@ -98,6 +100,12 @@ function report(trial: UpgradeTrial, directory: string, parts: number | undefine
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);
   section("suspended", trial.suspended.map(suspendedFateText));
+  section(
+    "resume",
+    trial.resume.flatMap((each) =>
+      each.count > 0 ? [] : [`"${each.entry}" of ${each.class} matches no suspended call`],
+    ),
+  );
   section(
     "refused",
     trial.refused.map(

@@ -14,9 +14,12 @@ export const command: CommandSpec = {
   name: "compile",
   summary: "compile a program before its first start",
   description:
-    "Compiles the files, all that they import, and the packages in use, into the cache that `maceken run` and maceken/register\nread: node_modules/.cache/maceken, or $MACEKEN_CACHE. Run it last when you build an image. The program is not started.\nWarnings name lines that will fail when they run; they do not change the exit code.",
+    "Compiles the files, all that they import, and the packages in use, into the cache that `maceken run` and maceken/register\nread: node_modules/.cache/maceken, or $MACEKEN_CACHE. Run it last when you build an image. The program is not started.\nWarnings name lines that will fail when they run. They change the exit code only with --strict.",
   arguments: [{ name: "PATH", help: "files and folders; default: this folder", optional: true, multiple: true }],
-  options: { json: { type: "boolean", help: "print JSON" } },
+  options: {
+    strict: { type: "boolean", help: `exit code ${exitCode.appFailed} if there are warnings` },
+    json: { type: "boolean", help: "print JSON" },
+  },
   example: "maceken compile dist",
   run,
 };
@@ -49,7 +52,7 @@ async function run(input: CommandInput): Promise<number> {
     if (others.length > 0)
       await print(`not compiled, which matters only if the program loads them: ${listOf(others)}\n`);
   }
-  return exitCode.ok;
+  return input.flags["strict"] === true && warnings.length > 0 ? exitCode.appFailed : exitCode.ok;
 }
 
 const mostListed = 10;

@@ -3,6 +3,8 @@
  * function keeps its text and also gets steps. Every call decides which of the two runs. This happens before the write
  * barrier is added, which then sees ordinary functions. docs/internals/durable-await.md shows the result.
  */
+import { AwaitWarnings, type Wait } from "./await-warnings.ts";
+import { ModuleNames } from "./module-names.ts";
 import {
   bare,
   forEachChild,
@@ -19,7 +21,8 @@ import { Refusal } from "../text/compile-error.ts";
 import { contentHash } from "../text/content-hash.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
-import { structureOf } from "../text/structure.ts";
+import { type Spelling, structureOf } from "../text/structure.ts";
+import type { CodeWarning } from "../text/warnings.ts";
 import { asyncContinuation, findAsyncContinuations } from "./async-continuations.ts";
 import { AsyncNames, choosePrefix, runtime } from "./async-names.ts";
 import { isDurable, Storage } from "./async-storage.ts";
@@ -36,6 +39,9 @@ import { assignedBy, Variables } from "./variables.ts";
  */
 const layoutVersion = 1;
 
+/** For releases before 0.4.0, an await was another one if a formatter had changed the quotes of a key. */
+const formerSpellings: readonly Spelling[] = ["written", "quoted"];
+
 export interface AsyncInput {
   readonly code: string;
   readonly program: Node;
@@ -47,6 +53,7 @@ export interface AsyncInput {
 export interface AsyncOutput {
   readonly code: string;
   readonly mappings: DecodedMappings;
+  readonly warnings: readonly CodeWarning[];
 }
 
 interface Edit extends TextRange {
@@ -75,7 +82,7 @@ export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
     from = end;
   }
   text.copy({ start: from, end: input.code.length });
-  return { code: text.toString(), mappings: text.mappings };
+  return { code: text.toString(), mappings: text.mappings, warnings: module.warnings };
 }
 
 const statementLists: ReadonlySet<string> = new Set(["Program", "BlockStatement", "StaticBlock", "SwitchCase"]);
@@ -86,11 +93,12 @@ interface Definitions {
   readonly steps: OutputPiece[];
   readonly calls: string[];
   readonly titles: Set<string>;
+  readonly waits: Wait[];
   usesSuper: boolean;
 }
 
 function noDefinitions(titles = new Set<string>()): Definitions {
-  return { variables: [], steps: [], calls: [], titles, usesSuper: false };
+  return { variables: [], steps: [], calls: [], titles, waits: [], usesSuper: false };
 }
 
 /** Where variables can be declared for a class: before the statement that has it, or around the body of an arrow. */
@@ -99,13 +107,35 @@ interface DeclarationPlace {
   readonly how: "var" | "let" | "arrow";
 }
 
+/** The class or module that a function belongs to. */
+interface Owner {
+  /** The expression that names it for the run time. */
+  readonly text: string;
+  readonly methods: ReadonlySet<string>;
+  /** Whether its functions are certainly called in turns, and whether they probably are. */
+  readonly mustBeDurable: boolean;
+  readonly usesTurns: boolean;
+}
+
+function methodsOf(definition: Node): Set<string> {
+  const methods = new Set<string>();
+  for (const member of definition["body"].body as Node[]) {
+    if (member["kind"] !== "method" || member["static"] === true || member["computed"] === true) continue;
+    methods.add(keyName(member["key"]));
+    if (member["value"].generator === true) methods.add(`*${keyName(member["key"])}`);
+  }
+  return methods;
+}
+
 class AsyncModule {
   readonly #input: AsyncInput;
   readonly #prefix: string;
   readonly #durable: MacekenImports;
   readonly #services: Set<string>;
   readonly #changing: Set<string>;
+  readonly #names: ModuleNames;
   readonly edits: Edit[] = [];
+  readonly warnings: CodeWarning[] = [];
   #frames = 0;
 
   constructor(input: AsyncInput) {
@@ -114,6 +144,7 @@ class AsyncModule {
     this.#durable = importsOf(input.program, "durable");
     this.#services = new Set(importsOf(input.program, "Service").functions);
     this.#changing = changingNames(input.program);
+    this.#names = new ModuleNames(input.program);
   }
 
   visit(node: Node, place: DeclarationPlace | undefined): void {
@@ -150,7 +181,10 @@ class AsyncModule {
           this.#demandNoWaitInside(member["value"]);
     if (methods.length === 0 || place === undefined) return;
     const definitions = noDefinitions();
-    for (const method of methods) this.#method(method, definitions, isService);
+    const text = this.#input.code.slice(node.start, node.end);
+    const usesTurns = isService || (node["superClass"] !== null && /\bthis\.turn\.|\bstatic messages\b/.test(text));
+    const owner = { text: "this", methods: methodsOf(node), mustBeDurable: isService, usesTurns };
+    for (const method of methods) this.#method(method, definitions, owner);
     if (definitions.variables.length === 0) return;
     const home = definitions.usesSuper ? "__proto__:Object.getPrototypeOf(this.prototype)," : "";
     const end = node["body"].end - 1;
@@ -188,12 +222,12 @@ class AsyncModule {
     this.edits.push({ start, end: start, pieces: [`{let ${list};return (`] }, { start: end, end, pieces: [")}"] });
   }
 
-  #method(method: Node, definitions: Definitions, isService: boolean): void {
+  #method(method: Node, definitions: Definitions, owner: Owner): void {
     const { code } = this.#input;
     const key: Node = method["key"];
     const fn: Node = method["value"];
     const name = method["computed"] === true ? `[${code.slice(key.start, key.end)}]` : keyName(key);
-    const start = this.#compile(fn, name, definitions, "this", isService);
+    const start = this.#compile(fn, name, definitions, owner);
     const named = method["computed"] === true ? code.lastIndexOf("[", key.start) : key.start;
     const parameters = afterParameters(code, fn);
     const names = Array.from({ length: lengthOf(fn["params"]) }, (_, index) => `${this.#prefix}a${index}`);
@@ -218,13 +252,9 @@ class AsyncModule {
     if (fn === undefined || !isDurable(fn))
       throw new Refusal(node.start, "`durable(…)` needs an async function that is written between its parentheses");
     const definitions = noDefinitions();
-    const start = this.#compile(
-      fn,
-      fn["id"]?.name ?? `durable${++this.#frames}`,
-      definitions,
-      JSON.stringify(this.#input.classPath),
-      true,
-    );
+    const text = JSON.stringify(this.#input.classPath);
+    const owner = { text, methods: new Set<string>(), mustBeDurable: true, usesTurns: true };
+    const start = this.#compile(fn, fn["id"]?.name ?? `durable${++this.#frames}`, definitions, owner);
     const args = `${this.#prefix}a`;
     this.edits.push(
       {
@@ -241,30 +271,29 @@ class AsyncModule {
   }
 
   /** Compiles `fn`. Returns a function that writes the call which runs `fn` in steps. */
-  #compile(
-    fn: Node,
-    name: string,
-    definitions: Definitions,
-    owner: string,
-    mustBeDurable: boolean,
-  ): (self: string, args: string) => string {
+  #compile(fn: Node, name: string, definitions: Definitions, owner: Owner): (self: string, args: string) => string {
     const { code, lineOf } = this.#input;
     const own = noDefinitions(definitions.titles);
     try {
-      const frames = this.#unit(fn, name, own, owner).compileInner(fn).frames;
+      const unit = this.#unit(fn, name, own, owner);
+      const { frames } = unit.compileInner(fn);
+      if (owner.usesTurns)
+        this.warnings.push(...new AwaitWarnings(code, this.#names, unit.storage, owner.methods).find(fn, own.waits));
       definitions.variables.push(...own.variables);
       definitions.steps.push(...own.steps);
       definitions.calls.push(...own.calls);
       definitions.usesSuper ||= code.slice(fn.start, fn.end).includes("super");
       return (self, args) => `return ${runtime}.s(${frames},${self},${args})`;
     } catch (error) {
-      if (!(error instanceof Refusal) || mustBeDurable) throw error;
+      if (!(error instanceof Refusal) || owner.mustBeDurable) throw error;
+      if (owner.usesTurns)
+        this.warnings.push({ offset: error.offset, message: `MK_AWAIT_UNSUPPORTED: ${error.describe(lineOf)}` });
       return () =>
         `${runtime}.x(${JSON.stringify(`${name}, line ${lineOf(error.offset)}: ${error.describe(lineOf)}`)})`;
     }
   }
 
-  #unit(outermost: Node, name: string, definitions: Definitions, owner: string): AsyncUnit {
+  #unit(outermost: Node, name: string, definitions: Definitions, owner: Owner): AsyncUnit {
     const { code, lineOf } = this.#input;
     const variables = new Variables(outermost);
     const hash = contentHash(`${layoutVersion} ${structureOf(outermost)}`).slice(0, 12);
@@ -274,7 +303,9 @@ class AsyncModule {
       code,
       storage,
       names: new AsyncNames(code, this.#prefix, variables.free),
-      places: new AwaitPlaces(code, outermost, storage),
+      places: new AwaitPlaces(code, outermost, storage, "plain"),
+      formerPlaces: formerSpellings.map((spelling) => new AwaitPlaces(code, outermost, storage, spelling)),
+      methods: owner.methods,
       changing: this.#changing,
       compileInner: (node) => {
         let inner = known.get(node);
@@ -292,12 +323,13 @@ class AsyncModule {
         for (const [at, place] of output.waits) lines[at] = lineOf(place);
         const inBlocks = output.waits.flatMap(([at, , isInBlock]) => (isInBlock ? [at] : []));
         definitions.variables.push(frames);
+        definitions.waits.push(...output.kept);
         // Stack traces show this name.
         const step = JSON.stringify(definitions.titles.has(title) ? `${title}~${number}` : title);
         definitions.titles.add(title);
         definitions.steps.push(step, ...output.step, ",\n");
         definitions.calls.push(
-          `${frames}=${runtime}.f(${output.frames},${this.#prefix}o[${step}],${owner},${JSON.stringify(title)},"${hash}",[${Array.from(lines, (line) => line ?? 0).join(",")}],[${inBlocks.join(",")}]${output.places.length === 0 ? "" : `,()=>${JSON.stringify(output.places)}`});`,
+          `${frames}=${runtime}.f(${output.frames},${this.#prefix}o[${step}],${owner.text},${JSON.stringify(title)},"${hash}",[${Array.from(lines, (line) => line ?? 0).join(",")}],[${inBlocks.join(",")}]${output.places.length === 0 ? "" : `,()=>${JSON.stringify(output.places)},()=>(${JSON.stringify(output.details)})`});`,
         );
         return inner;
       },

@@ -6,6 +6,7 @@
 import { isFunction, isLoop, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
 import type { Scope, Variable } from "../text/scopes.ts";
+import { turnFunctionOf } from "./turn-members.ts";
 import type { Variables } from "./variables.ts";
 
 /** Whether the node is an async function and not a generator. Such a function gets its own steps. */
@@ -95,6 +96,7 @@ export class Storage {
     let shared = this.#shared.get(variable);
     if (shared === undefined) {
       shared = this.isInStep(variable) && !this.isRemade(variable) && this.#mustShare(variable);
+      shared &&= turnFunctionOf(variable, this.variables) === undefined;
       this.#shared.set(variable, shared);
     }
     return shared;
@@ -133,6 +135,7 @@ export class Storage {
           !variable.uses.some(({ inside }) => variables.isWithin(inside, body))
         )
           continue;
+        if (turnFunctionOf(variable, variables) !== undefined) continue;
         if (!this.isRemade(variable)) captured.add(this.isShared(variable) ? variable.scope : variable);
         else if (!seen.has(variable.body!)) collect(variable.body!);
       }

@@ -1,11 +1,12 @@
 /**
  * Cuts expressions at their awaits. The parts before an await are evaluated first and their values are kept; the parts
  * after it remain an expression. So everything is evaluated in the order in which it is written. Two things are read
- * late, because functions cannot be stored: the method in `o.m(await x)`, and constants of the module, which are never
- * kept.
+ * late, because functions cannot be stored: methods, as in `o.m(await x)` or `f(this.m, await x)`, and constants of the
+ * module, which are never kept.
  */
-import { bare, chainNext, type Node } from "../text/ast.ts";
+import { bare, chainNext, keyName, type Node } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
+import { continuationArgument } from "../text/continuations.ts";
 import type { Label, Piece, Slot } from "./step-text.ts";
 import { type StepWriter, use } from "./step-writer.ts";
 import { isSteady, render } from "./untouched-text.ts";
@@ -101,10 +102,23 @@ function lowerAll(writer: StepWriter, operands: readonly Node[], container: Cont
   const last = operands.findLastIndex((operand) => waits.has(operand));
   operands.forEach((operand, index) => {
     if (index > last || (index < last && isSteady(writer, operand))) return;
+    // The slot stays unused, so that later slots have the names under which released versions have stored them.
+    if (index < last && isMethod(writer, operand)) return void writer.temporary(operand, "value");
     const text = lower(writer, operand);
     texts.set(operand, index === last ? text : keepOperand(writer, operand, text, container));
   });
   return texts;
+}
+
+/** Whether the operand is a method of the service, or a continuation. It cannot be stored, and is the same later. */
+function isMethod({ unit }: StepWriter, operand: Node): boolean {
+  const written = bare(operand);
+  const [receiver, other]: Node[] = written["callee"]?.property?.name === "bind" ? written["arguments"] : [];
+  const node: Node = receiver?.type === "ThisExpression" && other === undefined ? written["callee"].object : written;
+  if (node["object"]?.type !== "ThisExpression" || node["computed"] === true) return false;
+  if (unit.methods.has(keyName(node["property"]))) return true;
+  const call = unit.storage.variables.parents.get(operand);
+  return call?.type === "CallExpression" && continuationArgument(unit.code, call) === operand;
 }
 
 /** Evaluates an operand now and keeps its value. */

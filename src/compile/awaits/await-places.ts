@@ -3,12 +3,13 @@
  * (async/moved-frames.ts): what is awaited, which loops and `try` blocks are open around it, and what the fields of the
  * frame hold. Positions, blanks and `if` do not count. Has no influence on the compiled steps.
  */
-import type { AwaitPlace } from "../../base/frame-class.ts";
-import { bare, forEachChild, isFunction, isLoop, type Node, someChild } from "../text/ast.ts";
+import type { AwaitCall, AwaitPlace } from "../../base/frame-class.ts";
+import { bare, forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
 import { contentHash } from "../text/content-hash.ts";
 import { Scope, Variable } from "../text/scopes.ts";
-import { structureOf } from "../text/structure.ts";
+import { type Spelling, structureOf } from "../text/structure.ts";
 import { isDurable, type Storage } from "./async-storage.ts";
+import { outlineOf } from "./await-calls.ts";
 import type { Slot } from "./step-text.ts";
 
 /** Something that is open where the function waits, and that the frame may have a part of. */
@@ -17,19 +18,30 @@ interface OpenBlock {
   readonly kind: string;
 }
 
-const textMax = 60;
+/** The variable in which a block with `using` has its resources. */
+const usingContext = /^_usingCtx\d*$/;
 
 export class AwaitPlaces {
   readonly #code: string;
   readonly #outermost: Node;
   readonly #storage: Storage;
+  readonly #spelling: Spelling;
+  /** All awaits, in the order of the text. */
+  readonly #awaits: Node[] = [];
   #keys: ReadonlyMap<Node, string> | undefined;
+  readonly #calls = new Map<Node, readonly [call: string, blocks: string]>();
   readonly #blocks = new Map<Node, readonly OpenBlock[]>();
 
-  constructor(code: string, outermost: Node, storage: Storage) {
+  constructor(code: string, outermost: Node, storage: Storage, spelling: Spelling) {
+    this.#spelling = spelling;
     this.#code = code;
     this.#outermost = outermost;
     this.#storage = storage;
+    const visit = (node: Node): void => {
+      if (node.type === "AwaitExpression" || node["await"] === true) this.#awaits.push(node);
+      forEachChild(node, visit);
+    };
+    visit(outermost);
   }
 
   /** Whether the slot is for a variable that has a value at `node` whenever control arrives there. */
@@ -44,8 +56,6 @@ export class AwaitPlaces {
    */
   describe(at: number, node: Node, live: Iterable<Slot>, spare: readonly Slot[]): AwaitPlace {
     this.#keys ??= this.#makeKeys();
-    const { start, end } = awaitedBy(node);
-    const text = this.#code.slice(start, end).replace(/\s+/g, " ");
     const fields = new Map<string, string>();
     const blocks = this.#blocksAround(node);
     for (const slot of live) {
@@ -57,7 +67,7 @@ export class AwaitPlaces {
     return [
       at,
       this.#keys.get(node)!,
-      text.length <= textMax ? text : `${text.slice(0, textMax - 1)}…`,
+      shortText(this.#code, awaitedBy(node)),
       ...Array.from(fields, ([content, field]) => (content === field ? field : `${field}=${content}`)),
       ...spare.map((slot) => {
         const content = this.#contentOf(slot, node, blocks)!;
@@ -66,23 +76,53 @@ export class AwaitPlaces {
     ];
   }
 
+  describeCall(at: number, node: Node): AwaitCall {
+    const [call, blocks] = this.#callOf(node);
+    const equal = this.#awaits.filter((each) => this.#callOf(each).join() === `${call},${blocks}`);
+    return [at, this.#numberOf(node), call, blocks, equal.indexOf(node) + 1, equal.length];
+  }
+
+  #callOf(node: Node): readonly [call: string, blocks: string] {
+    let hashes = this.#calls.get(node);
+    if (hashes === undefined) {
+      const outline = outlineOf(awaitedBy(node), (part) => this.#structure(part));
+      const blocks = this.#blocksAround(node).map(({ kind }) => kind);
+      hashes = [contentHash(outline).slice(0, 12), contentHash(blocks.join("\n")).slice(0, 12)];
+      this.#calls.set(node, hashes);
+    }
+    return hashes;
+  }
+
+  /** Counts the awaits of the node's own function. The end of a block with `await using` counts where that is written. */
+  #numberOf(node: Node): number {
+    const { variables } = this.#storage;
+    const owner = variables.functionAround(node);
+    const own = this.#awaits.filter((each) => variables.functionAround(each) === owner);
+    const [start = node.start] = this.#writtenAt(node);
+    return own.flatMap((each) => this.#writtenAt(each)).filter((place) => place <= start).length;
+  }
+
+  #writtenAt(node: Node): number[] {
+    const { variables } = this.#storage;
+    const context = variables.meaning.get(awaitedBy(node)["callee"]?.object);
+    if (context === undefined || !usingContext.test(context.name)) return [node.start];
+    const declarations = context.uses.filter((use) => variables.parents.get(use.node)!["property"]?.name === "a");
+    return declarations.map((use) => use.node.start);
+  }
+
   /**
    * Equal awaits are counted. If there are more or fewer of them in another text, the keys differ: nothing would say
    * which is which.
    */
   #makeKeys(): Map<Node, string> {
     const equal = new Map<string, Node[]>();
-    const visit = (node: Node): void => {
-      if (node.type === "AwaitExpression" || node["await"] === true) {
-        const blocks = this.#blocksAround(node).map(({ kind }) => kind);
-        const key = contentHash([...blocks, this.#structure(awaitedBy(node))].join("\n")).slice(0, 12);
-        const known = equal.get(key);
-        if (known === undefined) equal.set(key, [node]);
-        else known.push(node);
-      }
-      forEachChild(node, visit);
-    };
-    visit(this.#outermost);
+    for (const node of this.#awaits) {
+      const blocks = this.#blocksAround(node).map(({ kind }) => kind);
+      const key = contentHash([...blocks, this.#structure(awaitedBy(node))].join("\n")).slice(0, 12);
+      const known = equal.get(key);
+      if (known === undefined) equal.set(key, [node]);
+      else known.push(node);
+    }
     const keys = new Map<Node, string>();
     for (const [key, nodes] of equal)
       nodes.forEach((node, index) => keys.set(node, nodes.length === 1 ? key : `${key} ${index + 1}/${nodes.length}`));
@@ -91,7 +131,7 @@ export class AwaitPlaces {
 
   /** Inner async functions are left out: they have frames and awaits of their own. */
   #structure(node: Node): string {
-    return structureOf(node, isDurable);
+    return structureOf(node, isDurable, this.#spelling);
   }
 
   /** From the outside to the inside, through all functions. */
@@ -182,11 +222,11 @@ export class AwaitPlaces {
   #variableAt(variable: Variable, node: Node, blocks: readonly OpenBlock[]): string | undefined {
     const { variables } = this.#storage;
     const { parents, scopes } = variables;
-    if (/^_usingCtx\d*$/.test(variable.name)) {
+    if (usingContext.test(variable.name)) {
       // The compiler of `using` numbers these through the module, and sets them at the beginning of their blocks.
-      const block = blocks.findLastIndex(
-        (each) => each.node.type === "TryStatement" && variables.isWithin(variable.declaration, each.node),
-      );
+      let own = parents.get(variable.declaration);
+      while (own !== undefined && own.type !== "TryStatement") own = parents.get(own);
+      const block = blocks.findIndex((each) => each.node === own);
       return block < 0 ? undefined : `using ${block}`;
     }
     let inside: Node | undefined = node;

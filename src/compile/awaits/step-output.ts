@@ -3,11 +3,12 @@
  * needed, it is inside a loop, which jumps go through, and a `try`, which finds the handler of an error. Also writes
  * the class of the function's frames.
  */
-import { type AwaitPlace, sparesField } from "../../base/frame-class.ts";
-import type { TextRange } from "../text/ast.ts";
+import { type AwaitCall, type AwaitDetails, type AwaitPlace, sparesField } from "../../base/frame-class.ts";
+import type { Wait } from "./await-warnings.ts";
+import { type Node, shortText, type TextRange } from "../text/ast.ts";
 import { runtime } from "./async-names.ts";
 import { Flow, type WaitFacts } from "./live-slots.ts";
-import { type Instruction, type Label, labelsOf, type Piece, type Slot } from "./step-text.ts";
+import { type Instruction, type Label, labelsOf, type Piece, type Slot, type Temporary } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
 
 /** Generated text, a range of the source, or a name that stands for a place in the source. */
@@ -21,10 +22,19 @@ export interface StepOutput {
   /** For each value of `$at`: where in the source the function waits. */
   readonly waits: readonly (readonly [at: number, place: number, isInBlock: boolean])[];
   readonly places: readonly AwaitPlace[];
+  readonly details: AwaitDetails;
+  readonly kept: readonly Wait[];
 }
 
 export function outputOf(writer: StepWriter): StepOutput {
   return new StepPrinter(writer).print();
+}
+
+function temporaryInWords(code: string, { node, role }: Temporary): string {
+  if (node.type === "TryStatement") return "what is returned or thrown while `finally` waits";
+  if (!node.type.startsWith("For")) return `\`${shortText(code, node)}\``;
+  const loop = `the loop over \`${shortText(code, node["right"])}\``;
+  return role === "iterator" ? `the iterator of ${loop}` : `what is returned or thrown in ${loop}`;
 }
 
 class StepPrinter {
@@ -37,6 +47,8 @@ class StepPrinter {
   readonly #fields: readonly Slot[];
   readonly #waits: [number, number, boolean][] = [];
   readonly #places: AwaitPlace[] = [];
+  readonly #formerPlaces = new Map<string, AwaitPlace>();
+  readonly #calls: AwaitCall[] = [];
   #usesLoop = false;
   #usesHandlers = false;
 
@@ -71,7 +83,30 @@ class StepPrinter {
       ],
       waits: this.#waits,
       places: this.#places,
+      details: this.#details(),
+      kept: Array.from(this.#facts, ([{ awaits }, { live }]) => ({ node: awaits!, live })),
     };
+  }
+
+  #details(): AwaitDetails {
+    const { code } = this.#writer.unit;
+    const temporaries = this.#fields.flatMap(({ name, content }) =>
+      "role" in content ? [[name, temporaryInWords(code, content)] as const] : [],
+    );
+    return {
+      calls: this.#calls,
+      ...(this.#formerPlaces.size === 0 ? {} : { former: [...this.#formerPlaces.values()] }),
+      ...(temporaries.length === 0 ? {} : { temporaries: Object.fromEntries(temporaries) }),
+    };
+  }
+
+  #describe(at: number, node: Node, kept: readonly Slot[], spare: readonly Slot[]): void {
+    const { places, formerPlaces } = this.#writer.unit;
+    const place = places.describe(at, node, kept, spare);
+    this.#places.push(place);
+    this.#calls.push(places.describeCall(at, node));
+    for (const former of formerPlaces.map((each) => each.describe(at, node, kept, spare)))
+      if (former.join() !== place.join()) this.#formerPlaces.set(former.join(), former);
   }
 
   #numberPlaces(): void {
@@ -176,8 +211,7 @@ class StepPrinter {
     const { live, spare, stale } = this.#facts.get(instruction)!;
     const number = this.#numbers.get(instruction.to!)!;
     const kept = [...live].filter((slot) => slot.remake === undefined);
-    if (!instruction.isClosing)
-      this.#places.push(this.#writer.unit.places.describe(number, instruction.awaits!, kept, spare));
+    if (!instruction.isClosing) this.#describe(number, instruction.awaits!, kept, spare);
     const saved = [
       ...kept.filter((slot) => !slot.isCaptured).map(({ name }) => `${names.frame}.${name}=${name};`),
       ...spare.map(({ name }) => `${names.frame}.${name}=${runtime}.k(${names.frame},${name});`),

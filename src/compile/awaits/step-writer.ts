@@ -17,6 +17,10 @@ export interface AsyncUnit {
   readonly storage: Storage;
   readonly names: AsyncNames;
   readonly places: AwaitPlaces;
+  /** The same in the spellings by which earlier releases may have known the awaits. */
+  readonly formerPlaces: readonly AwaitPlaces[];
+  /** The methods of the function's class. The names of generators also appear after a `*`. */
+  readonly methods: ReadonlySet<string>;
   /** All names that are assigned to somewhere in the module, so that they may not be constants. */
   readonly changing: ReadonlySet<string>;
   /**

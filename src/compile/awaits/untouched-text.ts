@@ -11,6 +11,7 @@ import { runtime } from "./async-names.ts";
 import { isDurable } from "./async-storage.ts";
 import type { Piece } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
+import { turnFunctionOf } from "./turn-members.ts";
 
 interface Replacement extends TextRange {
   readonly text: readonly Piece[];
@@ -125,8 +126,12 @@ class Renderer {
   }
 
   #name(node: Node, isInner: boolean, isTarget = false): Piece[] | undefined {
-    const variable = this.#writer.unit.storage.variables.meaning.get(node);
+    const { variables } = this.#writer.unit.storage;
+    const variable = variables.meaning.get(node);
     if (variable === undefined) return node["name"] === "Promise" ? [`${runtime}.P`] : undefined;
+    const isUse = node.start !== variable.declaration.start;
+    const turnFunction = isUse ? turnFunctionOf(variable, variables) : undefined;
+    if (turnFunction !== undefined) return [turnFunction];
     return this.#writer.reference(variable, isInner, node.start, isTarget);
   }
 

@@ -152,10 +152,14 @@ export function compileModule({
           ? `require(${JSON.stringify(runtimeModule)});`
           : "";
   const warningAt = (offset: number, message: string): string => `${filename}:${lineAt(text, offset)}: ${message}`;
-  const warnings = new Set(barrier.warnings.map(({ offset, message }) => warningAt(placeInScript(offset), message)));
+  const warnings = new Map<string, string | undefined>();
+  for (const { offset, message, condition } of isRetired ? [] : (durable?.warnings ?? []))
+    warnings.set(warningAt(place(offset), message), condition);
+  for (const { offset, message } of barrier.warnings)
+    warnings.set(warningAt(placeInScript(offset), message), undefined);
   const lost = isMisread ? lostCharacter(typeless, written.comments()) : undefined;
   if (lost !== undefined)
-    warnings.add(warningAt(place(lost), "characters are lost here, because the file is not saved as UTF-8"));
+    warnings.set(warningAt(place(lost), "characters are lost here, because the file is not saved as UTF-8"), undefined);
   const prelude = loadRuntime + (stripped?.helper ?? "") + barrier.prelude + warningText(warnings);
   if (edits.empty && prelude === "") {
     return { code: script, map: stripped?.map === undefined ? null : { ...stripped.map, sources: [filename] } };

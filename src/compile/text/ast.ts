@@ -183,3 +183,11 @@ export function namesIn(pattern: Node): Node[] {
       return [];
   }
 }
+
+const maxShortText = 60;
+
+/** The node's text for people, on one line. */
+export function shortText(code: string, { start, end }: TextRange): string {
+  const text = code.slice(start, end).replace(/\s+/g, " ");
+  return text.length <= maxShortText ? text : `${text.slice(0, maxShortText - 1)}…`;
+}

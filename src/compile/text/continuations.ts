@@ -14,7 +14,22 @@ const places: ReadonlyMap<string, { readonly at: number; readonly rest: number }
 ]);
 
 /** `turn` as in `const { turn } = this`, or the temporary in which a step keeps it over an `await`. */
-const turnVariable = /^(?:turn|\$(?:\d+_)?t\d+)$/;
+const turnVariable = /^(?:turn(?:\$\d+)?|\$(?:\d+_)?t\d+)$/;
+/** The object in which a step keeps the variables that inner functions share. */
+const sharedVariables = /^\$(?:\d+_)?\d+$/;
+
+let aliases: { readonly code: string; readonly names: ReadonlySet<string> } | undefined;
+
+/** Whether the module gives `this.turn` to a variable of that name. */
+function isTurnVariable(code: string, name: string): boolean {
+  if (aliases?.code !== code) {
+    const assignments = code.matchAll(
+      /([\w$]+)\s*=\s*this\.turn\b(?!\s*[.?[(])|\bturn\s*:\s*([\w$]+)[^;={]*\}\s*=\s*this\b/g,
+    );
+    aliases = { code, names: new Set(Array.from(assignments, ([, assigned, renamed]) => (assigned ?? renamed)!)) };
+  }
+  return turnVariable.test(name) || aliases.names.has(name);
+}
 
 export interface Continuation {
   /** The function as it is written. */
@@ -38,6 +53,12 @@ export interface MethodCall {
   readonly flaw?: string;
 }
 
+/** The argument of a call that is a continuation, as it is written. */
+export function continuationArgument(code: string, call: Node): Node | undefined {
+  const [first] = continuationsIn(code, call);
+  return first === undefined ? undefined : call["arguments"][places.get(first.taker)!.at];
+}
+
 /** What a call passes as a continuation; several if a condition chooses. None for other calls. */
 export function continuationsIn(code: string, call: Node): Continuation[] {
   const callee = bare(call["callee"]);
@@ -46,8 +67,10 @@ export function continuationsIn(code: string, call: Node): Continuation[] {
   const place = places.get(taker);
   if (place === undefined) return [];
   const turn = bare(callee["object"]);
-  const isMember = turn.type === "MemberExpression" && !turn["computed"] && turn["property"].name === "turn";
-  if (!isMember && !(turn.type === "Identifier" && turnVariable.test(turn["name"]))) return [];
+  const isProperty = turn.type === "MemberExpression" && !turn["computed"];
+  const variable: Node = isProperty && sharedVariables.test(turn["object"].name ?? "") ? turn["property"] : turn;
+  const isMember = variable === turn && isProperty && turn["property"].name === "turn";
+  if (!isMember && !(variable.type === "Identifier" && isTurnVariable(code, variable["name"]))) return [];
   const service = isMember ? textOf(code, turn["object"]) : "this";
   const args: readonly Node[] = call["arguments"];
   const isSpread = args.some(({ type }) => type === "SpreadElement");

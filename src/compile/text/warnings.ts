@@ -1,13 +1,22 @@
 /** Warnings are a part of the compiled text, so that they also appear when a module comes from the cache or a bundle. */
 
-/** Code that prints the warnings when the module runs. */
-export function warningText(warnings: ReadonlySet<string>): string {
-  return [...warnings]
-    .map((warning) => `globalThis.process?.emitWarning?.(${JSON.stringify(warning)},"MaceKenWarning");`)
-    .join("");
+export interface CodeWarning {
+  readonly offset: number;
+  readonly message: string;
+  /** An expression at the top level of the module. The warning only applies if it is true when the program has loaded. */
+  readonly condition?: string | undefined;
 }
 
-/** The warnings that a compiled module prints. */
+/** Code that prints the warnings when the module runs. `warnings` has the condition for each text. */
+export function warningText(warnings: ReadonlyMap<string, string | undefined>): string {
+  const calls = Array.from(warnings, ([warning, condition]) => {
+    const call = `globalThis.process?.emitWarning?.(${JSON.stringify(warning)},"MaceKenWarning")`;
+    return condition === undefined ? `${call};` : `Promise.resolve().then(()=>${condition}&&${call}).catch(()=>{});`;
+  });
+  return calls.join("");
+}
+
+/** The warnings that a compiled module certainly prints. */
 export function warningsIn(code: string): string[] {
   const calls = code.matchAll(/globalThis\.process\?\.emitWarning\?\.\(("(?:[^"\\\n]|\\["\\])*"),"MaceKenWarning"\);/g);
   return Array.from(calls, ([, text]) => text!.slice(1, -1).replace(/\\(.)/g, "$1"));

@@ -69,6 +69,7 @@ export class ArrayChanges {
     const { length } = this.array;
     const whole = Math.trunc(start);
     const from = whole < 0 ? Math.max(0, length + whole) : whole;
+    if (this.whole === undefined && length - from > this.#maxKept) this.keepAll();
     for (let i = from; i < length && this.whole === undefined; i++) this.#keep(i + this.front.length);
   }
 
@@ -89,6 +90,11 @@ export class ArrayChanges {
     this.#places = undefined;
   }
 
+  /** If more elements change, all are kept. */
+  get #maxKept(): number {
+    return this.length <= smallArrayMax ? searchedMax : 64 + (this.length >>> 4);
+  }
+
   #keep(index: number): void {
     if (index >= this.length || this.#isKept(index)) return;
     const value = this.array[index - this.front.length];
@@ -98,7 +104,7 @@ export class ArrayChanges {
       this.oldValues = [value];
       return;
     }
-    if (count >= (this.length <= smallArrayMax ? searchedMax : 64 + (this.length >>> 4))) return this.keepAll();
+    if (count >= this.#maxKept) return this.keepAll();
     this.oldIndexes.push(index);
     this.oldValues.push(value);
     if (this.#places !== undefined) this.#places.set(index, count);

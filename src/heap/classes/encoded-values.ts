@@ -43,15 +43,27 @@ installCodecNames((contentName) => {
   }
 });
 
+const errorCopies = new WeakMap<object, Error>();
+
+/** The log has `copy` in place of the error (images/error-copies.ts). */
+export function noteErrorCopy(error: object, copy: Error): void {
+  errorCopies.set(error, copy);
+}
+
+/** The object as a recovery would have it: the copy of an error that cannot be stored, and otherwise the object itself. */
+export function asRecovered(object: object): object {
+  return errorCopies.get(object) ?? object;
+}
+
 /** The values in one heap. */
 export class EncodedValues {
-  readonly #contents = new WeakMap<object, Content>();
+  readonly #contents = new WeakMap<object, object>();
 
   /**
    * What the log has in place of the value, if it persists. Otherwise it was made for a turn that failed, and no longer
    * counts.
    */
-  contentOf(value: object): Content | undefined {
+  contentOf(value: object): object | undefined {
     return this.#contents.get(value);
   }
 
@@ -65,8 +77,8 @@ export class EncodedValues {
     return content;
   }
 
-  /** Notes what a value was decoded from. */
-  note(value: object, content: Content): void {
+  /** Notes what a value was decoded from, or the copy of an error. */
+  note(value: object, content: object): void {
     this.#contents.set(value, content);
   }
 }

@@ -256,7 +256,8 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   /** With remembered fields, also checks that values which are stored as something else have not changed. */
   protected override writeNew(object: object): void {
     const content = this.#fields === undefined ? undefined : this.storedContentOf(object);
-    if (content !== undefined && !this.#seen.has(idOf(content)) && hasChanged(object, (content as Content).encoded))
+    const isEncoded = content !== undefined && !(content instanceof Error);
+    if (isEncoded && !this.#seen.has(idOf(content)) && hasChanged(object, (content as Content).encoded))
       this.#found.push({ object, field: undefined, canPersist: false });
     super.writeNew(object);
   }

@@ -107,6 +107,11 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     else this.writeNew(value as object);
   }
 
+  /** Writes the value of a field, key or element. `place` tells it from the other ones of its object. */
+  writeSlotAt(_place: unknown, value: unknown): void {
+    this.writeSlot(value);
+  }
+
   #countPrimitive(value: unknown, logBytes: number): void {
     if (typeof value === "number") {
       if ((value | 0) !== value) this.loadBytes += boxedNumberBytes;
@@ -277,18 +282,18 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
           isSame = false;
           break;
         }
-        this.writeSlot(object[key]);
+        this.writeSlotAt(i, object[key]);
         i++;
       }
       isSame &&= i === keys.length;
     }
-    for (; i < keys.length; i++) this.writeSlot(object[keys[i]!]);
+    for (; i < keys.length; i++) this.writeSlotAt(i, object[keys[i]!]);
     if (!shape.hasPrivates) return isSame;
     if (shape.record instanceof StandInRecord)
       for (const value of privatesOfStandIn(object, shape)) this.writeSlot(value);
     else
       for (const { info } of shape.record!.withPrivates)
-        for (const value of info!.privates!.get(object)) this.writeSlot(value);
+        for (const value of info!.privates!.get(object)) this.writeSlotAt(i++, value);
     return isSame;
   }
 

@@ -8,13 +8,16 @@ import type { ArrayChanges } from "../changes/array-changes.ts";
 import { type ByteChanges, pageBytes } from "../changes/byte-changes.ts";
 import { type KeyedChanges, operation, puts } from "../changes/keyed-changes.ts";
 import { addedElementBytes, addedEntryBytes } from "./load-size.ts";
+import type { LoggedTexts } from "./logged-texts.ts";
 
 /** The patch that is being written (patch-writer.ts). */
 export interface ChangeWriter {
   readonly writer: Writer;
   /** How much memory a loader needs for what was written. */
   loadBytes: number;
+  readonly texts: LoggedTexts;
   writeSlot(value: unknown): void;
+  writeSlotAt(place: unknown, value: unknown): void;
   /** True for an object that a reader of the log does not know. */
   isUnknown(value: unknown): boolean;
 }
@@ -35,11 +38,17 @@ export function writeKeyedChanges(patch: ChangeWriter, changes: KeyedChanges): n
     if (kind === operation.delete && patch.isUnknown(key)) continue;
     count++;
     writer.u8(puts(kind) ? operation.set : kind);
-    if (kind === operation.clear) continue;
+    if (kind === operation.clear) {
+      patch.texts.forgetPlaces();
+      continue;
+    }
     if (kind === operation.insert) inserted++;
     else if (kind === operation.delete) deleted++;
     patch.writeSlot(key);
-    if (puts(kind) && changes.hasValues) patch.writeSlot(changes.get(key));
+    if (kind === operation.insert || kind === operation.delete) patch.texts.forgetPlace(key);
+    if (!puts(kind) || !changes.hasValues) continue;
+    if (kind === operation.insert) patch.writeSlot(changes.get(key));
+    else patch.writeSlotAt(key, changes.get(key));
   }
   writer.patchU32(countAt, count);
   patch.loadBytes += inserted * addedEntryBytes;
@@ -52,15 +61,16 @@ export const arrayForm = { elements: 0, piece: 1 } as const;
 export function writeArrayChanges(patch: ChangeWriter, changes: ArrayChanges): void {
   const { array, whole, front } = changes;
   patch.loadBytes += Math.max(0, array.length - changes.length) * addedElementBytes;
-  if (whole !== undefined) return writeArrayDifference(patch, array, whole);
   const shift = front.length;
+  if (shift > 0 || array.length < changes.length) patch.texts.forgetPlaces();
+  if (whole !== undefined) return writeArrayDifference(patch, array, whole);
   const changed: number[] = [];
   for (const place of changes.placesInOrder) {
     const index = changes.oldIndexes[place]! - shift;
     if (index < array.length && !Object.is(array[index], changes.oldValues[place])) changed.push(index);
   }
   for (let index = changes.length - shift; index < array.length; index++) changed.push(index);
-  writeElements(patch, array, shift, changed);
+  writeElements(patch, array, shift, changed, changes.length - shift);
 }
 
 /**
@@ -86,8 +96,9 @@ function writeArrayDifference(patch: ChangeWriter, array: readonly unknown[], be
   if (array.length === before.length) {
     const changed: number[] = [];
     for (let i = 0; i < array.length; i++) if (!Object.is(array[i], before[i])) changed.push(i);
-    return writeElements(patch, array, 0, changed);
+    return writeElements(patch, array, 0, changed, before.length);
   }
+  patch.texts.forgetPlaces();
   const shorter = Math.min(array.length, before.length);
   let same = 0;
   while (same < shorter && Object.is(array[same], before[same])) same++;
@@ -103,13 +114,14 @@ function writeArrayDifference(patch: ChangeWriter, array: readonly unknown[], be
 
 /**
  * Writes how many elements were removed at the front, the final length, then runs of changed elements: gap since the
- * last run, length, values.
+ * last run, length, values. Elements from `firstNew` on were added.
  */
 function writeElements(
   patch: ChangeWriter,
   array: readonly unknown[],
   shift: number,
   changed: readonly number[],
+  firstNew: number,
 ): void {
   const { writer } = patch;
   writer.u8(arrayForm.elements);
@@ -124,7 +136,11 @@ function writeElements(
     while (until < changed.length && changed[until] === changed[until - 1]! + 1) until++;
     writer.uint(changed[i]! - end);
     writer.uint(until - i);
-    for (; i < until; i++) patch.writeSlot(array[changed[i]!]);
+    for (; i < until; i++) {
+      const index = changed[i]!;
+      if (index < firstNew) patch.writeSlotAt(index, array[index]);
+      else patch.writeSlot(array[index]);
+    }
     end = changed[until - 1]! + 1;
   }
 }

@@ -19,9 +19,12 @@ import { addToKeyCount } from "../objects/key-counts.ts";
 import { idOf, knownIdOf, mark, setId, setShape, unmark } from "../objects/mark.ts";
 import { ofOtherHeap, ofOtherHeapRemedy } from "../objects/other-heap.ts";
 import { firstPropertyShape, isFixed, type Shape } from "../objects/shapes.ts";
+import { hasAmbiguousClass, isError, storableCopy } from "./error-copies.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { LargestGrowth } from "./largest-growth.ts";
+import { textBytes } from "./load-size.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
+import { LoggedTexts } from "./logged-texts.ts";
 import {
   type ChangeWriter,
   isStillDense,
@@ -38,6 +41,9 @@ const nothing = {};
 /** The writer between patches, so that the bytes of a large patch are not kept in memory. */
 const noWriter = new Writer(1);
 
+/** What a loader needs to join two strings. */
+const joinedTextBytes = 32;
+
 const trackedNames = { map: "Map", set: "Set", date: "Date", regexp: "RegExp" };
 
 export class PatchWriter extends ImageWriter implements ChangeWriter {
@@ -46,6 +52,12 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   readonly #madeShapes: Shape[] = [];
   #madeCount = 0;
   readonly largestGrowth = new LargestGrowth();
+  readonly texts = new LoggedTexts();
+  /** Whether the log's format lets a patch have only what was appended to a string. */
+  mayAppend = false;
+  /** Whether the patch has met a new error, and whether errors that cannot be stored get copies (error-copies.ts). */
+  hasError = false;
+  copiesErrors = false;
   nextId = 0;
   /** The first ID that this patch gives. */
   #firstId = 0;
@@ -75,6 +87,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     this.#snapshot = logged.snapshot;
     this.#mayBeForgotten = logged.mayHaveForgotten;
     this.#mayBeStale = logged.stale.size > 0;
+    this.hasError = this.texts.wasUsed = false;
     writer.u8(root === undefined ? 0 : 1);
     if (root !== undefined) this.writeSlot(root);
     for (let i = 0; i < dirty.count; i++)
@@ -87,6 +100,9 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
 
   /** Call it when the patch is thrown away: the objects that it made persistent no longer are. */
   takeBack(): void {
+    const { dirty } = this.heap;
+    this.texts.leave();
+    for (let i = 0; i < dirty.count; i++) this.texts.forget(dirty.objects[i]!);
     for (let i = 0; i < this.#madeCount; i++) {
       const made = this.#made[i]!;
       if (!this.heap.constants.takeBack(made) && this.heap.logged.parts?.takeBack(idOf(made)) !== true) unmark(made);
@@ -113,9 +129,12 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
       return;
     }
     const isWhole = this.#mayBeStale && this.heap.logged.stale.has(object);
+    if (isWhole) this.texts.forget(object);
+    if (this.mayAppend) this.texts.enter(object, id, shape);
     if (isWhole || redefined || !this.#writeUsual(object, id, shape)) {
       if (isWhole || !this.#writeChanges(object, id, before, shape)) this.#writeWhole(object, id, shape);
     }
+    this.texts.leave();
     // An open snapshot must hold the object too, even if this turn made it unreachable: the reader will find this
     // image.
     this.#snapshot?.see(object, id, before);
@@ -137,6 +156,10 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
   #writeWhole(object: object, id: number, before: Shape): void {
     const shape = shapeOf(this.heap, object, false);
     if (shape.kind !== before.kind) this.#refuseTurned(object, before, shape);
+    if (shape !== before || !hasOnlyFields(shape)) {
+      this.texts.leave();
+      this.texts.forget(object);
+    }
     this.writer.uint(id);
     this.writeShape(shape);
     this.replaces = true;
@@ -159,6 +182,8 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
         this.writeShape(now);
         writeKeyedChanges(this, changes);
         this.largestGrowth.see(object, id, now);
+        this.texts.leave();
+        if (now !== shape) this.texts.forget(object);
         if (!isFixed(now)) this.writeOwn(object as Record<string, unknown>, now);
         setShape(object, now);
         return true;
@@ -207,6 +232,12 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     const isArray = (shape: Shape): boolean => shape.kind === "array" || shape.kind === "denseArray";
     if ((free(before) && free(now)) || (isArray(before) && isArray(now))) return;
     throw new Refused(object, "an object whose prototype was changed");
+  }
+
+  override writeSlotAt(place: unknown, value: unknown): void {
+    const appended = this.texts.append(this.writer, place, value);
+    if (appended === undefined) this.writeSlot(value);
+    else this.loadBytes += textBytes(2 * appended) + joinedTextBytes;
   }
 
   protected override writeShape(shape: Shape): void {
@@ -258,7 +289,7 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     if (usual === undefined) {
       if (refAddress(object) !== undefined) return super.writeNew(object);
       if (this.#writeConstant(object)) return;
-      const content = this.#contentOf(object);
+      const content = this.#contentOf(object) ?? this.#copyOf(object);
       if (content !== undefined) return this.writeSlot(content);
     }
     const shape = usual ?? shapeOf(this.heap, object, true);
@@ -307,9 +338,26 @@ export class PatchWriter extends ImageWriter implements ChangeWriter {
     throw new Refused(object, "a value whose `encode` or `decode` changed the state", correctCodec);
   }
 
+  /** What is written in place of an error that cannot be stored as it is; undefined for any other object. */
+  #copyOf(object: object): object | undefined {
+    if (!isError(object)) return undefined;
+    this.hasError = true;
+    if (!this.copiesErrors && !hasAmbiguousClass(object)) return undefined;
+    const copy = storableCopy(this.heap, object);
+    if (copy !== undefined) this.heap.encoded.note(object, copy);
+    return copy;
+  }
+
   #prepare(object: object, { kind, isKeyed }: Shape): void {
     if (isTracked(kind) && !track(object, kind))
       throw new Refused(object, `a closed or frozen ${trackedNames[kind]}, whose changes nobody would see`);
     if (isKeyed) forgetOrder(object);
   }
+}
+
+/** Whether the content of such objects is nothing but ordinary fields. */
+function hasOnlyFields({ kind, constant, attributes }: Shape): boolean {
+  return (
+    constant === undefined && attributes === "" && (kind === "object" || kind === "nullObject" || kind === "instance")
+  );
 }

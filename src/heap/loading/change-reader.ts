@@ -3,6 +3,7 @@
  * state. Positions are checked against the object: bytes that do not fit are a DecodeError.
  */
 import type { Reader } from "../../codec/reader.ts";
+import { tag } from "../../codec/tags.ts";
 import { operation } from "../changes/keyed-changes.ts";
 import { arrayForm } from "../images/patch-changes.ts";
 import { addToKeyCount } from "../objects/key-counts.ts";
@@ -13,12 +14,13 @@ type ReadSlot = () => unknown;
 
 export interface KeyedTarget {
   readonly hasValues: boolean;
+  get(key: unknown): unknown;
   set(key: unknown, value: unknown): void;
   delete(key: unknown): void;
   clear(): void;
 }
 
-const { set: mapSet, delete: mapDelete, clear: mapClear } = Map.prototype;
+const { get: mapGet, set: mapSet, delete: mapDelete, clear: mapClear } = Map.prototype;
 const { add: setAdd, delete: setDelete, clear: setClear } = Set.prototype;
 
 /** Changes a collection with the engine's own methods, because a subclass may override them. */
@@ -26,6 +28,7 @@ export function keyedTarget(object: object): KeyedTarget {
   if (object instanceof Map) {
     return {
       hasValues: true,
+      get: (key) => mapGet.call(object, key),
       set: (key, value) => void mapSet.call(object, key, value),
       delete: (key) => void mapDelete.call(object, key),
       clear: () => mapClear.call(object),
@@ -34,6 +37,7 @@ export function keyedTarget(object: object): KeyedTarget {
   if (object instanceof Set) {
     return {
       hasValues: false,
+      get: () => undefined,
       set: (key) => void setAdd.call(object, key),
       delete: (key) => void setDelete.call(object, key),
       clear: () => setClear.call(object),
@@ -42,6 +46,7 @@ export function keyedTarget(object: object): KeyedTarget {
   const dictionary = object as Record<string, unknown>;
   return {
     hasValues: true,
+    get: (key) => dictionary[key as string],
     set(key, value) {
       if (!Object.hasOwn(dictionary, key as string)) addToKeyCount(dictionary, 1);
       setOwn(dictionary, key as string, value);
@@ -52,6 +57,23 @@ export function keyedTarget(object: object): KeyedTarget {
     },
     clear: () => {},
   };
+}
+
+/** Whether the next slot has only the end of a string (images/logged-texts.ts). */
+export function isAppended(reader: Reader): boolean {
+  return reader.bytes[reader.at] === tag.appended;
+}
+
+/**
+ * Reads such a slot. `before` is the value in its place. That may be anything if the snapshot has a later state of a large
+ * collection; a later patch then sets the right value.
+ */
+export function readAppended(reader: Reader, before: unknown): string {
+  reader.u8();
+  const keptLength = reader.uint();
+  const end = reader.string();
+  if (typeof before !== "string") return end;
+  return before.length === keptLength ? before + end : before.slice(0, keptLength) + end;
 }
 
 export function readKeyedChanges(
@@ -70,8 +92,9 @@ export function readKeyedChanges(
     const key = readSlot();
     if (kind === operation.delete) target?.delete(key);
     else if (kind !== operation.set) reader.fail("unknown change of a collection");
+    else if (!hasValues) target?.set(key, undefined);
     else {
-      const value = hasValues ? readSlot() : undefined;
+      const value = isAppended(reader) ? readAppended(reader, target?.get(key)) : readSlot();
       target?.set(key, value);
     }
   }
@@ -95,7 +118,7 @@ export function readArrayChanges(reader: Reader, readSlot: ReadSlot, array: unkn
     at += reader.uint();
     const count = reader.count();
     for (let i = 0; i < count; i++, at++) {
-      const value = readSlot();
+      const value = isAppended(reader) ? readAppended(reader, array?.[at]) : readSlot();
       if (array === undefined) continue;
       if (at > array.length) reader.fail("an element behind the end");
       if (at === array.length) array.push(value);

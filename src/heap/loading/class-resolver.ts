@@ -33,7 +33,8 @@ export class StoredClasses {
     }
     for (const { className, privates, fields } of classes) {
       standIn.addPrivates(className, privates);
-      if (className === name && fields.length > 0) standIn.notes = fields;
+      // Releases may have described the same text in less detail.
+      if (className === name && fields.length > standIn.notes.length) standIn.notes = fields;
     }
     return standIn;
   };
@@ -120,6 +121,13 @@ class PrivatesPlan {
         from: record.info!.privates!.names.map((field) => places.get(`${className} ${names.get(field)}`) ?? -1),
       };
     });
+  }
+
+  /** What the object has for the value at this place of an image; undefined if its class has dropped the field. */
+  valueAt(object: object, place: number): unknown {
+    const target = this.#targets.find(({ from }) => from.includes(place));
+    if (target === undefined) return undefined;
+    return target.record.info!.privates!.get(object)[target.from.indexOf(place)];
   }
 
   /** A private field that the image does not have is undefined for now (outdated-objects.ts). */

@@ -17,8 +17,10 @@ import { RepeatedStrings } from "../objects/repeated-strings.ts";
 import { readShapeDefinition, shapeNumbersMax } from "../objects/shape-format.ts";
 import { isFixed, type Kind, type Shape, type ShapeTable } from "../objects/shapes.ts";
 import {
+  isAppended,
   keyedTarget,
   type KeyedTarget,
+  readAppended,
   readArrayChanges,
   readByteChanges,
   readKeyedChanges,
@@ -401,15 +403,21 @@ export class ImageReader {
   }
 
   #readOwn(reader: Reader, object: object, shape: Shape, applies: boolean): void {
-    const values = this.#readValues(reader, shape.keys.length);
-    const { record } = shape;
+    const { record, keys } = shape;
+    const values: unknown[] = [];
+    for (let i = 0; i < keys.length; i++)
+      values.push(isAppended(reader) ? readAppended(reader, (object as Properties)[keys[i]!]) : this.#readSlot(reader));
     const withPrivates = record !== undefined && (shape.hasPrivates || record.withPrivates.length > 0);
     const plan = withPrivates ? this.classes.privatesOf(shape) : undefined;
-    const privates = plan === undefined ? undefined : this.#readValues(reader, plan.count);
+    const privates: unknown[] = [];
+    for (let i = 0; plan !== undefined && i < plan.count; i++) {
+      if (!isAppended(reader)) privates.push(this.#readSlot(reader));
+      else privates.push(readAppended(reader, applies ? plan.valueAt(object, i) : undefined));
+    }
     if (!applies) return;
     if (!propertiesAreContent.has(shape.kind))
       restoreKeys(object, shape.kind, record, shape.keys, values, shape.attributes);
-    plan?.apply(object, privates!);
+    plan?.apply(object, privates);
   }
 }
 

@@ -15,6 +15,7 @@ export interface LoaderWatch {
 export function watched(target: KeyedTarget, object: object, watch: LoaderWatch): KeyedTarget {
   return {
     hasValues: target.hasValues,
+    get: target.get,
     set(key, value) {
       watch.entry(object, operation.set, key, value);
       target.set(key, value);

@@ -29,6 +29,8 @@ export interface KernelOptions {
    * "rolling": the driver asks for slices. Default "off".
    */
   readonly audit?: "full" | "rolling" | "off";
+  /** For development: notes name code that is needlessly slow. */
+  readonly givesHints?: boolean;
   /**
    * Suspended calls may finish, but no call may start that would have to wait. Used before an upgrade that changes
    * their code.

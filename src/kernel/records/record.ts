@@ -21,6 +21,12 @@ export const recordFormat = 2;
  * the part for the whole node.
  */
 export const partRecordFormat = 3;
+/**
+ * That of a record whose patch has only the end of a string (heap/images/logged-texts.ts). Each such record says so, and
+ * no other does, so older versions can read a log without any.
+ */
+export const appendingRecordFormat = 4;
+const newestFormat = appendingRecordFormat;
 /** The format of the first release. It never rises: what a release has written stays readable. */
 const oldestFormat = 2;
 
@@ -39,12 +45,12 @@ const allFlags = 511;
 
 /** Errors: MK_DIRECTORY_FORMAT. */
 export function demandRecordFormat(format: number): void {
-  if (format >= oldestFormat && format <= partRecordFormat) return;
-  const details = { format, expected: partRecordFormat };
-  if (format > partRecordFormat)
+  if (format >= oldestFormat && format <= newestFormat) return;
+  const details = { format, expected: newestFormat };
+  if (format > newestFormat)
     throw new MaceKenError(
       "MK_DIRECTORY_FORMAT",
-      `the log holds records of format ${format}, which is newer than ${partRecordFormat}, the latest that this version writes`,
+      `the log holds records of format ${format}, which is newer than ${newestFormat}, the latest that this version writes`,
       { details },
     );
   throw new MaceKenError("MK_DIRECTORY_FORMAT", `the log holds records of format ${format}, which no release reads`, {
@@ -55,7 +61,7 @@ export function demandRecordFormat(format: number): void {
 }
 
 export interface RecordHead {
-  /** Set in the first record of each run of the process. */
+  /** Set in the first record of each run of the process, and in records of `appendingRecordFormat`. */
   readonly format: number | undefined;
   readonly turn: number;
   /** Milliseconds since the previous record. */
@@ -172,7 +178,7 @@ function readHeadBeginning(reader: Reader): HeadBeginning {
   // An unknown flag means that the record has a part that this version cannot read.
   const format = (flags & flag.format) !== 0 ? reader.uint() : undefined;
   if (format !== undefined) demandRecordFormat(format);
-  else if ((flags & ~allFlags) !== 0) demandRecordFormat(partRecordFormat + 1);
+  else if ((flags & ~allFlags) !== 0) demandRecordFormat(newestFormat + 1);
   return { flags, format, turn: reader.uint(), elapsedMs: reader.uint() };
 }
 

@@ -6,13 +6,14 @@
 import { assert } from "../../base/assert.ts";
 import { appended, none } from "../../base/short-list.ts";
 import { Writer } from "../../codec/writer.ts";
+import type { Heap } from "../../heap/heap.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import { inWords, type TurnInput } from "../../turn/running/turn-input.ts";
 import type { OutgoingMessage } from "../../turn/running/turn-outputs.ts";
 import type { ChannelTable } from "./channel-table.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
 import type { RunEvent } from "./run-ledger.ts";
-import { beginRecord, endRecord, type RecordHead, RecordNames } from "./record.ts";
+import { appendingRecordFormat, beginRecord, endRecord, type RecordHead, RecordNames } from "./record.ts";
 
 /** A smaller change of the wall clock's lead is noise, which is not recorded. */
 const skewToleranceMs = 2;
@@ -23,6 +24,7 @@ export class TurnCommit {
   readonly #channels: ChannelTable;
   readonly #clock: KernelClock;
   readonly #addChannel: (channel: Channel) => void;
+  readonly #heap: Pick<Heap, "hasAppended">;
   #now = 0;
   #skew = 0;
   #lastId = 0;
@@ -33,7 +35,14 @@ export class TurnCommit {
   readonly #names = new RecordNames();
 
   /** `addChannel` is called for each channel on which a turn sends or consumes. */
-  constructor(channels: ChannelTable, clock: KernelClock, addChannel: (channel: Channel) => void, format: number) {
+  constructor(
+    channels: ChannelTable,
+    clock: KernelClock,
+    addChannel: (channel: Channel) => void,
+    format: number,
+    heap: Pick<Heap, "hasAppended">,
+  ) {
+    this.#heap = heap;
     this.format = format;
     this.#channels = channels;
     this.#clock = clock;
@@ -92,8 +101,9 @@ export class TurnCommit {
     if (consumed !== undefined) this.#addChannel(consumed);
     const clock = this.#clock;
     const acknowledged = channels.takeAcknowledged();
+    const usualFormat = this.#saidFormat ? undefined : this.format;
     const head: RecordHead = {
-      format: this.#saidFormat ? undefined : this.format,
+      format: this.#heap.hasAppended ? appendingRecordFormat : usualFormat,
       turn,
       elapsedMs: clock.now - this.#now,
       lastId: lastId === this.#lastId ? undefined : lastId,

@@ -1,7 +1,8 @@
 /**
  * Requests that have to wait because their guard, or `exclusive`, said "later". The requests themselves are durable, in
  * a table of the node's state; this file only keeps the order in which to try them. Guards see nothing but state, so
- * they are asked only after a turn that wrote, once per method. The oldest request for a method runs first.
+ * they are asked only after a turn that wrote, once per method. Requests behind a lock are not looked at until it is released.
+ * The oldest request for a method runs first.
  */
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
@@ -13,9 +14,16 @@ import { findService } from "../../turn/state/service-table.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import type { TurnWatch } from "../../turn/running/turn-ports.ts";
 
+interface Target {
+  readonly service: string;
+  readonly method: string;
+}
+
 export class DeferredRequests {
   /** Behind its first entry, a queue may still contain requests that are gone. */
   readonly #byMethod = new Map<string, Queue<number>>();
+  /** The queues that wait for the lock of their service, by that service and by method. They are not in `#byMethod`. */
+  readonly #lockedOut = new Map<string, Map<string, Queue<number>>>();
   readonly #watch: TurnWatch | undefined;
   readonly #isPutOff: (method: string) => boolean;
 
@@ -35,7 +43,7 @@ export class DeferredRequests {
   add(id: number, state: NodeState): void {
     const request = state.deferred.get(id)!;
     const method = `${request.service}.${request.method}`;
-    let ids = this.#byMethod.get(method);
+    let ids = this.#byMethod.get(method) ?? this.#lockedOut.get(request.service)?.get(method);
     if (ids === undefined) this.#byMethod.set(method, (ids = new Queue()));
     ids.push(id);
   }
@@ -48,13 +56,25 @@ export class DeferredRequests {
       while (ids.length > 0 && !state.deferred.has(ids.peek()!)) ids.shift();
       const id = ids.peek();
       if (id === undefined) this.#byMethod.delete(method);
+      else if (isBehindLock(state, state.deferred.get(id)!))
+        this.#putBehindLock(state.deferred.get(id)!.service, method, ids);
       else if ((oldest === undefined || id < oldest) && this.#mayRun(state, method)) oldest = id;
     }
     return oldest === undefined ? undefined : { kind: "deferred", id: oldest, request: state.deferred.get(oldest)! };
   }
 
+  #putBehindLock(service: string, method: string, ids: Queue<number>): void {
+    this.#byMethod.delete(method);
+    this.#lockedOut.set(service, (this.#lockedOut.get(service) ?? new Map<string, Queue<number>>()).set(method, ids));
+  }
+
+  unlock(service: string): void {
+    for (const [method, ids] of this.#lockedOut.get(service) ?? []) this.#byMethod.set(method, ids);
+    this.#lockedOut.delete(service);
+  }
+
   /** Whether a deferred request for this method may run now. */
-  mayRun(state: NodeState, { service, method }: { readonly service: string; readonly method: string }): boolean {
+  mayRun(state: NodeState, { service, method }: Target): boolean {
     return this.#mayRun(state, `${service}.${method}`);
   }
 
@@ -83,12 +103,16 @@ export class DeferredRequests {
     }
   }
 
-  taken(id: number): void {
-    for (const [method, ids] of this.#byMethod) {
-      if (ids.peek() !== id) continue;
-      ids.shift();
-      if (ids.length === 0) this.#byMethod.delete(method);
-      return;
-    }
+  taken({ id, request }: { readonly id: number; readonly request: Target }): void {
+    const method = `${request.service}.${request.method}`;
+    const ids = this.#byMethod.get(method);
+    if (ids?.peek() !== id) return;
+    ids.shift();
+    if (ids.length === 0) this.#byMethod.delete(method);
   }
+}
+
+function isBehindLock(state: NodeState, { service: name, method }: Target): boolean {
+  const service = state.holds?.has(name) === true ? findService(state, name) : undefined;
+  return service !== undefined && isLockedOut(state, classOfService(service), name, method);
 }

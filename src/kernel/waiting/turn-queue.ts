@@ -77,7 +77,7 @@ export class TurnQueue {
       {
         isEmpty: () => this.#deferred.length === 0,
         peek: () => this.#deferred.ready(this.#ports.state()),
-        take: (input) => this.#deferred.taken((input as DeferredInput).id),
+        take: (input) => this.#deferred.taken(input as DeferredInput),
       },
       true,
     ),
@@ -135,6 +135,8 @@ export class TurnQueue {
     for (const timer of outputs.timers) this.#timers.add(timer.dueAt, timer.id);
     if (outputs.localIds.length > 0) this.#addLocal(outputs.localIds);
     for (const id of outputs.deferredIds) this.#deferred.add(id, this.#ports.state());
+    for (const service of outputs.unlocked) this.#deferred.unlock(service);
+    if (outputs.unlocked.length > 0) this.#lanes.wake(this.#laneOf.deferred);
   }
 
   #addLocal(ids: readonly number[]): void {

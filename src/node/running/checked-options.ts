@@ -89,6 +89,7 @@ export function checkedOptions(
       app,
       limits: limitsOf(options),
       audit: options.audit ?? (isUnderTest() ? "full" : "rolling"),
+      givesHints: options.dev !== undefined || process.env["NODE_ENV"] === "development",
       durable,
       drains: options.drainFrames === true,
       takesBack: options.takeBack === true,

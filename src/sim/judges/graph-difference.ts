@@ -5,6 +5,7 @@
  */
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
+import { asRecovered } from "../../heap/classes/encoded-values.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
 
@@ -40,6 +41,8 @@ function differenceOf(
   unordered: ReadonlySet<object>,
 ): string | undefined {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return `${shown(a)} and ${shown(b)}`;
+  if (asRecovered(a) !== a || asRecovered(b) !== b)
+    return void pairs.push({ path, a: asRecovered(a), b: asRecovered(b) });
   const partner = partners.get(a);
   if (partner === b) return undefined;
   if (partner !== undefined || taken.has(b)) return "one object in one, two in the other";

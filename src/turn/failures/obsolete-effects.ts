@@ -24,7 +24,8 @@ function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropp
   // A limit that is over, and a Promise.all that nobody waits for, want nothing any more.
   const isWanted = ({ passesTo }: { readonly passesTo?: DurablePromise | undefined }): boolean =>
     passesTo === undefined || (passesTo.state === pending && !dropped.has(passesTo));
-  if (waitersOf(promise).some(isWanted)) return;
+  // Waiters usually leave in the order in which they came, so the last one is most likely still there.
+  if (waitersOf(promise).findLast(isWanted) !== undefined) return;
   dropped.add(promise);
   const { source } = promise;
   if (source instanceof ReplyState) end(turn, effects, promise, source.call);
@@ -33,7 +34,8 @@ function drop(turn: ActiveTurn, effects: Outside, promise: DurablePromise, dropp
 
 function end({ state, outputs }: ActiveTurn, effects: Outside, promise: DurablePromise, call: number): void {
   for (const { key, name, call: its } of state.effects.values()) {
-    if (its !== call || !hasPolicy(effects[name])) continue;
+    if (its !== call) continue;
+    if (!hasPolicy(effects[name])) return;
     state.effects.delete(key);
     state.calls.delete(call);
     outputs.abandonedKeys = appended(outputs.abandonedKeys, key);

@@ -6,12 +6,13 @@
  */
 import { type DurablePromise, pending, resolveWith, settle, unsubscribe } from "../../async/durable-promise.ts";
 import { findMove, type FrameMove, moveFrame } from "../../async/moved-frames.ts";
+import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
 import { noteHandled, type Waiter } from "../../async/ready-jobs.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../../heap/classes/class-registry.ts";
-import { classOfService } from "../../service/service-class.ts";
 import { findMethod } from "../running/continuation.ts";
+import { resumeMethodOf, whyNotResumed } from "./resume-entries.ts";
 
 /** A frame as it was loaded: fields as in async/call-frame.ts, and no methods. */
 interface StoredFrame extends Waiter {
@@ -28,7 +29,9 @@ export function fateOf(frame: object): FrameFate {
   const method = resumeMethodOf(frame);
   if (method !== undefined) return { method };
   const move = findMove(frame);
-  return typeof move === "string" ? { why: move } : { move };
+  if (typeof move !== "string") return { move };
+  const remark = whyNotResumed(frame, false);
+  return { why: remark === undefined ? move : `${move}; ${remark}` };
 }
 
 /**
@@ -58,23 +61,18 @@ export function isSuspended(frame: object): boolean {
   return $awaits?.state === pending && $result.state === pending;
 }
 
-/** `Bank.transfer, waiting at its await 1`. */
+/** `Bank.transfer, waiting at its await 1`, as a reader counts. */
 export function frameInWords(frame: object): string {
-  return `${describeFrame(frame).title}, waiting at its await ${(frame as StoredFrame).$at}`;
+  return `${describeFrame(frame).title}, waiting at its await ${awaitNumberOf(frame) ?? (frame as StoredFrame).$at}`;
 }
 
-/** The method that continues the function: its class says `static resume = { "transfer@1": "transferAfterHold" }`. */
-function resumeMethodOf(frame: object): string | undefined {
-  const { $this, $at } = frame as StoredFrame;
-  if (typeof $this !== "object" || $this === null) return undefined;
-  const { title } = describeFrame(frame);
-  const { resume } = classOfService($this) as { resume?: Readonly<Record<string, string>> };
-  for (const { name } of classOfInstance($this)?.chain ?? []) {
-    const owner = `${name.slice(name.lastIndexOf("#") + 1)}.`;
-    const method = title.startsWith(owner) ? resume?.[`${title.slice(owner.length)}@${$at}`] : undefined;
-    if (method !== undefined && findMethod($this, method) !== undefined) return method;
-  }
-  return undefined;
+export const keptArguments = "the call that it has made keeps its old arguments";
+
+/** For the notes of a start. */
+export function moveInWords(frame: object, { file, line, hasOtherArguments }: FrameMove): string {
+  const remarks = [hasOtherArguments ? keptArguments : undefined, whyNotResumed(frame, true)];
+  const all = [`${frameInWords(frame)}, goes on in ${file}:${line}`, ...remarks];
+  return all.filter((each) => each !== undefined).join("; ");
 }
 
 /**

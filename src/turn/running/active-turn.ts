@@ -56,7 +56,7 @@ import {
 import { mayHaveRun } from "../state/outcome-bytes.ts";
 import { isNamed, nameOfService } from "../state/service-table.ts";
 import type { Routes } from "./routes.ts";
-import { TurnFacade } from "./turn-facade.ts";
+import { TurnFacade, WatchedFacade } from "./turn-facade.ts";
 import { TurnOutputs, type OutgoingMessage } from "./turn-outputs.ts";
 import type { TurnClock, TurnPorts } from "./turn-ports.ts";
 
@@ -341,9 +341,13 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   // ---- this.turn
 
+  /** The service that has last read `this.turn`. */
+  lastFacadeService: object | undefined;
+
   facadeOf(service: object): Turn<Outside> {
-    const facade = new TurnFacade(this, service) as unknown as Turn<Outside>;
-    return this.ports.watched?.(facade) ?? facade;
+    this.lastFacadeService = service;
+    const facade = this.ports.watchMember === undefined ? new TurnFacade(service) : new WatchedFacade(service);
+    return facade as unknown as Turn<Outside>;
   }
 
   outside(service: object, name: string, args: readonly unknown[], givenKey?: string): Reply<unknown> {

@@ -21,7 +21,7 @@ import { isPersistent } from "../../heap/objects/mark.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { isFinalCall } from "../state/final-calls.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
-import { DeferredState, releaseGroups } from "../state/node-state.ts";
+import { DeferredState, releaseGroup } from "../state/node-state.ts";
 import { publicError } from "../state/payload.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { demandRoomForLetter, isFull } from "../state/dead-letters.ts";
@@ -129,7 +129,7 @@ export class TurnWork {
     const { promise, what, origin } = call;
     if (!ok && this.#undoes(promise, value)) return this.#fail(promise, value);
     state.suspended!.delete(call);
-    releaseGroups(state, call);
+    releaseGroup(state, call, this.#turn.outputs);
     if (!ok && !(value instanceof Rejection)) {
       this.#note(what, withTrueCause(value));
       if (!this.#turn.isAnswered(origin)) this.#keep(promise, value, what, call.caller, call.args);

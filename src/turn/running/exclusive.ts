@@ -9,7 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { FailureRule, ServiceClass } from "../../service/messages.ts";
-import { releaseGroups, type NodeState, type TimerState } from "../state/node-state.ts";
+import { releaseGroup, type NodeState, type TimerState } from "../state/node-state.ts";
 import { activeTurn, type ActiveTurn } from "./active-turn.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
@@ -59,7 +59,7 @@ class GroupLock extends TimedPromise {
     const { call, maxMs } = this;
     const turn = activeTurn("the end of a lock");
     watchCallsAbove(turn, call.promise);
-    releaseGroups(turn.state, call);
+    releaseGroup(turn.state, call, turn.outputs);
     cancelCall(
       call.promise,
       new MaceKenError(

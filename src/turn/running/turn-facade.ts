@@ -9,19 +9,21 @@ import { cancelCall, waiterAbove } from "../../async/suspended-calls.ts";
 import { contextToKeep, keepContext } from "../../base/async-context.ts";
 import { type Duration, durationRemedy, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { ownCopy } from "../../heap/own-copy.ts";
+import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { Deferred, Reply } from "../../service/messages.ts";
 import {
-  isRunning,
   type Outside,
+  runningTurn,
   type Schedule,
   type Sender,
   type Timer,
   type Turn,
+  type TurnLogger,
 } from "../../service/turn-context.ts";
 import { storedContinuation } from "./continuation.ts";
 import { claim, type EventState, ReplyState, type TimerState } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";
+import { ServiceLogger } from "./service-logger.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { plan } from "../state/timetable.ts";
 import { Deadline, Sleep, type TimedPromise } from "../state/timed-promises.ts";
@@ -40,31 +42,39 @@ function demandDelay(delay: Duration): number {
   return delayMs;
 }
 
-/** `this.turn` for one service. Valid only while its turn runs: used later, it throws MK_NO_TURN. */
+/** Errors: MK_NO_TURN. */
+function live(): ActiveTurn {
+  return runningTurn("this.turn") as ActiveTurn;
+}
+
+/** A method that was taken from `this.turn`, as in `const { outside } = this.turn`, is called without it. */
+function serviceOf(facade: unknown): object {
+  if (facade instanceof TurnFacade) return facade.service;
+  const { lastFacadeService } = live();
+  if (lastFacadeService !== undefined) return lastFacadeService;
+  throw new MaceKenError("MK_USAGE", "a method of this.turn was taken from it in an earlier turn", {
+    remedy: "Keep this.turn itself, and call the method on it.",
+  });
+}
+
+/** `this.turn` for one service. It stands for whichever turn runs, so it can be kept and stored. */
 export class TurnFacade {
-  readonly #turn: ActiveTurn;
-  readonly #service: object;
+  readonly service: object;
 
-  constructor(turn: ActiveTurn, service: object) {
-    this.#turn = turn;
-    this.#service = service;
-  }
-
-  #live(): ActiveTurn {
-    if (!isRunning(this.#turn)) throw new MaceKenError("MK_NO_TURN", "this.turn was used after its turn had ended");
-    return this.#turn;
+  constructor(service: object) {
+    this.service = service;
   }
 
   now(): number {
-    return this.#live().now;
+    return live().now;
   }
 
   random(): number {
-    return this.#live().ports.random();
+    return live().ports.random();
   }
 
   choose(values: readonly unknown[]): unknown {
-    const { ports } = this.#live();
+    const { ports } = live();
     if (!Array.isArray(values) || values.length === 0)
       throw new MaceKenError("MK_USAGE", "this.turn.choose was given no values to choose from", {
         remedy: "Pass an array with at least one value.",
@@ -74,38 +84,27 @@ export class TurnFacade {
 
   /** The sender of the call that runs now: several calls may continue in one turn. */
   get sender(): Sender {
-    const turn = this.#live();
+    const turn = live();
     turn.sawSender = true;
     const frame = runningFrame();
     const call = frame === undefined ? undefined : waiterAbove(frame, isCall);
     return call?.caller ?? (frame !== undefined && turn.work.isResuming ? { kind: "self" } : turn.sender);
   }
 
-  get log() {
-    const turn = this.#live();
-    const service = turn.knownName(this.#service);
-    const note =
-      (level: "info" | "warn" | "error") =>
-      (message: string, fields?: object): void =>
-        void turn.outputs.note({
-          level,
-          ...(service === undefined ? {} : { service }),
-          message,
-          fields: fields && asTheyAre(fields),
-        });
-    return { info: note("info"), warn: note("warn"), error: note("error") };
+  get log(): TurnLogger {
+    return new ServiceLogger(this.service);
   }
 
   when(reply: unknown, continuation: unknown, ...given: unknown[]): void {
-    const turn = this.#live();
+    const turn = live();
     if (!(reply instanceof ReplyState)) {
       throw new MaceKenError("MK_REPLY_USED", "this.turn.when was given something that is not a reply", {
         remedy: "Pass what a call of a ref, this.turn.send or this.turn.outside returned.",
       });
     }
-    const [name, context] = storedContinuation(this.#service, continuation, given, "this.turn.when");
+    const [name, context] = storedContinuation(serviceOf(this), continuation, given, "this.turn.when");
     const { outcome } = reply;
-    claim(reply, { service: this.#service, method: name, context });
+    claim(reply, { service: serviceOf(this), method: name, context });
     keepContext(reply, contextToKeep());
     if (outcome === null) {
       // A reply that was stored in an earlier turn waits in the user's objects; now it is in the table as well.
@@ -118,24 +117,24 @@ export class TurnFacade {
   }
 
   get restoredAt(): number {
-    return this.#live().state.restoredAt ?? 0;
+    return live().state.restoredAt ?? 0;
   }
 
   get self(): Turn<Outside>["self"] {
-    const turn = this.#live();
-    const service = turn.serviceName(this.#service);
-    return { node: turn.ownNode, service, address: turn.addressOf(this.#service) };
+    const turn = live();
+    const service = turn.serviceName(this.service);
+    return { node: turn.ownNode, service, address: turn.addressOf(this.service) };
   }
 
   schedule(continuation: unknown, delay: Duration, ...given: unknown[]): Timer {
-    const turn = this.#live();
-    const [name, args] = storedContinuation(this.#service, continuation, given, "this.turn.schedule");
-    return turn.startTimer(this.#service, name, args, turn.now + demandDelay(delay), 0);
+    const turn = live();
+    const [name, args] = storedContinuation(serviceOf(this), continuation, given, "this.turn.schedule");
+    return turn.startTimer(serviceOf(this), name, args, turn.now + demandDelay(delay), 0);
   }
 
   every(continuation: unknown, period: Duration | Schedule, ...given: unknown[]): Timer {
-    const turn = this.#live();
-    const service = this.#service;
+    const turn = live();
+    const service = serviceOf(this);
     const [name, args] = storedContinuation(service, continuation, given, "this.turn.every");
     const schedule = typeof period === "object" && period !== null ? period : { periodMs: period };
     const planned = plan(schedule, turn.now);
@@ -158,7 +157,7 @@ export class TurnFacade {
 
   sleep(delay: Duration): Sleep {
     const sleep = new Sleep();
-    sleep.source = this.#setTimer(sleep, demandDelay(delay));
+    sleep.source = setTimer(sleep, demandDelay(delay));
     return sleep;
   }
 
@@ -170,40 +169,35 @@ export class TurnFacade {
       });
     const delayMs = demandDelay(delay);
     const deadline = new Deadline(promise, delayMs);
-    deadline.begin(this.#setTimer(deadline, delayMs));
+    deadline.begin(setTimer(deadline, delayMs));
     return deadline;
   }
 
-  #setTimer(promise: TimedPromise, delayMs: number): TimerState {
-    const turn = this.#live();
-    return turn.startTimer(promise, "due", [], turn.now + delayMs, 0);
-  }
-
   send(continuation: unknown, ...given: unknown[]): Reply<unknown> {
-    const turn = this.#live();
-    const [name, args] = storedContinuation(this.#service, continuation, given, "this.turn.send");
-    return turn.sendToSelf(this.#service, name, args);
+    const turn = live();
+    const [name, args] = storedContinuation(serviceOf(this), continuation, given, "this.turn.send");
+    return turn.sendToSelf(serviceOf(this), name, args);
   }
 
   end(): void {
-    const turn = this.#live();
-    if (turn.state.keyed === undefined || !turn.isKeyed(this.#service))
+    const turn = live();
+    if (turn.state.keyed === undefined || !turn.isKeyed(serviceOf(this)))
       throw new MaceKenError("MK_SERVICE_INVALID", "this.turn.end() was called by a service that has no key", {
         remedy: "Only services of `app(…).keyed` can end. Remove others with `removed` in a new version of the app.",
       });
-    turn.ended = this.#service;
+    turn.ended = serviceOf(this);
   }
 
   deferReply(): Deferred<unknown> {
-    return this.#live().deferReply() as unknown as Deferred<unknown>;
+    return live().deferReply() as unknown as Deferred<unknown>;
   }
 
   event(): EventState {
-    return this.#live().event();
+    return live().event();
   }
 
   cancel(call: unknown, why = "the program has cancelled the call"): void {
-    void this.#live();
+    live();
     if (!(call instanceof DurablePromise))
       throw new MaceKenError("MK_USAGE", "this.turn.cancel was given something that is not the promise of a call", {
         remedy: "Pass what an async method returned. A message to another service cannot be taken back.",
@@ -215,22 +209,31 @@ export class TurnFacade {
     effect: string | { readonly effect: string; readonly idempotencyKey?: string | undefined },
     ...args: unknown[]
   ): Reply<unknown> {
-    if (typeof effect === "string") return this.#live().outside(this.#service, effect, args);
+    if (typeof effect === "string") return live().outside(serviceOf(this), effect, args);
     const { effect: name, idempotencyKey } = effect;
     if (idempotencyKey !== undefined && (typeof idempotencyKey !== "string" || idempotencyKey === ""))
       throw new MaceKenError("MK_USAGE", "the `idempotencyKey` of an effect must be a text");
-    return this.#live().outside(this.#service, name, args, idempotencyKey);
+    return live().outside(serviceOf(this), name, args, idempotencyKey);
   }
 }
 
-/** More parts than anybody reads in a line of a log. */
-const mostNoted = 1_000;
+registerClass(TurnFacade, "maceken#Turn");
 
-/** The note is written after the turn, and perhaps by the program. */
-function asTheyAre(fields: object): object {
-  try {
-    return ownCopy(fields, mostNoted);
-  } catch {
-    return fields;
-  }
+function setTimer(promise: TimedPromise, delayMs: number): TimerState {
+  const turn = live();
+  return turn.startTimer(promise, "due", [], turn.now + delayMs, 0);
 }
+
+/** `this.turn` in the model checker, which sees each use of a member. */
+export class WatchedFacade extends TurnFacade {}
+
+for (const key of Object.getOwnPropertyNames(TurnFacade.prototype)) {
+  if (key === "constructor") continue;
+  Object.defineProperty(WatchedFacade.prototype, key, {
+    get(this: WatchedFacade): unknown {
+      return live().ports.watchMember!(new TurnFacade(this.service), key);
+    },
+  });
+}
+
+registerClass(WatchedFacade, "maceken#WatchedTurn");

@@ -36,6 +36,8 @@ export class TurnOutputs {
   timers: readonly TimerState[] = none;
   localIds: readonly number[] = none;
   deferredIds: readonly number[] = none;
+  /** The services whose `exclusive` group this turn has released. */
+  unlocked: readonly string[] = none;
   effectKeys: readonly string[] = none;
   /** Of effects for which nobody waits any more: this turn took their outcome, or gave them up. */
   abandonedKeys: readonly string[] = none;
@@ -47,10 +49,9 @@ export class TurnOutputs {
 
   /** Most turns have only messages and answers. */
   get hasOthers(): boolean {
-    const { timers, localIds, deferredIds, effectKeys, abandonedKeys, notes } = this;
-    return (
-      timers.length + localIds.length + deferredIds.length + effectKeys.length + abandonedKeys.length + notes.length > 0
-    );
+    const { timers, localIds, deferredIds, unlocked, effectKeys, abandonedKeys, notes } = this;
+    const forQueue = timers.length + localIds.length + deferredIds.length + unlocked.length;
+    return forQueue + effectKeys.length + abandonedKeys.length + notes.length > 0;
   }
 
   get isEmpty(): boolean {

@@ -1,7 +1,6 @@
 /** What turns need from whoever runs them: the kernel, the model checker, or the reference run of a simulation. Only types. */
 import type { NodePart } from "../../base/part.ts";
 import type { LetterLimits } from "../state/dead-letters.ts";
-import type { Outside, Turn } from "../../service/turn-context.ts";
 
 /**
  * Tells a driver which handler runs, and when its turn is over. The turn itself knows no time: the driver decides how
@@ -52,8 +51,8 @@ export interface TurnPorts extends LetterLimits {
   random(): number;
   /** Returns an integer from 0 up to, but not including, `options`. Default: by `random`. */
   choose?(options: number): number;
-  /** Given by the model checker: what a handler gets in place of `this.turn`, so that each use is seen. */
-  watched?(turn: Turn<Outside>): Turn<Outside>;
+  /** Given by the model checker: reads a member of `this.turn` for a handler, so that each use is seen. */
+  watchMember?(turn: object, key: string): unknown;
   /** The keyed services that have noticed the last restart. Default: none at first. */
   readonly awake?: AwakeServices;
   /** The number of deferred messages at which a guard's "defer" becomes a rejection. */

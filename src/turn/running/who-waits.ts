@@ -1,5 +1,5 @@
 /** Finds what waits for a promise: the handler, with its name for people, and effects that have called this node. */
-import { waitersOf, type DurablePromise } from "../../async/durable-promise.ts";
+import { firstWaiterOf, type DurablePromise } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { describeFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";
 import type { NodeState, Origin } from "../state/node-state.ts";
@@ -14,7 +14,7 @@ function* waitersAbove(promise: DurablePromise): Iterable<Link> {
   const seen = new Set<DurablePromise>();
   for (let at: DurablePromise | undefined = promise; at !== undefined && !seen.has(at); ) {
     seen.add(at);
-    const waiter = waitersOf(at)[0] as Link | undefined;
+    const waiter = firstWaiterOf(at) as Link | undefined;
     if (waiter === undefined) return;
     yield waiter;
     at = waiter.passesTo ?? waiter.$result;
@@ -53,7 +53,7 @@ export function keyedThatWaits(promise: DurablePromise, isKeyed: (object: object
 /** The function that waits for the promise itself: where, and with which variables. */
 export function waitingFunction(promise: DurablePromise): SuspendedFunction | undefined {
   for (let at: DurablePromise | undefined = promise, steps = 0; at !== undefined && steps < 100; steps++) {
-    const waiter = waitersOf(at)[0] as (Waiter & { readonly $result?: DurablePromise }) | undefined;
+    const waiter = firstWaiterOf(at) as (Waiter & { readonly $result?: DurablePromise }) | undefined;
     if (waiter?.$result !== undefined) return describeFrame(waiter);
     at = waiter?.passesTo;
   }

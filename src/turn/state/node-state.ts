@@ -80,6 +80,8 @@ export class NodeState {
   declare constructed?: ConstructedFields;
   /** The data come from a release that kept no replaced turns, so the node keeps none unless it is given a quota. Absent otherwise. */
   declare keepsNoHistory?: true;
+  /** The node was born in 0.4.0 or later, so nobody needs to go back to 0.3.0, and it may use the formats of 0.4.0. */
+  declare usesFormatsOf?: "0.4.0";
 
   constructor(version: number, incarnation: string) {
     this.version = version;
@@ -123,13 +125,18 @@ export interface StoredClock {
 export type Jump = readonly [now: number, ms: number];
 
 /** The call no longer locks any group: messages that were deferred because of it may run. */
-export function releaseGroups({ holds }: NodeState, call: SuspendedCall): void {
+export function releaseGroup(
+  { holds }: NodeState,
+  call: SuspendedCall,
+  outputs: { unlocked: readonly string[] },
+): void {
   if (holds === undefined || holds.size === 0) return;
-  for (const [service, lock] of holds) {
-    if (lock.call !== call) continue;
-    lock.timer?.cancel();
-    holds.delete(service);
-  }
+  const service = call.what.slice(0, call.what.lastIndexOf("."));
+  const lock = holds.get(service);
+  if (lock?.call !== call) return;
+  lock.timer?.cancel();
+  holds.delete(service);
+  outputs.unlocked = [...outputs.unlocked, service];
 }
 
 /** What a node keeps about a peer, beside the channel, once that channel was reset. */
@@ -403,10 +410,11 @@ describeAs(ReplyState, "a reply, which has a value where it is awaited");
 describeAs(DeferredState, "a deferred reply");
 
 /**
- * Tells the heap that the system's tables are read by key only, which makes undoing a delete cheap. Called at birth and
- * after each recovery.
+ * Tells the heap that the system's tables are read by key only, which makes undoing a delete cheap, and which formats it
+ * may write. Called at birth and after each recovery.
  */
 export function declareTables(heap: Heap, state: NodeState): void {
+  if (state.usesFormatsOf !== undefined) heap.allowAppending();
   if (state.keyed !== undefined) heap.declareUnordered(state.keyed);
   for (const table of [
     state.timers,

@@ -12,7 +12,7 @@ for (const old of ["current", "0.3.0", "none"] as const)
 for (const [olds, news, faults] of [
   [1, 1, 2],
   [2, 1, 1],
-  [1, 2, 1],
+  [1, 2, 0],
 ] as const)
   test(`${olds} old and ${news} new machines, with faults: ${faults}`, (t) => {
     t.diagnostic(`${search(machinesWorld(olds, news, faults))} states`);

@@ -1,0 +1,125 @@
+/**
+ * Finds the await of a function's new text that is the same as one of a stored text, or says why there is none. An await
+ * is the same if its expression and the blocks around it are, or if only the arguments of its call differ.
+ */
+import { type AwaitCall, type AwaitPlace, awaitsInNotes, frameClassEnding } from "../base/frame-class.ts";
+import { classesWithoutEnding, classOfInstance, StandInRecord } from "../heap/classes/class-registry.ts";
+import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
+import { CallFrame } from "./call-frame.ts";
+
+export interface SamePlace {
+  readonly before: AwaitPlace;
+  readonly now: AwaitPlace;
+  /** The class of frames of the new text. */
+  readonly type: unknown;
+  readonly hasOtherArguments: boolean;
+}
+
+/** An await of the stored or the new text. `call` is undefined if a release before 0.4.0 has described it. */
+interface Await {
+  readonly place: AwaitPlace;
+  readonly call: AwaitCall | undefined;
+  readonly type?: unknown;
+}
+
+function awaitsOf(places: readonly AwaitPlace[], calls: readonly AwaitCall[], type?: unknown): Await[] {
+  return places.map((place) => ({ place, call: calls.find(([at]) => at === place[0]), type }));
+}
+
+export function findSamePlace(record: StandInRecord, at: number): SamePlace | string {
+  const { notes, compiledName } = record;
+  if (notes.length === 0) return "an earlier release of MaceKen has stored it, without what it awaits";
+  const { places, calls } = storedAwaitsOf(record);
+  const stored = awaitsOf(places, calls);
+  const before = stored.find(({ place }) => place[0] === at);
+  if (before === undefined) return "it waits for the end of an iterator";
+  const functions = classesWithoutEnding(compiledName, frameClassEnding)
+    .filter((each) => each.type.prototype instanceof CallFrame && !isOfRetiredModule(each))
+    .map(({ type }) => ({ type, facts: (type.prototype as CallFrame).$facts }));
+  if (functions.length === 0) return "the function does not exist any more";
+  const current = functions.flatMap(({ type, facts }) =>
+    awaitsOf(facts.places?.() ?? [], facts.details?.().calls ?? [], type),
+  );
+  const former = functions.flatMap(({ type, facts }) => awaitsOf(facts.details?.().former ?? [], [], type));
+  // An earlier release has stored its own spelling, which the first fitting description has too.
+  const candidates = before.call === undefined ? [...former, ...current] : current;
+  const equal = candidates.filter(({ place }) => place[1] === before.place[1]);
+  const matches = equal.length > 0 ? equal : withOtherArguments(before, stored, current);
+  const [same] = matches;
+  if (same === undefined) return whyNone(before, stored, current);
+  if (matches.some(({ type }) => type !== same.type))
+    return `several functions of this name have \`await ${before.place[2]}\``;
+  const hasOtherArguments = expressionOf(same) !== expressionOf(before);
+  return { before: before.place, now: same.place, type: same.type, hasOtherArguments };
+}
+
+/** A hash of the whole expression and its blocks, without the rank among equal awaits. */
+function expressionOf({ place }: Await): string {
+  return place[1].split(" ")[0]!;
+}
+
+function isSameCall({ call: a }: Await, { call: b }: Await): boolean {
+  return a !== undefined && b !== undefined && a[2] === b[2] && a[3] === b[3];
+}
+
+/** Of several such calls, the one in the same position counts, if there are as many as before and none has moved there. */
+function withOtherArguments(before: Await, stored: readonly Await[], current: readonly Await[]): Await[] {
+  const inPlaceOf = (old: Await): Await[] =>
+    current.filter((each) => isSameCall(each, old) && each.call![4] === old.call![4] && each.call![5] === old.call![5]);
+  const hasMovedTo = (now: Await, old: Await): boolean =>
+    old !== before &&
+    expressionOf(old) === expressionOf(now) &&
+    inPlaceOf(old).every((each) => expressionOf(each) !== expressionOf(old));
+  return inPlaceOf(before).filter(
+    (now) => expressionOf(now) === expressionOf(before) || !stored.some((old) => hasMovedTo(now, old)),
+  );
+}
+
+function whyNone(before: Await, stored: readonly Await[], current: readonly Await[]): string {
+  const text = before.place[2];
+  const subject = `\`await ${text}\``;
+  const times = (count: number): string => (count === 1 ? "once" : `${count} times`);
+  const equal = current.filter((each) => expressionOf(each) === expressionOf(before)).length;
+  if (equal > 0) return `${subject} is there ${times(equal)} now, so it is not certain which it was`;
+  const inOtherBlocks = `${subject} is inside other loops, functions or \`try\` blocks now`;
+  const hasSameText = current.some(({ place }) => place[2] === text);
+  if (hasSameText && !text.endsWith("…")) return inOtherBlocks;
+  if (before.call === undefined) {
+    const callee = `${text.split("(")[0]!}(`;
+    if (!hasSameText && !current.some(({ place }) => place[2].startsWith(callee))) return `${subject} is gone`;
+    return `${subject} is gone or has changed. A release before 0.4.0 has stored the call, so its arguments must stay as they were`;
+  }
+  const countOf = (awaits: readonly Await[], like: Await): number =>
+    awaits.filter((each) => isSameCall(each, like)).length;
+  const [countBefore, count] = [before.call[5], countOf(current, before)];
+  if (count === countBefore) return `${subject} has changed, and another such call is in its place now`;
+  const isNewThere = (each: Await): boolean =>
+    each.call?.[2] === before.call![2] && countOf(current, each) > countOf(stored, each);
+  if (count < countBefore && current.some(isNewThere)) return inOtherBlocks;
+  if (count === 0) return `${subject} is gone`;
+  return `${subject} is gone or has changed, and such a call is there ${times(count)} now instead of ${times(countBefore)}, so it is not certain which it was`;
+}
+
+/** Which await of its function a frame waits at, as a reader counts. Undefined if the log does not say. */
+export function awaitNumberOf(frame: object): number | undefined {
+  const { $at, $facts } = frame as Partial<CallFrame>;
+  const record = classOfInstance(frame);
+  const { places, calls } =
+    record instanceof StandInRecord
+      ? storedAwaitsOf(record)
+      : { places: $facts?.places?.() ?? [], calls: $facts?.details?.().calls ?? [] };
+  if (calls.length > 0) return calls.find(([at]) => at === $at)?.[1];
+  // Earlier releases have only the order in which the awaits run, which differs if one is inside another.
+  return places.findIndex(([at]) => at === $at) + 1 || undefined;
+}
+
+const storedAwaits = new WeakMap<StandInRecord, ReturnType<typeof awaitsInNotes>>();
+
+function storedAwaitsOf(record: StandInRecord): ReturnType<typeof awaitsInNotes> {
+  let awaits = storedAwaits.get(record);
+  if (awaits === undefined) {
+    awaits = awaitsInNotes(record.notes);
+    storedAwaits.set(record, awaits);
+  }
+  return awaits;
+}

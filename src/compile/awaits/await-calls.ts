@@ -1,0 +1,59 @@
+/**
+ * Says which call an `await` waits for, without the arguments that the call was given. A function that waits has made its
+ * call already, so it can go on in a text with other arguments (async/moved-frames.ts).
+ */
+import { bare, isFunction, type Node } from "../text/ast.ts";
+
+/**
+ * For the functions of MaceKen and of the language that take the call which is meant, or an effect's name: which argument
+ * that is.
+ */
+const decidingArguments: ReadonlyMap<string, number> = new Map([
+  ...["outside", "send", "finalCall", "all", "allSettled", "any", "race", "resolve", "map", "flatMap"].map(
+    (name): [string, number] => [name, 0],
+  ),
+  ["within", 1],
+  ["from", 1],
+]);
+
+/** `structureOf` gives the exact text for the parts that must stay the same. */
+export function outlineOf(written: Node, structureOf: (node: Node) => string): string {
+  const node = bare(written);
+  const outline = (inner: Node | null | undefined): string => (inner ? outlineOf(inner, structureOf) : "");
+  switch (node.type) {
+    case "ChainExpression":
+      return outline(node["expression"]);
+    case "CallExpression":
+      return `${structureOf(node["callee"])}(${outline(decidingArgument(node))})`;
+    case "ArrayExpression":
+      return `[${(node["elements"] as (Node | null)[]).map(outline).join()}]`;
+    case "SpreadElement":
+      return `...${outline(node["argument"])}`;
+    case "ConditionalExpression":
+      return `${structureOf(node["test"])}?${outline(node["consequent"])}:${outline(node["alternate"])}`;
+    default:
+      return isFunction(node) && node["async"] !== true ? `=>${outline(resultOf(node))}` : structureOf(node);
+  }
+}
+
+function decidingArgument(call: Node): Node | undefined {
+  const callee = bare(call["callee"]);
+  const name: string = callee["name"] ?? (callee["computed"] === true ? "" : callee["property"]?.name);
+  const isOfTurn = callee.type === "Identifier" || nameOf(callee["object"]) === "turn";
+  const at = name === "send" && !isOfTurn ? undefined : decidingArguments.get(name);
+  const argument: Node | undefined = at === undefined ? undefined : call["arguments"][at];
+  if (name !== "outside" || argument?.type !== "ObjectExpression") return argument;
+  const effect = (argument["properties"] as Node[]).find(({ key }) => (key?.name ?? key?.value) === "effect");
+  return effect?.["value"] ?? argument;
+}
+
+function nameOf(node: Node | undefined): string {
+  return node?.["name"] ?? node?.["property"]?.name ?? "";
+}
+
+/** The one expression that a function consists of; otherwise its whole body. */
+function resultOf({ body }: Node): Node {
+  const [only, other] = body.type === "BlockStatement" ? (body["body"] as Node[]) : [];
+  const inner: Node | null | undefined = only?.type === "ReturnStatement" ? only["argument"] : only?.["expression"];
+  return other === undefined && inner ? inner : body;
+}

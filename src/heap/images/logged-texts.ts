@@ -1,0 +1,89 @@
+/**
+ * Remembers which long strings the log has in the fields, keys and elements that turns have changed, so that a patch only
+ * needs what was appended to them. It mirrors what was written, and not what the objects held before a turn: an untracked
+ * write would make the two differ.
+ */
+import { tag } from "../../codec/tags.ts";
+import type { Writer } from "../../codec/writer.ts";
+import type { Shape } from "../objects/shapes.ts";
+
+/** Shorter strings are written whole. */
+const minLength = 256;
+/** So are longer ones, so that no string grows beyond what one record can hold. */
+const maxLength = 16 * 1024 * 1024;
+
+/** The long strings of one object, by the number of the field, by key or by index. */
+interface Texts {
+  readonly id: number;
+  readonly shape: Shape;
+  readonly byPlace: Map<unknown, string>;
+}
+
+export class LoggedTexts {
+  /** Whether the current patch has an appended string. */
+  wasUsed = false;
+  #ofObjects: WeakMap<object, Texts> | undefined;
+  /** The object whose changes are being written. */
+  #object: object | undefined;
+  #id = 0;
+  #shape: Shape | undefined;
+  #texts: Map<unknown, string> | undefined;
+
+  /** Call it before the changes of an object are written, and `leave` afterwards. */
+  enter(object: object, id: number, shape: Shape): void {
+    const known = this.#ofObjects?.get(object);
+    this.#object = object;
+    this.#id = id;
+    this.#shape = shape;
+    this.#texts = known?.id === id && known.shape === shape ? known.byPlace : undefined;
+    if (known !== undefined && this.#texts === undefined) this.forget(object);
+  }
+
+  leave(): void {
+    this.#object = this.#texts = undefined;
+  }
+
+  /** Call it when the object is written whole, or when the log may not have what was noted. */
+  forget(object: object): void {
+    this.#ofObjects?.delete(object);
+  }
+
+  /** The places of the current object have moved or are gone. */
+  forgetPlaces(): void {
+    this.#texts?.clear();
+  }
+
+  /** The place no longer exists, or gets a value that is written whole. */
+  forgetPlace(place: unknown): void {
+    this.#texts?.delete(place);
+  }
+
+  /**
+   * Notes the new value of a place. If the value begins with the string that the log has there, writes the rest as a slot
+   * and returns its length. Otherwise the caller must write the slot.
+   */
+  append(writer: Writer, place: unknown, value: unknown): number | undefined {
+    if (typeof value !== "string" || value.length < minLength || value.length > maxLength) {
+      this.forgetPlace(place);
+      return undefined;
+    }
+    const texts = this.#texts ?? this.#begin();
+    const before = texts?.get(place);
+    texts?.set(place, value);
+    // `startsWith` compares character by character, which takes ten times as long.
+    if (before === undefined || value.slice(0, before.length) !== before) return undefined;
+    this.wasUsed = true;
+    writer.u8(tag.appended);
+    writer.uint(before.length);
+    writer.string(value.slice(before.length));
+    return value.length - before.length;
+  }
+
+  #begin(): Map<unknown, string> | undefined {
+    if (this.#object === undefined) return undefined;
+    this.#texts = new Map();
+    this.#ofObjects ??= new WeakMap();
+    this.#ofObjects.set(this.#object, { id: this.#id, shape: this.#shape!, byPlace: this.#texts });
+    return this.#texts;
+  }
+}

@@ -1,0 +1,54 @@
+/**
+ * Reads `static resume = { "transfer#2": "afterHold" }`: which method continues a suspended function whose code has changed,
+ * and which entries match no call. `#2` is the second `await` as a reader counts. `@2` is the compiler's number for a place.
+ */
+import { awaitNumberOf } from "../../async/same-awaits.ts";
+import { describeFrame } from "../../async/suspended-calls.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { findMethod } from "../running/continuation.ts";
+
+/** The entries of an object's class, each with the name of its method. */
+export function resumeEntriesOf(owner: unknown): Readonly<Record<string, string>> {
+  if (typeof owner !== "object" || owner === null) return {};
+  return (classOfService(owner) as { resume?: Readonly<Record<string, string>> } | undefined)?.resume ?? {};
+}
+
+/** The entries that would match the frame, the recommended one first. None for a function that is no method. */
+export function entriesFor(frame: object): string[] {
+  const { $this, $at } = frame as { readonly $this: unknown; readonly $at: number };
+  if (typeof $this !== "object" || $this === null) return [];
+  const { title } = describeFrame(frame);
+  const owners = (classOfInstance($this)?.chain ?? []).map(({ name }) => `${shortName(name)}.`);
+  const owner = owners.find((each) => title.startsWith(each));
+  if (owner === undefined) return [];
+  const name = title.slice(owner.length);
+  const number = awaitNumberOf(frame);
+  return [...(number === undefined ? [] : [`${name}#${number}`]), `${name}@${$at}`];
+}
+
+/** The method that continues the function, if its class names one. */
+export function resumeMethodOf(frame: object): string | undefined {
+  const { $this } = frame as { readonly $this: object };
+  const entries = resumeEntriesOf($this);
+  const methods = entriesFor(frame).map((entry) => entries[entry]);
+  return methods.find((method) => method !== undefined && findMethod($this, method) !== undefined);
+}
+
+/** For a frame that no entry continues: says so if its class has entries. `forItsFunction` leaves out the other ones. */
+export function whyNotResumed(frame: object, forItsFunction: boolean): string | undefined {
+  const entries = resumeEntriesOf((frame as { readonly $this: unknown }).$this);
+  const matching = entriesFor(frame);
+  const [needed] = matching;
+  if (needed === undefined) return undefined;
+  const named = matching.find((entry) => entries[entry] !== undefined);
+  if (named !== undefined) return `the entry "${named}" of \`resume\` names ${entries[named]!}, which is no method`;
+  const others = Object.keys(entries).filter((entry) => !forItsFunction || functionOf(entry) === functionOf(needed));
+  if (others.length === 0) return undefined;
+  return `\`resume\` has ${others.map((entry) => `"${entry}"`).join(", ")}, but this call matches only "${needed}"`;
+}
+
+export function functionOf(entry: string): string {
+  return entry.replace(/[#@]\d+$/, "");
+}

@@ -1,0 +1,60 @@
+/** `this.turn.log`: writes notes that appear when the turn has committed. It can be kept and stored like `this.turn`. */
+import { registerClass } from "../../heap/classes/class-registry.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
+import { currentTurn, type TurnLogger } from "../../service/turn-context.ts";
+import type { TurnOutputs } from "./turn-outputs.ts";
+
+type Level = keyof TurnLogger;
+
+interface NotingTurn {
+  readonly outputs: TurnOutputs;
+  knownName(service: object): string | undefined;
+}
+
+/** More parts than anybody reads in a line of a log. */
+const maxNotedParts = 1_000;
+
+export class ServiceLogger implements TurnLogger {
+  readonly service: object;
+  /** These are fields and not methods, because programs take them from the logger, or spread it. */
+  readonly info = writerOf(this, "info");
+  readonly warn = writerOf(this, "warn");
+  readonly error = writerOf(this, "error");
+
+  constructor(service: object) {
+    this.service = service;
+  }
+}
+
+function volatileWriter(level: Level): (this: object) => unknown {
+  return function (this: object) {
+    return writerOf(this as ServiceLogger, level);
+  };
+}
+
+registerClass(ServiceLogger, "maceken#ServiceLogger", {
+  volatiles: { info: volatileWriter("info"), warn: volatileWriter("warn"), error: volatileWriter("error") },
+});
+
+/** Outside of turns, the function writes nothing. */
+function writerOf(logger: ServiceLogger, level: Level): TurnLogger[Level] {
+  return (message, fields) => {
+    const turn = currentTurn() as NotingTurn | undefined;
+    const service = turn?.knownName(logger.service);
+    turn?.outputs.note({
+      level,
+      ...(service === undefined ? {} : { service }),
+      message,
+      fields: fields && asTheyAre(fields),
+    });
+  };
+}
+
+/** The note is written after the turn, and perhaps by the program. */
+function asTheyAre(fields: object): object {
+  try {
+    return ownCopy(fields, maxNotedParts);
+  } catch {
+    return fields;
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Goal: only nodes that were born in 0.4.0 write records of format 4, and those records stay readable. Method: a simulated
+ * node with and without the mark of its birth, and a kept directory.
+ */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { touch } from "#maceken/heap/changes/barrier.js";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
+import { unpackData } from "../fixtures/releases.ts";
+import { programExports } from "../lib/program-version.ts";
+import { TestWorld } from "../lib/test-world.ts";
+
+const program = `
+  class Chat extends Service {
+    static messages = { add: true, run: true };
+    text = "x".repeat(5000);
+    add(more) { return (this.text += more).length; }
+    run() { exports.hook(); }
+  }
+  exports.default = app({ version: 1 }).service("chat", () => new Chat());`;
+
+for (const isBornEarlier of [false, true])
+  test(`a node that was born ${isBornEarlier ? "before" : "in"} 0.4.0 writes ${isBornEarlier ? "whole strings" : "what was added"}`, () => {
+    const exported = programExports(program);
+    const node = new TestWorld().node("a", exported["default"]);
+    exported["hook"] = () => isBornEarlier && delete touch(node.kernel.state).usesFormatsOf;
+    node.value("chat.run");
+    for (let run = 1; run <= 2; run++) {
+      node.restart();
+      node.value("chat.add", "a");
+      assert.equal(node.value("chat.add", "b"), 5_000 + 2 * run);
+      assert.equal(node.kernel.heap.hasAppended, !isBornEarlier);
+    }
+  });
+
+test("kept records of format 4 are read", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "maceken-records-4-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  unpackData(fileURLToPath(new URL("../fixtures/formats/records-4", import.meta.url)), directory);
+  const { kernel } = await readDirectory(directory);
+  const { text, byKey, lines } = kernel.state.services.get("chat") as any;
+  const expected = `${"x".repeat(300)}one two ü😀`;
+  assert.deepEqual([text, byKey.get("a"), lines[0]], [expected, expected, expected]);
+});
