@@ -15,6 +15,7 @@ export type { Size } from "./service/size.ts";
 export type { AskedMessage, HttpOptions, OpenApiOptions } from "./service/http-options.ts";
 export { watch, type Watch } from "./service/aspect.ts";
 export { persistent } from "./heap/classes/persistent.ts";
+export type { RenamedFields } from "./heap/classes/renamed-fields.ts";
 export { volatile } from "./heap/classes/volatile.ts";
 export { durable } from "./async/durable.ts";
 export type {

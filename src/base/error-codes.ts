@@ -98,6 +98,9 @@ export const errorCodes = {
     false,
     false,
   ),
+  MK_FIELD_HIDES_MEMBER: code(
+    "Move the stored value to another field, or delete it, with `static renamedFields` in its class. The data are unchanged.",
+  ),
   MK_UPGRADE_FAILED: code(
     "Fix the code and start again, or start the previous version: the data are unchanged. `maceken upgrade --dry-run` tries an upgrade without starting the node.",
   ),

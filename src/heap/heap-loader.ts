@@ -8,12 +8,13 @@ import { assert } from "../base/assert.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { CodecFailure } from "../codec/value-codec.ts";
 import { isTracked, track } from "./changes/tracked-collections.ts";
-import type { ConstructedFields } from "./classes/constructed-fields.ts";
 import type { Content } from "./classes/encoded-values.ts";
 import { noteUnusual } from "./classes/unusual-objects.ts";
 import type { Heap } from "./heap.ts";
 import type { StoredClasses } from "./loading/class-resolver.ts";
 import { type DecodedValues, decodeLoaded, undecodable } from "./loading/decode-loaded.ts";
+import { copyMoved } from "./loading/field-moves.ts";
+import { FieldRisks, type LastCode } from "./loading/field-risks.ts";
 import type { StoredGrowth } from "./loading/growth.ts";
 import { ImageReader, isProgramConstant } from "./loading/image-reader.ts";
 import { LoadedGrowths } from "./loading/loaded-growths.ts";
@@ -27,8 +28,8 @@ import type { Constant, Shape } from "./objects/shapes.ts";
 type Type = abstract new (...args: never[]) => object;
 
 interface FinishOptions {
-  /** What constructors made at the last start, as the state says. */
-  readonly constructed?: (root: object) => ConstructedFields | undefined;
+  /** What the state says about the code that ran last. With it, `risks` are looked for. */
+  readonly lastCode?: (root: object) => LastCode;
   /** Nobody will update objects whose class has changed, so they are not looked for. */
   readonly asItIs?: boolean;
   /** False leaves volatile fields out. */
@@ -52,6 +53,8 @@ interface Unfinished {
 export class HeapLoader {
   /** Constants whose content has changed in the program. Known after `finish`. */
   readonly changedConstants: Constant[] = [];
+  /** Stored fields that the program may misread. Known after `finish`, if that was given `lastCode`. */
+  risks: FieldRisks | undefined;
   readonly #heap: Heap;
   readonly #images: ImageReader;
   readonly #growths: LoadedGrowths;
@@ -125,6 +128,7 @@ export class HeapLoader {
     if (isTracked(shape.kind)) track(object, shape.kind);
     const growth = shape.isCurrent ? undefined : this.#growths.of(shape);
     growth?.give(object);
+    copyMoved(object, shape);
     mark(object, ids.at(index), growth?.to ?? shape);
   }
 
@@ -177,7 +181,10 @@ export class HeapLoader {
     const { root, loaded, highestId } = this.#images;
     assert(root !== undefined, "a recovered heap has a root");
     this.#decodeAll(root);
-    const outdated = new OutdatedObjects(this.#heap.shapes, options.constructed?.(root));
+    const last = options.lastCode?.(root);
+    const outdated = new OutdatedObjects(this.#heap.shapes, last?.constructed);
+    this.risks = last && new FieldRisks(this.#heap.shapes.all, last, (shape) => outdated.changeOf(shape));
+    this.risks?.collect(loaded);
     for (const index of loaded.changed) this.#prepareAt(index);
     if (options.grows === true) outdated.grown = this.#growths.giveNow(loaded);
     const { volatile, frozen } = this.#visitAll(each, options, outdated);

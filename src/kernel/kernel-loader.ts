@@ -10,12 +10,15 @@ import { HeapLoader } from "../heap/heap-loader.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
 import { applyFates, frameInWords, moveInWords } from "../turn/failures/outdated-frames.ts";
+import { findOutdatedArguments } from "../turn/failures/outdated-arguments.ts";
+import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-outline.ts";
 import { callOf } from "../turn/state/payload.ts";
 import { checkApp, countEqual, demandPart } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
 import type { KernelEffect } from "./contract/kernel-effect.ts";
 import type { TimeOfStep } from "./time/kernel-clock.ts";
-import { changedConstantNotes, upgradeNotes, type UpgradeFacts } from "./start/upgrade-facts.ts";
+import { judgeHarm } from "./start/upgrade-harm.ts";
+import { changedConstantNotes, upgradeNotes, type UpgradeFacts, warningNote } from "./start/upgrade-facts.ts";
 import { demandRecordFormat, readChannel, readRecord, type RecordHead, RecordNames } from "./records/record.ts";
 
 /** Observes the turns of the log while they are loaded, for tools that describe them to people. */
@@ -212,18 +215,21 @@ export class KernelLoader {
    */
   finish(time: TimeOfStep): KernelEffect[] {
     const kernel = this.#kernel;
+    const { app } = kernel.options;
+    const outline = new LastOutline(this.state);
     const waiting: ReplyState[] = [];
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: ReplyState,
       grows: true,
       onProgress: () => kernel.options.memory?.loading(),
       onComplete: () => kernel.options.memory?.loaded(),
-      // On the way back, the older program's constructors say nothing about what the newer one has stored.
-      constructed: (root) => {
-        const { version, constructed } = root as NodeState;
-        return version > kernel.options.app.version ? undefined : constructed;
-      },
+      lastCode: () => ({
+        // On the way back, the older program's constructors say nothing about what the newer one has stored.
+        constructed: this.state.version > app.version ? undefined : this.state.constructed,
+        kindOf: (className, field) => outline.kind(className, field),
+      }),
     });
+    const risks = this.#heap.risks!;
     for (const note of changedConstantNotes(this.#heap.changedConstants)) kernel.note(note);
     const changes = outdated.changes();
     this.upgrade = {
@@ -259,6 +265,7 @@ export class KernelLoader {
       });
     for (const reply of waiting) kernel.executor.replies.loaded(reply);
     if (kernel.options.tracer !== undefined) restoreTraces(kernel);
+    const work = hasSameOutline(kernel.state, app) ? [] : findOutdatedArguments(kernel.state, app, outline);
     return kernel.resume(
       time,
       { now: this.#now, skew: this.#skew },
@@ -266,9 +273,17 @@ export class KernelLoader {
         lost,
         resumed,
         unset: new Map(changes.flatMap(({ name, unset }) => (unset.length === 0 ? [] : [[name, unset]]))),
+        left: risks.left,
+        checkHarm: () => {
+          const warnings = judgeHarm(kernel.state, risks.find(), work);
+          this.upgrade = { ...this.upgrade!, warnings };
+          for (const warning of warnings) kernel.note(warningNote(warning));
+          noteOutline(kernel.state, app);
+        },
         bringUpToDate() {
           applyFates(fates);
           outdated.bringUpToDate();
+          risks.watch();
           const { state } = kernel;
           if (outdated.grown.length > 0) touch(state).grown = outdated.grown.map(({ stored }) => stored);
           else if (state.grown !== undefined) delete touch(state).grown;

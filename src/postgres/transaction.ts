@@ -10,7 +10,7 @@ import { readMessageValue } from "../codec/message-reader.ts";
 import { writeMessageValue } from "../codec/message-writer.ts";
 import { Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { effect, hookEffect, type EffectOptions } from "../service/effect.ts";
+import { effect, hookEffect, withFunction, type EffectOptions } from "../service/effect.ts";
 import type { EffectContext } from "../service/turn-context.ts";
 import {
   borrow,
@@ -128,7 +128,7 @@ export function transaction<C extends PostgresClient, F extends (client: C, ...a
       giveBack(false);
     }
   };
-  return hookEffect(effect(run, options), {
+  return hookEffect(withFunction(effect(run, options), work), {
     judge,
     forget: (name, key) => void old.push(keyLiteral(name, key)),
   }) as unknown as TransactionEffect<F>;

@@ -85,6 +85,20 @@ const longestTimerMs = 2 ** 31 - 1;
 /** Of the effects that any copy of maceken in this process has made. */
 const policies = sharedState("effects", () => new WeakMap<object, EffectPolicy>());
 
+/** The program's own functions, by the effects that call them. */
+const functions = sharedState("effect functions", () => new WeakMap<object, object>());
+
+/** The function that gets the arguments of an effect, behind one other parameter. Undefined for a plain effect. */
+export function functionOf(effect: object): object | undefined {
+  return functions.get(effect);
+}
+
+/** Says that `made` passes its arguments on to `run`, behind one other parameter. Returns `made`. */
+export function withFunction<F extends object>(made: F, run: object): F {
+  functions.set(made, run);
+  return made;
+}
+
 /** The policy of one of the app's effects. */
 export function policyOf(effect: object | undefined): EffectPolicy {
   return (effect && policies.get(effect)) ?? usual;
@@ -122,11 +136,13 @@ export function effect<F extends (context: EffectContext, ...args: never[]) => u
   const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
     run(context, ...args) as ReturnType<F>;
   policies.set(made, { ...demandPolicy(options), defined: new Error() });
-  return made;
+  return withFunction(made, run);
 }
 
-/** Gives `made`, which stands for `effect`, the same tries, pauses and limits, but none of its hooks. */
+/** Gives `made`, which stands for `effect`, the same parameters, tries, pauses and limits, but none of its hooks. */
 export function withPolicyOf<F extends object>(effect: object | undefined, made: F): F {
+  const run = effect && functionOf(effect);
+  if (run !== undefined) withFunction(made, run);
   const policy = effect === undefined ? undefined : policies.get(effect);
   if (policy === undefined) return made;
   const { judge: _, forget: __, ...rest } = policy;

@@ -18,6 +18,7 @@ import type { LostWork } from "./failures/lost-work.ts";
 import { resumeElsewhere, type ResumedFrame } from "./failures/outdated-frames.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { messageInput } from "./running/turn-input.ts";
+import { noteOutline } from "./state/code-outline.ts";
 import type { NodeState, RestoredWith } from "./state/node-state.ts";
 import { readPayload } from "./state/payload.ts";
 import { allServices } from "./state/service-table.ts";
@@ -32,7 +33,8 @@ export function runBirth(turn: ActiveTurn, app: AppDefinition): void {
     asPartOf("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
   for (const [name, service] of turn.state.services)
     asPartOf("MK_START_FAILED", `born() of ${name}`, () => callHook(service, "born"));
-  noteConstructed(turn.state, new Map());
+  noteConstructed(turn.state, new Map(), new Map());
+  if (turn.state.outline !== undefined) noteOutline(turn.state, app);
 }
 
 /** The services that the app names and that belong into this state: in a node in parts, part 0 has them. */
@@ -41,8 +43,8 @@ export function namedServices({ part }: NodeState, app: AppDefinition): string[]
 }
 
 /** The next version of the program is compared with this one. */
-function noteConstructed(state: NodeState, unset: ConstructedFields): void {
-  const now = constructedFields(state.constructed, unset);
+function noteConstructed(state: NodeState, unset: ConstructedFields, left: ConstructedFields): void {
+  const now = constructedFields(state.constructed, unset, left);
   if (now !== state.constructed) touch(state).constructed = now;
 }
 
@@ -52,6 +54,10 @@ export interface RestartWork {
   bringUpToDate(): void;
   /** The new fields that stored objects do not get, by class. */
   readonly unset: ConstructedFields;
+  /** The fields that stored objects keep although their class has lost them, by class. */
+  readonly left?: ConstructedFields;
+  /** Runs last, when the program has had its chance to repair the data. Throws if the new code would harm them. */
+  checkHarm?(): void;
   /** If the node was restored from a backup: gives it a new incarnation. */
   adoptIncarnation(): void;
   /** Pending work whose code no longer exists. It becomes dead letters. */
@@ -69,7 +75,7 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   work.bringUpToDate();
   // Every release that keeps a history notes constructed fields. Operators of the others rely on a snapshot to erase deleted data.
   if (state.constructed === undefined) touch(state).keepsNoHistory = true;
-  noteConstructed(state, work.unset);
+  noteConstructed(state, work.unset, work.left ?? new Map());
   const { incarnation } = state;
   work.adoptIncarnation();
   if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
@@ -105,6 +111,7 @@ export function runRestart(turn: ActiveTurn, app: AppDefinition, work: RestartWo
   // Services that were created in this turn have not been restarted. Those of keys learn it when they are next used.
   for (const [name, service] of stayed)
     asPartOf("MK_START_FAILED", `restarted() of ${name}`, () => callHook(service, "restarted"));
+  work.checkHarm?.();
 }
 
 /** In the first turn of a restored part: only now can the values in these messages be decoded. */

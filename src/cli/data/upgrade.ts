@@ -1,6 +1,7 @@
 /** `maceken upgrade --dry-run`: shows how another version of an app would change a node's data, without changing them. */
 import { resolve } from "node:path";
 import type { NodePart } from "../../base/part.ts";
+import { visibleLine } from "../../base/visible-text.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import type { NodeInParts } from "../command/each-part.ts";
@@ -142,7 +143,7 @@ function report(trial: UpgradeTrial, directory: string, parts: number | undefine
     lines.push(
       `Not checked: messages on their way from ${shortList(peers)}. Those for a service or method that this version lacks will fail; if nobody waits for the answer, they become dead letters.`,
     );
-  return `${[...lines, ...secondRun(trial)].join("\n")}\n`;
+  return `${[...lines, ...secondRun(trial)].map(visibleLine).join("\n")}\n`;
 }
 
 /** Comes last, where nobody overlooks it. */
@@ -159,10 +160,23 @@ function secondRun({ upgradedBefore, fromVersion, changed, error }: UpgradeTrial
 const shortList = (names: readonly string[]): string =>
   `${names.slice(0, 5).join(", ")}${names.length > 5 ? ", …" : ""}`;
 
-function classRows({ name, storedName, objects, added, uninitialised, dropped, left, unset }: ClassChange): string[] {
+function classRows({
+  name,
+  storedName,
+  objects,
+  added,
+  uninitialised,
+  dropped,
+  left,
+  unset,
+  renamed = {},
+}: ClassChange): string[] {
   const head = `${shortClass(name)}  ${countOf(objects, "object")}`;
   return [
     name === storedName ? head : `${head}, stored as ${storedName}, now ${name}`,
+    ...Object.entries(renamed).map(([from, to]) =>
+      to === null ? `  - ${from}  deleted` : `  > ${from}  renamed to ${to}`,
+    ),
     ...added
       .filter((field) => !unset.includes(field))
       .map((field) => `  + ${field}${uninitialised.includes(field) ? "  undefined: it has no initialiser" : ""}`),
@@ -211,8 +225,8 @@ function waitingRows({ timers, waiting, toItself, deferred, effects, suspended }
 
 /** What can be said beforehand of `--take-back`: the older code is not there to be tried. */
 function wayBack({ fromVersion, services, classes, changed = [] }: UpgradeTrial): string[] {
-  const needed = classes.flatMap(({ name, dropped, left }) =>
-    [...dropped, ...left].map((field) => `${shortClass(name)}.${field}`),
+  const needed = classes.flatMap(({ name, dropped, left, renamed = {} }) =>
+    [...dropped, ...left, ...Object.keys(renamed)].map((field) => `${shortClass(name)}.${field}`),
   );
   return [
     needed.length === 0

@@ -195,6 +195,7 @@ async function startAll(
 const dataDoNotFit: ReadonlySet<string> = new Set([
   "MK_CLASS_AMBIGUOUS",
   "MK_CLASS_MISSING",
+  "MK_FIELD_HIDES_MEMBER",
   "MK_FRAMES_OUTDATED",
   "MK_METHOD_MISSING",
   "MK_PARTS_DIFFER",

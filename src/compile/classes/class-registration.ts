@@ -18,6 +18,7 @@ import { type PersistentField, persistentFields } from "./persistent-fields.ts";
 import { type ClassNote, noteOf } from "./restore-names.ts";
 import { type SideTable, SideTables } from "./side-tables.ts";
 import { isUniform } from "./uniform-values.ts";
+import { valueKindOf } from "./value-kinds.ts";
 import { mentionsSuper, misplaced, type VolatileField, volatileFields } from "./volatile-fields.ts";
 
 /** What the heap learns about a class. */
@@ -86,6 +87,7 @@ export class ClassRegistration {
     const repeat = (values: readonly Node[]): string[] => state.edits.render(values, since, this.#flatText.of(values));
     const name = note.name ?? `${this.#classPath}#${names.name}`;
     const parts = infoParts(state, contents, repeat, isLocal);
+    if (this.#constants !== undefined) parts.push(...kindParts(contents.fields));
     const info = withNote(parts, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
     const [path, source] = [name.slice(0, name.lastIndexOf("#")), `bundled:${note.source}`].map((text) =>
       JSON.stringify(text),
@@ -199,6 +201,14 @@ function initialiserParts(fields: readonly PersistentField[], repeat: Repeat): s
   const uniform = initialised.filter(({ value, temporaries }) => temporaries.length === 0 && isUniform(value));
   if (uniform.length > 0) parts.push(`uniform:${JSON.stringify(uniform.map(({ key }) => key))}`);
   return parts;
+}
+
+function kindParts(fields: readonly PersistentField[]): string[] {
+  const kinds = fields.flatMap(({ key, value }) => {
+    const kind = value === null ? undefined : valueKindOf(value);
+    return kind === undefined ? [] : [[key, kind] as const];
+  });
+  return kinds.length === 0 ? [] : [`kinds:${JSON.stringify(Object.fromEntries(kinds))}`];
 }
 
 /** What only the constructor shows: the fields that it sets, and the methods that may set others. */

@@ -21,6 +21,7 @@ import { warningText } from "../text/warnings.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { writeBarrier } from "./barrier.ts";
 import { moduleLoad } from "./module-load.ts";
+import { markOptionalParameters } from "./optional-parameters.ts";
 import { fromFirstColumn } from "../text/map-gaps.ts";
 
 export interface CompileInput {
@@ -143,6 +144,7 @@ export function compileModule({
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, placeInScript, () =>
     writeBarrier({ code: script, format, classPath, owner, ...announced, layerModule, ...parsed }, edits),
   );
+  if (isSource && owner === "program") markOptionalParameters(text, filename, parsed.program, edits);
   const loadRuntime =
     barrier.prelude === "" || runtimeModule === undefined
       ? ""

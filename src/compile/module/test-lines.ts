@@ -11,6 +11,7 @@ import { Lines } from "../text/lines.ts";
 import { segmentsOf } from "../text/map-gaps.ts";
 import type { ModuleFormat } from "../text/module-format.ts";
 import type { CompiledModule } from "./compile-module.ts";
+import { optionalMark } from "./optional-parameters.ts";
 
 /** The end of a line may stand for their semicolon. */
 const withSemicolon =
@@ -34,7 +35,9 @@ export function withCallsInPlace(compiled: CompiledModule, format: ModuleFormat)
   const lines = new Lines(code);
   const segments = segmentsOf(map);
   const output = new MagicString(code);
-  const comments: readonly TextRange[] = parsed.comments.filter(({ start }) => start > 0 || !code.startsWith("#!"));
+  const comments: readonly TextRange[] = parsed.comments.filter(
+    ({ start }) => (start > 0 || !code.startsWith("#!")) && !code.startsWith(optionalMark, start),
+  );
   // The line of a hashbang must stay one.
   let from = code.startsWith("#!") ? code.indexOf("\n") + 1 : 0;
   let line = lines.lineOf(from);

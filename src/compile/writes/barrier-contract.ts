@@ -145,6 +145,8 @@ export interface ClassInfo {
   readonly initialisers?: () => Readonly<Record<string, (this: object) => unknown>>;
   /** The fields whose initialisers give every object the same value, or an empty collection of its own. */
   readonly uniform?: readonly string[];
+  /** What the initialisers of fields make, as far as their text shows it. Absent in libraries. */
+  readonly kinds?: Readonly<Record<string, InitialKind>>;
   /** Public fields that the class does not declare, but that its constructor makes by statements at its beginning. */
   readonly assigned?: readonly string[];
   /** The fields that the constructor sets and that have no initialiser in the class. Those with `initialisers` have this value in every object. */
@@ -161,6 +163,9 @@ export interface ClassInfo {
    */
   readonly tables?: () => readonly (readonly [name: string, table: unknown, how?: 1 | 2 | (() => object)])[];
 }
+
+/** What the initialiser of a field makes. A "record" is a plain object. */
+export type InitialKind = "array" | "Map" | "Set" | "record" | "function";
 
 /**
  * The private instance fields that one class declares. Inherited fields are in the entry of the base class. Accessors

@@ -8,6 +8,7 @@ import { Rejection } from "../../base/rejection.ts";
 import { builtInOfPrototype } from "../../codec/built-in.ts";
 import type { ValueCodec } from "../../codec/value-codec.ts";
 import type { ModuleInstance } from "./module-instances.ts";
+import { ownRenamedFields, type RenamedField } from "./renamed-fields.ts";
 
 export type Class = (abstract new (
   ...args: never[]
@@ -18,6 +19,9 @@ export type TableEntry = readonly [name: string, table: unknown, how?: 1 | 2 | (
 
 /** Makes the value of a field for the object that it gets as `this`. */
 type Initialiser = (this: object) => unknown;
+
+/** What the initialiser of a field makes. It is `InitialKind` in compile/writes/barrier-contract.ts. */
+export type ValueKind = "array" | "Map" | "Set" | "record" | "function";
 
 /** What the compiler says about the members of a class. It is `ClassInfo` in compile/writes/barrier-contract.ts. */
 export interface ClassMembers {
@@ -51,6 +55,8 @@ export interface ClassMembers {
   readonly initialisers?: () => Readonly<Record<string, Initialiser>>;
   /** The fields whose initialisers give every object the same value, or an empty collection of its own. */
   readonly uniform?: readonly string[];
+  /** What the initialisers of fields make, as far as their text shows it. */
+  readonly kinds?: Readonly<Record<string, ValueKind>>;
   /** A function makes the class. */
   readonly local?: true;
   /** The instances hold the contents of values that this codec has encoded (encoded-values.ts). */
@@ -91,6 +97,7 @@ export class ClassRecord {
   #volatiles: ReadonlyMap<string, Initialiser> | undefined;
   #omitted: ReadonlySet<string> | undefined;
   #initialisers: Readonly<Record<string, Initialiser>> | undefined;
+  #renamedFields: readonly (RenamedField & { readonly record: ClassRecord })[] | undefined;
 
   constructor(type: Class, compiledName: string, info?: ClassMembers, number = 0) {
     this.type = type;
@@ -160,6 +167,13 @@ export class ClassRecord {
   /** The initialisers of the class's own fields by name; private ones with "#". */
   get initialisers(): Readonly<Record<string, Initialiser>> {
     return (this.#initialisers ??= this.info?.initialisers?.() ?? {});
+  }
+
+  /** The entries of `renamedFields` in the chain, each with the class that has it. */
+  get renamedFields(): readonly (RenamedField & { readonly record: ClassRecord })[] {
+    return (this.#renamedFields ??= this.chain.flatMap((record) =>
+      ownRenamedFields(record.type).map((entry) => ({ ...entry, record })),
+    ));
   }
 
   /** Sets one of the private fields that the class itself declares. The barrier does not notice it. */

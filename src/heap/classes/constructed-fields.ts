@@ -60,10 +60,20 @@ export function undeclaredOf(type: ClassRecord): string[] {
 const lacking = "?";
 
 /**
- * For the node's state: what constructors make today. `unset`: the fields that stored objects lack since this start, by class. Returns `before`
- * if nothing has changed.
+ * Stands behind the name of a field that its class has lost, and that hid no other member at the last start. Older
+ * versions of MaceKen remove these entries when they start, so they always describe the code that ran last.
  */
-export function constructedFields(before: ConstructedFields | undefined, unset: ConstructedFields): ConstructedFields {
+const leftOver = "~";
+
+/**
+ * For the node's state: what constructors make today. `unset`: the fields that stored objects lack since this start, by class. `left`: those
+ * that they keep although their class has lost them. Returns `before` if nothing has changed.
+ */
+export function constructedFields(
+  before: ConstructedFields | undefined,
+  unset: ConstructedFields,
+  left: ConstructedFields,
+): ConstructedFields {
   const all = new Map<string, readonly string[]>();
   for (const record of allClasses()) {
     if (constructedBy(record).size === 0) continue;
@@ -75,9 +85,21 @@ export function constructedFields(before: ConstructedFields | undefined, unset: 
     );
     if (names.length > 0) all.set(name, names);
   }
+  for (const [name, fields] of left)
+    all.set(name, [...(all.get(name) ?? []), ...fields.map((field) => field + leftOver)]);
   const isSame =
     before?.size === all.size && [...all].every(([name, fields]) => before.get(name)?.join("\n") === fields.join("\n"));
   return isSame ? before : all;
+}
+
+/** Whether a constructor of the code that ran last made the field without declaring it. */
+export function wasConstructed(before: ConstructedFields | undefined, className: string, field: string): boolean {
+  return before?.get(className)?.includes(field) === true || lacksSince(before, className, field);
+}
+
+/** Whether the class had already lost the field at the last start, and had no other member of that name. */
+export function isLeftSince(before: ConstructedFields | undefined, className: string, field: string): boolean {
+  return before?.get(className)?.includes(field + leftOver) === true;
 }
 
 /** Whether objects that were stored before the field was new still lack it. */

@@ -102,13 +102,32 @@ export function storedPrivates(
   };
 }
 
+/** The private fields in images of the shape that their class no longer has, with their places among an image's private values. */
+export function droppedPrivates(shape: Shape): { readonly name: string; readonly place: number }[] {
+  const kept = new Set(
+    shape.record!.withPrivates.flatMap((each) => {
+      const { className, names } = storedPrivates(shape, each);
+      return [...names.values()].map((name) => `${className} ${name}`);
+    }),
+  );
+  return shape.classes
+    .flatMap(({ className, privates }) => privates.map((name) => ({ className, name })))
+    .flatMap(({ className, name }, place) => (kept.has(`${className} ${name}`) ? [] : [{ name, place }]));
+}
+
+/** The values of an object's dropped private fields, by name, until `renamedFields` has moved them (field-moves.ts). */
+export const droppedValues = new WeakMap<object, Readonly<Record<string, unknown>>>();
+
 /** Assigns the private values in images of a shape to the private fields that the class has now. */
 class PrivatesPlan {
   /** How many values an image holds. */
   readonly count: number;
   readonly #targets: readonly { readonly record: ClassRecord; readonly from: readonly number[] }[];
+  /** The dropped fields, if the class may have renamed them. */
+  readonly #dropped: ReturnType<typeof droppedPrivates>;
 
   constructor(shape: Shape) {
+    this.#dropped = !shape.isCurrent && shape.record!.renamedFields.length > 0 ? droppedPrivates(shape) : [];
     const places = new Map<string, number>();
     let count = 0;
     for (const { className, privates } of shape.classes)
@@ -132,6 +151,8 @@ class PrivatesPlan {
 
   /** A private field that the image does not have is undefined for now (outdated-objects.ts). */
   apply(object: object, values: readonly unknown[]): void {
+    if (this.#dropped.length > 0)
+      droppedValues.set(object, Object.fromEntries(this.#dropped.map(({ name, place }) => [name, values[place]])));
     for (const { record, from } of this.#targets)
       record.info!.privates!.set(
         object,

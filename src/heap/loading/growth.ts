@@ -14,7 +14,8 @@ import { undeclaredOf } from "../classes/constructed-fields.ts";
 import { isPersistent, mark, unnumbered } from "../objects/mark.ts";
 import { type Properties, setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
-import { storedPrivates } from "./class-resolver.ts";
+import { droppedValues, storedPrivates } from "./class-resolver.ts";
+import { hasMoves } from "./field-moves.ts";
 import { newFields } from "./outdated-objects.ts";
 
 /** What the state says about the last start that gave fields to many objects. */
@@ -42,6 +43,8 @@ export class Growth {
   readonly #values: readonly unknown[];
   readonly #kinds: readonly (Parts | undefined)[];
   readonly #privates: readonly NewPrivates[];
+  /** New private fields that the class has lost again since the turn of the log, and may have renamed. */
+  readonly #dropped: Readonly<Record<string, unknown>> | undefined;
   /** The new fields that hold a collection. */
   readonly parts: readonly string[];
   /** How many objects get the fields. */
@@ -57,6 +60,7 @@ export class Growth {
     this.#kinds = this.#values.map(partKind);
     this.parts = this.#keys.filter((_, i) => this.#kinds[i] !== undefined);
     this.#privates = newPrivates(from, to, source);
+    this.#dropped = droppedValues.get(source);
   }
 
   give(object: object): void {
@@ -65,6 +69,7 @@ export class Growth {
       setOwn(object, this.#keys[i]!, kind === undefined ? this.#values[i] : makePart(kind, this.#shapes));
     }
     for (const { record, places, values } of this.#privates) setPrivates(record, object, places, values);
+    if (this.#dropped !== undefined) droppedValues.set(object, { ...this.#dropped, ...droppedValues.get(object) });
   }
 
   /** Undoes `give`. Private fields stay: the object has them in any case, and whatever gives it another shape sets them. */
@@ -130,6 +135,7 @@ function partKind(value: unknown): Parts | undefined {
 export function growthOf(from: Shape, shapes: ShapeTable): Growth | undefined {
   const { record, keys } = from;
   if (from.isCurrent || record === undefined || from.kind !== "instance" || !isOrdinary(from, record)) return undefined;
+  if (hasMoves(from)) return undefined;
   const source = makeBare(record) as Properties;
   const added: string[] = [];
   for (const { name, record: owner, place } of newFields(from, new Set())) {

@@ -1,5 +1,5 @@
 /**
- * Updates objects whose class has changed since they were stored: new fields, removed fields, another name. Recovery
+ * Updates objects whose class has changed since they were stored: new, renamed and removed fields, another name. Recovery
  * collects them, and the first turn of the new code updates them, so that all changes are in that turn's patch and
  * happen once (K1). A new field gets the value of its initialiser, which sees the object as it was stored and runs as
  * part of the turn. No constructor runs. Whether a change was intended is not decided here, but by the app's version
@@ -16,9 +16,9 @@ import {
   lacksSince,
   undeclaredOf,
 } from "../classes/constructed-fields.ts";
-import { setOwn } from "../objects/own-properties.ts";
 import type { Shape, ShapeTable, StoredClass } from "../objects/shapes.ts";
-import { currentNameOf, storedPrivates } from "./class-resolver.ts";
+import { currentNameOf, droppedPrivates, storedPrivates } from "./class-resolver.ts";
+import { type FieldPlace, hasMoves, moveFields, movesOf, writeField } from "./field-moves.ts";
 import type { Growth } from "./growth.ts";
 
 /** How a class differs from its stored objects, for people. */
@@ -37,18 +37,13 @@ export interface ClassChange {
   readonly left: readonly string[];
   /** Fields that the objects lack, or that are undefined: only a constructor sets them, and perhaps not always to the same value. */
   readonly unset: readonly string[];
-}
-
-interface NewField {
-  readonly name: string;
-  readonly record: ClassRecord;
-  /** The place among the private fields of its class, -1 for a public field. */
-  readonly place: number;
+  /** What `renamedFields` does: the new name for each former one, null if the field is deleted. Absent if it does nothing. */
+  readonly renamed?: Readonly<Record<string, string | null>>;
 }
 
 /** What the objects of one shape lack. `added` and `unset` are as in `ClassChange`. */
 interface MissingFields {
-  readonly added: readonly NewField[];
+  readonly added: readonly FieldPlace[];
   readonly unset: readonly string[];
 }
 
@@ -81,7 +76,7 @@ export class OutdatedObjects {
   /** Takes the object if its class has changed since it was stored. */
   see(object: object, shape: Shape): void {
     if (isOfError(shape) && object instanceof Rejection && lacksCode(object)) this.#uncoded.push(object);
-    if (shape.isCurrent && this.#missingIn(shape).added.length === 0) {
+    if (shape.isCurrent && this.#missingIn(shape).added.length === 0 && !hasMoves(shape)) {
       if (this.#missingIn(shape).unset.length > 0) this.#lacking.set(shape, (this.#lacking.get(shape) ?? 0) + 1);
       return;
     }
@@ -93,7 +88,7 @@ export class OutdatedObjects {
   concerns(shape: Shape): boolean {
     if (shape.record === undefined) return false;
     const { added, unset } = this.#missingIn(shape);
-    return added.length + unset.length > 0 || isOfError(shape);
+    return added.length + unset.length > 0 || isOfError(shape) || hasMoves(shape);
   }
 
   /**
@@ -106,17 +101,22 @@ export class OutdatedObjects {
 
   /**
    * Call it inside a turn. Objects that were made later come first, so that parts are usually updated before the
-   * objects that hold them. Errors: MK_UPGRADE_FAILED if an initialiser throws.
+   * objects that hold them. Errors: MK_UPGRADE_FAILED if an initialiser throws, or if `renamedFields` cannot be applied.
    */
   bringUpToDate(): void {
     for (let i = this.#objects.length - 1; i >= 0; i--) touch(this.#objects[i]!);
+    for (let i = this.#objects.length - 1; i >= 0; i--) moveFields(this.#objects[i]!, this.#shapes[i]!);
     for (let i = this.#objects.length - 1; i >= 0; i--) this.#initialise(this.#objects[i]!, this.#shapes[i]!);
+    // Initialisers may still read the fields that are deleted.
+    for (let i = this.#objects.length - 1; i >= 0; i--)
+      for (const name of movesOf(this.#shapes[i]!).deleted) Reflect.deleteProperty(this.#objects[i]!, name);
     for (const rejection of this.#uncoded) giveCode(touch(rejection));
     this.#afterwards();
   }
 
   #initialise(object: object, shape: Shape): void {
-    for (const { name, record, place } of this.#missingIn(shape).added) {
+    for (const field of this.#missingIn(shape).added) {
+      const { name, record, place } = field;
       if (place < 0 && Object.hasOwn(object, name)) continue;
       const make = record.initialisers[name];
       let value: unknown;
@@ -129,8 +129,7 @@ export class OutdatedObjects {
           { cause: error, details: { class: record.name, field: name } },
         );
       }
-      if (place < 0) setOwn(object, name, value);
-      else record.setPrivate(object, place, value);
+      writeField(object, field, value);
     }
   }
 
@@ -148,6 +147,11 @@ export class OutdatedObjects {
     if (missing === undefined)
       this.#missing.set(shape, (missing = missingFields(shape, this.#keysOf(shape.record!), this.#constructed)));
     return missing;
+  }
+
+  /** How the class differs from one object of the shape. */
+  changeOf(shape: Shape): ClassChange {
+    return describeChange(shape, this.#missingIn(shape), 1);
   }
 
   /** The changes that `bringUpToDate` makes, by class. */
@@ -178,9 +182,11 @@ function missingFields(
   seen: ReadonlySet<string>,
   constructed: ConstructedFields | undefined,
 ): MissingFields {
-  const made = newlyConstructed(shape, constructed, seen);
+  const isNew = ({ name }: { readonly name: string }): boolean =>
+    !movesOf(shape).moved.some(({ to }) => to.name === name);
+  const made = newlyConstructed(shape, constructed, seen).filter(isNew);
   const added = [
-    ...newFields(shape, seen, constructed),
+    ...newFields(shape, seen, constructed).filter(isNew),
     ...made.flatMap(({ name, record, isSure }) => (isSure ? [{ name, record, place: -1 }] : [])),
   ];
   // They are declared, but only the constructor gives them a value.
@@ -195,14 +201,14 @@ function missingFields(
  * make them. Shapes do not say which fields a constructor assigned. Such a field is new if it is not in `seen`: no stored
  * object of the class has ever had it.
  */
-export function newFields(shape: Shape, seen: ReadonlySet<string>, constructed?: ConstructedFields): NewField[] {
+export function newFields(shape: Shape, seen: ReadonlySet<string>, constructed?: ConstructedFields): FieldPlace[] {
   const made = constructed?.get(shape.storedName!);
   const stored = new Map(shape.classes.map((each) => [currentNameOf(each.className), each]));
-  const fields: NewField[] = [];
+  const fields: FieldPlace[] = [];
   for (const record of shape.record!.chain) {
     const before: StoredClass | undefined = stored.get(record.name);
     const { names } = storedPrivates(shape, record);
-    const found: NewField[] = [];
+    const found: FieldPlace[] = [];
     for (const name of record.info?.fields ?? []) {
       const isPrivate = name.startsWith("#");
       if (isPrivate ? names.has(name) : before?.fields.includes(name) === true || shape.keys.includes(name)) continue;
@@ -232,17 +238,16 @@ function describeChange(shape: Shape, { added, unset }: MissingFields, objects: 
     ...record.chain.flatMap(({ info }) => [...(info?.fields ?? []), ...(info?.assigned ?? [])]),
     ...record.volatiles.keys(),
   ]);
-  const kept = new Set(
-    record.withPrivates.flatMap((each) => {
-      const { className, names } = storedPrivates(shape, each);
-      return [...names.values()].map((field) => `${className} ${field}`);
-    }),
-  );
-  const dropped = shape.classes.flatMap(({ className, privates: names }) =>
-    names.filter((field) => !kept.has(`${className} ${field}`) && !record.volatiles.has(field)),
-  );
+  const { moved, deleted } = movesOf(shape);
+  const renamed = new Map([
+    ...moved.map(({ from, to }) => [from, to.name] as const),
+    ...deleted.map((field) => [field, null] as const),
+  ]);
+  const dropped = droppedPrivates(shape)
+    .map(({ name }) => name)
+    .filter((field) => !record.volatiles.has(field) && !renamed.has(field));
   const left = shape.classes.flatMap(({ fields }) =>
-    fields.filter((field) => !declared.has(field) && shape.keys.includes(field)),
+    fields.filter((field) => !declared.has(field) && shape.keys.includes(field) && !renamed.has(field)),
   );
   return {
     name: record.name,
@@ -255,6 +260,7 @@ function describeChange(shape: Shape, { added, unset }: MissingFields, objects: 
     dropped,
     left,
     unset,
+    ...(renamed.size > 0 && { renamed: Object.fromEntries(renamed) }),
   };
 }
 

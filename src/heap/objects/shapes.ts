@@ -196,6 +196,8 @@ export class Shape {
       attributes === "" &&
       this.isCurrent &&
       hasKeys(Object.create(this.prototype) as object, []) &&
+      // After a delete, reading such a key would find the inherited member.
+      !keys.some((key) => this.prototype !== null && key in this.prototype) &&
       !isEncoded(this.prototype);
     if (record !== undefined) record.isStored = true;
     this.needsLook =
@@ -325,6 +327,11 @@ export class ShapeTable {
     slot.planned ??= new Map();
     slot.planned.set(text, shape);
     return shape;
+  }
+
+  /** All shapes that the log has defined. */
+  get all(): readonly Shape[] {
+    return this.#shapes;
   }
 
   /** The shapes of classes that the program has changed since. */

@@ -73,8 +73,13 @@ export function* changedConstantNotes(constants: readonly Constant[]): Iterable<
 }
 
 /** False if the objects only lack fields. */
-function hasChanged({ name, storedName, added, dropped, left, unset }: ClassChange): boolean {
-  return unset.length === 0 || added.length + dropped.length + left.length > 0 || name !== storedName;
+function hasChanged({ name, storedName, added, dropped, left, unset, renamed }: ClassChange): boolean {
+  return (
+    unset.length === 0 ||
+    renamed !== undefined ||
+    added.length + dropped.length + left.length > 0 ||
+    name !== storedName
+  );
 }
 
 function describeUnset({ name, unset, objects }: ClassChange): string {
@@ -83,8 +88,9 @@ function describeUnset({ name, unset, objects }: ClassChange): string {
 }
 
 /** `Bank: new notes, #seq; dropped #old (1 object)`. */
-function describeClassChange({ name, storedName, objects, added, dropped, left }: ClassChange): string {
+function describeClassChange({ name, storedName, objects, added, dropped, left, renamed = {} }: ClassChange): string {
   const parts = [
+    ...Object.entries(renamed).map(([from, to]) => (to === null ? `deleted ${from}` : `renamed ${from} to ${to}`)),
     ...(added.length > 0 ? [`new ${added.join(", ")}`] : []),
     ...(dropped.length > 0 ? [`dropped ${dropped.join(", ")}`] : []),
     ...(left.length > 0 ? [`no longer declared, still stored: ${left.join(", ")}`] : []),

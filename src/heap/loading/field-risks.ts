@@ -1,0 +1,272 @@
+/**
+ * Finds stored fields that new code may misread: one that hides a method or accessor, one that seems to be renamed, and
+ * one that holds another kind of collection than its initialiser makes. Shapes say which objects to examine, so objects
+ * of unchanged classes cost nothing. The caller asks again at the end of the first turn, which may have repaired them.
+ */
+import type { ClassRecord, ValueKind } from "../classes/class-record.ts";
+import { StandInRecord } from "../classes/class-registry.ts";
+import { type ConstructedFields, isLeftSince, wasConstructed } from "../classes/constructed-fields.ts";
+import type { Properties } from "../objects/own-properties.ts";
+import type { Shape } from "../objects/shapes.ts";
+import { type FieldPlace, findField, hasField, hasProperty, isDeclaredIn, movesOf, readField } from "./field-moves.ts";
+import type { LoadedObjects } from "./loaded-objects.ts";
+import type { ClassChange } from "./outdated-objects.ts";
+
+export type FieldRisk = { readonly className: string } & (
+  | {
+      readonly kind: "hiding";
+      readonly field: string;
+      readonly member: "method" | "getter" | "setter";
+      /** The field hid nothing in the code that ran last. */
+      readonly isNew: boolean;
+    }
+  | { readonly kind: "replaced"; readonly gone: readonly string[]; readonly added: readonly string[] }
+  | { readonly kind: "blocked"; readonly field: string; readonly to: string }
+  | { readonly kind: "retyped"; readonly field: string; readonly stored: string; readonly declared: ValueKind }
+);
+
+/** A risk, and the objects that have it. The state may have lost some of them. */
+export interface FoundRisk {
+  readonly risk: FieldRisk;
+  readonly objects: readonly object[];
+}
+
+/** What the state says about the code that ran last. */
+export interface LastCode {
+  readonly constructed: ConstructedFields | undefined;
+  /** What the initialiser of a field made; undefined if that is not known. */
+  kindOf(className: string, field: string): ValueKind | undefined;
+}
+
+/** One question about the objects of one shape. */
+interface FieldCheck {
+  readonly objects: object[];
+  /** False for a loaded object that need not be examined later. */
+  concerns?(object: object): boolean;
+  /** Called when the objects have their new fields. */
+  watch?(): void;
+  find(): FoundRisk[];
+}
+
+export class FieldRisks {
+  /** Fields that stored objects may still have, though their class has neither a field nor another member of that name. */
+  readonly left = new Map<string, string[]>();
+  readonly #checks = new Map<Shape, FieldCheck[]>();
+  readonly #last: LastCode;
+
+  /** `shapes`: all that the log has defined. */
+  constructor(shapes: readonly Shape[], last: LastCode, changeOf: (shape: Shape) => ClassChange) {
+    this.#last = last;
+    for (const shape of shapes) {
+      const { record } = shape;
+      if (record === undefined || record instanceof StandInRecord || shape.constant !== undefined) continue;
+      // Call frames and encoded values have no fields that a programmer has named.
+      if (record.info?.notes !== undefined || record.info?.codec !== undefined) continue;
+      const gone = this.#goneFields(shape, record);
+      const checks = [
+        ...this.#hidingChecks(shape, record),
+        ...(gone.length > 0 || !shape.isCurrent ? replacedChecks(record, gone, changeOf(shape)) : []),
+        ...blockedChecks(shape, record),
+        ...this.#retypedChecks(shape, record),
+      ];
+      if (checks.length > 0) this.#checks.set(shape, checks);
+    }
+  }
+
+  /** Call it while the objects still have the shapes with which they were stored. */
+  collect(loaded: LoadedObjects): void {
+    if (this.#checks.size === 0) return;
+    loaded.eachOf(this.#checks, (index, checks) => {
+      const object = loaded.objects.at(index);
+      for (const check of checks) if (check.concerns?.(object) !== false) check.objects.push(object);
+    });
+  }
+
+  /** Call it between the initialisers of new fields and `upgraded`. */
+  watch(): void {
+    for (const check of [...this.#checks.values()].flat()) check.watch?.();
+  }
+
+  /** The risks that are still there. Call it once: it lets go of the objects. */
+  find(): FoundRisk[] {
+    const found = [...this.#checks.values()].flat().flatMap((check) => check.find());
+    this.#checks.clear();
+    return found.filter(({ objects }) => objects.length > 0);
+  }
+
+  /** Whether the code that ran last had this public field. */
+  #hadField(shape: Shape, name: string): boolean {
+    return isDeclaredIn(shape, name) || wasConstructed(this.#last.constructed, shape.storedName!, name);
+  }
+
+  /** Returns the public fields that have gone since the last start, and adds to `left`. */
+  #goneFields(shape: Shape, record: ClassRecord): string[] {
+    const gone: string[] = [];
+    const { moved, deleted, blocked } = movesOf(shape);
+    const renamed = [...deleted, ...[...moved, ...blocked].map(({ from }) => from)];
+    for (const name of propertiesOf(shape)) {
+      const hadField = this.#hadField(shape, name);
+      if (!hadField && !isLeftSince(this.#last.constructed, shape.storedName!, name)) continue;
+      if (name in record.type.prototype || record.volatiles.has(name) || findField(record, name) !== undefined)
+        continue;
+      const left = this.left.get(record.name) ?? [];
+      if (!left.includes(name)) this.left.set(record.name, [...left, name]);
+      if (hadField && !renamed.includes(name)) gone.push(name);
+    }
+    return gone;
+  }
+
+  #hidingChecks(shape: Shape, record: ClassRecord): FieldCheck[] {
+    return propertiesOf(shape).flatMap((field, index) => {
+      const member = hiddenMember(record, field);
+      if (member === undefined) return [];
+      const isNew = this.#hadField(shape, field) || isLeftSince(this.#last.constructed, shape.storedName!, field);
+      // A getter that keeps its result with `Object.defineProperty` hides itself on purpose.
+      if (!isNew && (shape.attributes[index] ?? "0") !== "0") return [];
+      return [whileStored({ className: record.name, kind: "hiding", field, member, isNew })];
+    });
+  }
+
+  #retypedChecks(shape: Shape, type: ClassRecord): FieldCheck[] {
+    const checks: FieldCheck[] = [];
+    for (const record of type.chain)
+      for (const [name, declared] of Object.entries(record.info?.kinds ?? {})) {
+        if (this.#last.kindOf(record.name, name) === declared) continue;
+        const field = findField(name.startsWith("#") ? record : type, name);
+        // A subclass may declare the field again.
+        if (field?.record !== record) continue;
+        const isMoved = movesOf(shape).moved.some(({ to }) => to.name === field.name);
+        if (isMoved || hasField(shape, field)) checks.push(retypedCheck(type, field, declared, isMoved));
+      }
+    return checks;
+  }
+}
+
+function propertiesOf(shape: Shape): readonly string[] {
+  if (shape.kind !== "array") return shape.keys;
+  return shape.classes.flatMap(({ fields }) => fields).filter((name) => hasProperty(shape, name));
+}
+
+/** What an own property of this name hides, unless new objects have such a property too. */
+function hiddenMember(record: ClassRecord, name: string): "method" | "getter" | "setter" | undefined {
+  if (!(name in record.type.prototype) || name === "constructor" || record.volatiles.has(name)) return undefined;
+  const infos = record.chain.map(({ info }) => info ?? {});
+  if (infos.some(({ fields }) => fields?.includes(name))) return undefined;
+  let owner: object = record.type.prototype;
+  while (!Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner) as object;
+  if (owner === Object.prototype) return undefined;
+  const { get, set, value } = Object.getOwnPropertyDescriptor(owner, name)!;
+  if (get !== undefined) return "getter";
+  if (set !== undefined) return "setter";
+  // An assignment in a constructor calls a setter, but hides a method.
+  const isAssigned = infos.some(({ constructed }) => constructed?.includes(name));
+  return typeof value === "function" && !isAssigned ? "method" : undefined;
+}
+
+/** The risk lasts as long as an object has the property. */
+function whileStored(risk: FieldRisk & { readonly field: string }): FieldCheck {
+  const objects: object[] = [];
+  return { objects, find: () => [{ risk, objects: objects.filter((object) => Object.hasOwn(object, risk.field)) }] };
+}
+
+function blockedChecks(shape: Shape, { name: className }: ClassRecord): FieldCheck[] {
+  return movesOf(shape).blocked.map(({ from, to }) => whileStored({ className, kind: "blocked", field: from, to }));
+}
+
+/** `left`: the public fields that are gone. */
+function replacedChecks(type: ClassRecord, left: readonly string[], change: ClassChange): FieldCheck[] {
+  let gone = [...left, ...change.dropped];
+  const added: FieldPlace[] = [];
+  for (const name of new Set([...change.added, ...change.unset])) {
+    const field = findField(type, name);
+    if (field === undefined) continue;
+    // An initialiser that reads a former field takes its value over.
+    const words = new Set(String(field.record.initialisers[name] ?? "").match(/(?<=[.["'])[\w$]+/g));
+    if (gone.some((each) => words.has(each))) gone = gone.filter((each) => !words.has(each));
+    else added.push(field);
+  }
+  return gone.length > 0 && added.length > 0 ? [new ReplacedCheck(type.name, gone, added)] : [];
+}
+
+/** Fields are gone and others are new. That is settled if the first turn deletes the former or sets the latter. */
+class ReplacedCheck implements FieldCheck {
+  readonly objects: object[] = [];
+  readonly #className: string;
+  readonly #gone: readonly string[];
+  readonly #added: readonly FieldPlace[];
+  /** For each new field, what each object got from the initialiser. */
+  #initial: readonly { readonly values: readonly unknown[]; readonly sizes: readonly number[] }[] = [];
+
+  constructor(className: string, gone: readonly string[], added: readonly FieldPlace[]) {
+    this.#className = className;
+    this.#gone = gone;
+    this.#added = added;
+  }
+
+  watch(): void {
+    this.#initial = this.#added.map((field) => {
+      const values = this.objects.map((object) => readField(object, field));
+      return { values, sizes: values.map(sizeOf) };
+    });
+  }
+
+  find(): FoundRisk[] {
+    const added = this.#added.filter((field, i) => !this.#wasSet(field, i)).map(({ name }) => name);
+    const loses = (object: object, name: string): boolean =>
+      name.startsWith("#") || (Object.hasOwn(object, name) && (object as Properties)[name] !== undefined);
+    const gone = this.#gone.filter((name) => this.objects.some((object) => loses(object, name)));
+    if (added.length === 0 || gone.length === 0) return [];
+    const objects = this.objects.filter((object) => gone.some((name) => loses(object, name)));
+    return [{ risk: { className: this.#className, kind: "replaced", gone, added }, objects }];
+  }
+
+  #wasSet(field: FieldPlace, index: number): boolean {
+    const { values, sizes } = this.#initial[index]!;
+    return this.objects.some((object, i) => {
+      const value = readField(object, field);
+      return !Object.is(value, values[i]) || sizeOf(value) !== sizes[i];
+    });
+  }
+}
+
+function sizeOf(value: unknown): number {
+  if (value instanceof Map || value instanceof Set) return value.size;
+  if (Array.isArray(value)) return value.length;
+  return typeof value === "object" && value !== null ? Object.keys(value).length : 0;
+}
+
+/** `isMoved`: the loaded objects have the value under another name. */
+function retypedCheck(
+  { name: className }: ClassRecord,
+  field: FieldPlace,
+  declared: ValueKind,
+  isMoved: boolean,
+): FieldCheck {
+  const objects: object[] = [];
+  const otherKind = (object: object): string | undefined => {
+    const kind = kindOf(readField(object, field));
+    return kind === declared ? undefined : kind;
+  };
+  return {
+    objects,
+    concerns: (object) => isMoved || otherKind(object) !== undefined,
+    find: () =>
+      [...new Set(objects.map(otherKind))]
+        .filter((stored) => stored !== undefined)
+        .map((stored) => ({
+          risk: { className, kind: "retyped", field: field.name, stored, declared },
+          objects: objects.filter((object) => otherKind(object) === stored),
+        })),
+  };
+}
+
+/** A `ValueKind`, or the type of a primitive. Undefined for a missing value and for instances of other classes. */
+function kindOf(value: unknown): string | undefined {
+  if (value === undefined || value === null) return undefined;
+  if (typeof value !== "object") return typeof value;
+  if (Array.isArray(value)) return "array";
+  if (value instanceof Map) return "Map";
+  if (value instanceof Set) return "Set";
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || prototype === Object.prototype ? "record" : undefined;
+}

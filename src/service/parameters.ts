@@ -1,0 +1,103 @@
+/**
+ * Reads the parameters of a method or effect from its text, so that a start can tell whether stored arguments still fit.
+ * What the text does not show, as in a bound function, counts as taking any arguments.
+ */
+import { functionOf } from "./effect.ts";
+
+/**
+ * The names of parameters: "" for a pattern or a name that a minifier has chosen. "?" follows the name if the parameter
+ * is optional or has a default, and a rest parameter is "...".
+ */
+export type ParameterList = readonly string[];
+
+/** What the compiler puts behind an optional parameter (compile/module/optional-parameters.ts). */
+const optionalMark = "/*?*/";
+
+const anyArguments: ParameterList = ["..."];
+
+export function minArguments(parameters: ParameterList): number {
+  return parameters.findLastIndex((each) => each !== "..." && !each.endsWith("?")) + 1;
+}
+
+export function maxArguments(parameters: ParameterList): number {
+  return parameters.includes("...") ? Infinity : parameters.length;
+}
+
+/** What the compiler puts before the parameters of an async method (compile/awaits/async-functions.ts). */
+const durableHead = /^[^{]*\{\s*(?:if\s*\(|return\s)[\w$.]+\.on\b.*?\(\s*async\b/s;
+const durableTail = /\.apply\(this,\s*arguments\);?\s*\}$/;
+
+const known = new WeakMap<object, ParameterList>();
+
+export function parametersOf(method: object): ParameterList {
+  let parameters = known.get(method);
+  if (parameters === undefined) known.set(method, (parameters = listOf(parameterTexts(method))));
+  return parameters;
+}
+
+/** The parameters that take the arguments of `this.turn.outside`. */
+export function parametersOfEffect(effect: object): ParameterList {
+  const wrapped = functionOf(effect);
+  if (wrapped !== undefined) {
+    const parameters = parametersOf(wrapped);
+    return parameters[0] === "..." ? parameters : parameters.slice(1);
+  }
+  const [first = ""] = parameterTexts(effect) ?? [];
+  return first.trimStart().startsWith("[") ? listOf(splitList(first, first.indexOf("["))) : anyArguments;
+}
+
+function parameterTexts(callable: object): string[] | undefined {
+  let text = Function.prototype.toString.call(callable);
+  if (durableTail.test(text)) text = text.replace(durableHead, "").replace(durableTail, "");
+  if (/\barguments\b(?=\s*[.[),;])|\[native code\]/.test(text)) return undefined;
+  const single = /^\s*(?:async\s+)?([\w$]+)\s*=>/.exec(text);
+  return single === null ? splitList(text, text.indexOf("(")) : [single[1]!];
+}
+
+const tokens = /\/\*.*?\*\/|\/\/[^\n]*|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`(?:\\.|[^`\\])*`|[()[\]{},]/gs;
+
+/** The items of the list whose bracket is at `start`. Undefined if it does not end. */
+function splitList(text: string, start: number): string[] | undefined {
+  const list = text.slice(start);
+  const items: string[] = [];
+  let depth = 0;
+  let from = 1;
+  for (const { 0: token, index } of list.matchAll(tokens)) {
+    if ("([{".includes(token)) depth++;
+    else if (")]}".includes(token)) depth--;
+    if (depth > 1 || (depth === 1 && token !== ",")) continue;
+    const item = list.slice(from, index);
+    if (depth === 0) return withoutComments(item) === "" ? items : [...items, item];
+    items.push(item);
+    from = index + 1;
+  }
+  return undefined;
+}
+
+function withoutComments(text: string): string {
+  return text.replace(tokens, (token) => (token.startsWith("/") ? "" : token)).trim();
+}
+
+function listOf(items: readonly string[] | undefined): ParameterList {
+  if (items === undefined) return anyArguments;
+  // A minifier leaves no blank behind a comma, and gives the same names to other parameters in each build.
+  const isMinified = items.slice(1).some((item) => /^\S/.test(item));
+  return items.map((item) => {
+    const text = withoutComments(item);
+    if (text.startsWith("...")) return "...";
+    // A leading underscore only says that the parameter is not used.
+    const name = isMinified ? "" : /^_*([\p{ID_Continue}$]*)/u.exec(text)![1]!;
+    const isOptional = text === "" || hasDefault(text) || item.trimEnd().endsWith(optionalMark);
+    return isOptional ? `${name}?` : name;
+  });
+}
+
+function hasDefault(parameter: string): boolean {
+  if (!/^[[{]/.test(parameter)) return parameter.includes("=");
+  let depth = 0;
+  for (const { 0: token, index } of parameter.matchAll(tokens)) {
+    if ("([{".includes(token)) depth++;
+    else if (")]}".includes(token) && --depth === 0) return index < parameter.length - 1;
+  }
+  return false;
+}

@@ -1,0 +1,178 @@
+/**
+ * Finds stored work whose method or effect has other parameters than in the code that ran last: timers, continuations,
+ * messages that wait, effects, and dead letters that can be retried. If the state does not know that code, only the
+ * number of arguments is compared.
+ */
+import { shortName } from "../../heap/classes/class-record.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import {
+  maxArguments,
+  minArguments,
+  type ParameterList,
+  parametersOf,
+  parametersOfEffect,
+} from "../../service/parameters.ts";
+import { classOfService } from "../../service/service-class.ts";
+import { findMethod } from "../running/continuation.ts";
+import { entryOf } from "../running/dispatch.ts";
+import type { DeadInput } from "../running/turn-input.ts";
+import type { LastOutline } from "../state/code-outline.ts";
+import type { EffectState, NodeState } from "../state/node-state.ts";
+import { findService } from "../state/service-table.ts";
+import { TimedPromise } from "../state/timed-promises.ts";
+
+/** The same problem of any number of timers, messages or effects. */
+export interface OutdatedArguments {
+  /** For people: `a timer`. */
+  readonly work: string;
+  /** `Seats.release`, or the name of an effect. */
+  readonly target: string;
+  readonly problem: "missing" | "surplus" | "moved";
+  /** How many arguments are stored. */
+  readonly count: number;
+  readonly before: ParameterList | undefined;
+  readonly now: ParameterList;
+  /** False if the first turn has ended all of this work. */
+  remains(): boolean;
+}
+
+/** A call that is stored under `key` in `table`. */
+interface StoredCall {
+  readonly work: string;
+  readonly table: ReadonlyMap<unknown, unknown>;
+  readonly key: unknown;
+  /** Undefined for an effect. */
+  readonly service: object | undefined;
+  readonly name: string;
+  readonly args: readonly unknown[];
+  /** A callback gets an outcome before `args`, and a message is validated. */
+  readonly how?: "callback" | "message";
+}
+
+/** Call it before the first turn, whose own work has the arguments of the new code. */
+export function findOutdatedArguments(state: NodeState, app: AppDefinition, last: LastOutline): OutdatedArguments[] {
+  /** Null if such calls fit. */
+  const groups = new Map<
+    string,
+    { found: Omit<OutdatedArguments, "remains">; keys: unknown[]; call: StoredCall } | null
+  >();
+  for (const call of storedCalls(state)) {
+    const { work, service, name, args } = call;
+    const id = `${work} ${service && classOfInstance(service)?.number} ${name} ${args.length} ${countGiven(args)}`;
+    if (!groups.has(id)) {
+      const found = examine(call, app, last);
+      groups.set(id, found === undefined ? null : { found, keys: [], call });
+    }
+    groups.get(id)?.keys.push(call.key);
+  }
+  return [...groups.values()]
+    .filter((group) => group !== null)
+    .map(({ found, keys, call }) => ({ ...found, remains: () => keys.some((key) => call.table.has(key)) }));
+}
+
+/** Without those at the end that are undefined. */
+function countGiven(args: readonly unknown[]): number {
+  return args.findLastIndex((arg) => arg !== undefined) + 1;
+}
+
+function examine(
+  call: StoredCall,
+  app: AppDefinition,
+  last: LastOutline,
+): Omit<OutdatedArguments, "remains"> | undefined {
+  const { work, service, name, args, how } = call;
+  const callee = service === undefined ? app.effects[name] : findMethod(service, name);
+  if (typeof callee !== "function") return undefined;
+  const className = service && classOfInstance(service)!.name;
+  const now = className === undefined ? parametersOfEffect(callee) : parametersOf(callee);
+  const before = className === undefined ? last.effect(name) : last.method(className, name);
+  const first = how === "callback" ? 1 : 0;
+  const count = first + args.length;
+  const given = first + countGiven(args);
+  const needed = minArguments(now);
+  const isMissing = count < needed && needed > minArguments(before ?? []) && !schemasFill(call, needed);
+  // A callback need not take its outcome.
+  const isSurplus =
+    given > Math.max(first, maxArguments(now)) && (before === undefined || maxArguments(now) < maxArguments(before));
+  const problem = isMissing
+    ? "missing"
+    : isSurplus
+      ? "surplus"
+      : hasMoved(before?.slice(0, given) ?? [], now) && "moved";
+  if (problem === false) return undefined;
+  const target = className === undefined ? name : `${shortName(className)}.${name}`;
+  return { work, target, problem, count, before, now };
+}
+
+/** Whether a parameter that has a stored argument is at another place now. */
+function hasMoved(before: ParameterList, now: ParameterList): boolean {
+  const nameOf = (parameter: string): string => parameter.replace(/\?$|^\.\.\.$/, "");
+  const names = now.map(nameOf);
+  return before.map(nameOf).some((name, place) => name !== "" && names[place] !== name && names.includes(name));
+}
+
+/** Whether the schemas of a message accept that its first `needed` arguments are not all there. */
+function schemasFill({ how, service, name, args }: StoredCall, needed: number): boolean {
+  const schemas = how === "message" ? entryOf(classOfService(service!), name)?.args : undefined;
+  if (schemas === undefined || schemas.length < needed) return false;
+  return schemas.slice(args.length, needed).every((schema) => {
+    try {
+      const result = schema["~standard"].validate(undefined);
+      if (!("then" in result)) return result.issues === undefined;
+      result.then(undefined, () => {});
+    } catch {
+      // The message will fail in the same way.
+    }
+    return false;
+  });
+}
+
+function* storedCalls(state: NodeState): Iterable<StoredCall> {
+  const { timers, calls, deferred, local, effects, dead } = state;
+  for (const [key, { service, method: name, args }] of timers)
+    if (!(service instanceof TimedPromise)) yield { work: "a timer", table: timers, key, service, name, args };
+  for (const [key, { service, method: name, context: args }] of calls)
+    if (service !== null) yield { work: "a callback", table: calls, key, service, name, args, how: "callback" };
+  for (const [key, request] of deferred)
+    yield* byName(state, request, { work: "a deferred message", table: deferred, key, how: "message" });
+  for (const [key, message] of local)
+    if ("request" in message)
+      yield* byName(state, message.request, { work: "a queued message", table: local, key, how: "message" });
+  for (const [key, { name, args }] of effects)
+    yield { work: "a waiting effect", table: effects, key, service: undefined, name, args };
+  for (const [key, letter] of dead) {
+    const input = letter.input as DeadInput;
+    const { effect } = input as { readonly effect?: EffectState };
+    const place = { table: dead, key };
+    if (effect !== undefined)
+      yield { ...place, work: "a failed effect", service: undefined, name: effect.name, args: effect.args };
+    else if (input.kind === "request") {
+      const work = input.origin === undefined ? "a dead letter" : "a held call";
+      yield* byName(state, input, { ...place, work, how: "message" });
+    } else if (input.kind === "timer") yield* byName(state, input, { ...place, work: "a timer's dead letter" });
+    else if ("context" in input && input.kind === "outcome")
+      yield* byName(
+        state,
+        { ...input, args: input.context },
+        { ...place, work: "a callback's dead letter", how: "callback" },
+      );
+  }
+}
+
+/** For work that has the name of its service. */
+function byName(
+  state: NodeState,
+  {
+    service: serviceName,
+    method,
+    args,
+  }: { readonly service?: string; readonly method: string; readonly args: readonly unknown[] },
+  place: Omit<StoredCall, "service" | "name" | "args">,
+): StoredCall[] {
+  // A message in part 0 may be on its way to another node.
+  if (serviceName === undefined || serviceName.includes("/")) return [];
+  // The service of a key may not exist yet. Another key has the same class.
+  const service: object | undefined = findService(state, serviceName) ?? state.keyed?.values().next().value;
+  return service === undefined ? [] : [{ ...place, service, name: method, args }];
+}

@@ -1,0 +1,101 @@
+/**
+ * What the state keeps of the code that ran last, so that a start can tell what a deployment has changed: the parameters
+ * of effects and of the methods of services, and the kinds of collections in fields. It only serves warnings, so it does
+ * no harm that older versions of MaceKen leave it as it is.
+ */
+import { touch } from "../../heap/changes/barrier.ts";
+import { makeBare } from "../../heap/classes/bare-instances.ts";
+import type { ClassRecord, ValueKind } from "../../heap/classes/class-record.ts";
+import { allClasses, classCount, classOfInstance } from "../../heap/classes/class-registry.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { type ParameterList, parametersOf, parametersOfEffect } from "../../service/parameters.ts";
+import { Service } from "../../service/service.ts";
+import type { NodeState } from "./node-state.ts";
+
+type Table<T> = Readonly<Record<string, T>>;
+
+/**
+ * Has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", and under
+ * "kinds CLASS". So a start writes only the entries that have changed.
+ */
+type Outline = ReadonlyMap<string, string>;
+
+/** Simulations start the same app many times. */
+const knownOutlines = new WeakMap<AppDefinition, { readonly key: string; readonly outline: Outline }>();
+
+/** Whether the running code has the outline that the state has. */
+export function hasSameOutline(state: NodeState, app: AppDefinition): boolean {
+  const now = outlineOf(state, app);
+  const { outline } = state;
+  return outline?.size === now.size && [...now].every(([key, text]) => outline.get(key) === text);
+}
+
+/** In a turn. */
+export function noteOutline(state: NodeState, app: AppDefinition): void {
+  const now = outlineOf(state, app);
+  const { outline } = state;
+  if (outline === undefined) return void (touch(state).outline = new Map(now));
+  for (const key of [...outline.keys()]) if (!now.has(key)) outline.delete(key);
+  for (const [key, text] of now) if (outline.get(key) !== text) outline.set(key, text);
+}
+
+function outlineOf({ services }: NodeState, app: AppDefinition): Outline {
+  const named = [...services.values()].flatMap((service) => classOfInstance(service) ?? []);
+  const key = `${classCount()} ${named.map(({ number }) => number).join()}`;
+  const known = knownOutlines.get(app);
+  if (known?.key === key) return known.outline;
+  const classes = allClasses();
+  // Only its factory knows the class of a keyed service.
+  const keyed = app.perKey === undefined ? [] : classes.filter(({ type }) => type.prototype instanceof Service);
+  const outline = new Map<string, string>();
+  for (const record of [...named, ...keyed]) outline.set(`methods ${record.name}`, JSON.stringify(methodsOf(record)));
+  for (const [name, run] of Object.entries(app.effects))
+    if (typeof run === "function") outline.set(`effect ${name}`, JSON.stringify(parametersOfEffect(run)));
+  for (const { name, info } of classes)
+    if (info?.kinds !== undefined) outline.set(`kinds ${name}`, JSON.stringify(info.kinds));
+  knownOutlines.set(app, { key, outline });
+  return outline;
+}
+
+function methodsOf(record: ClassRecord): Table<ParameterList> {
+  const methods = new Map<string, unknown>();
+  for (const { type, info } of record.chain) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(type.prototype)))
+      if (name !== "constructor") methods.set(name, value);
+    // Private methods can only be read from an instance.
+    const instance = info?.methods && makeBare(record);
+    for (const [name, read] of Object.entries(info?.methods ?? {})) methods.set(name, read(instance!));
+  }
+  return Object.fromEntries(
+    [...methods].flatMap(([name, method]) =>
+      typeof method === "function" && parametersOf(method).length > 0 ? [[name, parametersOf(method)]] : [],
+    ),
+  );
+}
+
+/** Reads the stored outline, before the first turn changes it. Each answer is undefined if the outline does not say. */
+export class LastOutline {
+  readonly #outline: Outline | undefined;
+
+  constructor({ outline }: NodeState) {
+    this.#outline = outline;
+  }
+
+  method(className: string, name: string): ParameterList | undefined {
+    const methods = this.#read<Table<ParameterList>>(`methods ${className}`);
+    return methods && (Object.hasOwn(methods, name) ? methods[name] : []);
+  }
+
+  effect(name: string): ParameterList | undefined {
+    return this.#read<ParameterList>(`effect ${name}`);
+  }
+
+  kind(className: string, field: string): ValueKind | undefined {
+    return this.#read<Table<ValueKind>>(`kinds ${className}`)?.[field];
+  }
+
+  #read<T>(key: string): T | undefined {
+    const text = this.#outline?.get(key);
+    return text === undefined ? undefined : (JSON.parse(text) as T);
+  }
+}
