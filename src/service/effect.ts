@@ -89,7 +89,7 @@ const policies = sharedState("effects", () => new WeakMap<object, EffectPolicy>(
 const functions = sharedState("effect functions", () => new WeakMap<object, object>());
 
 /** The function that gets the arguments of an effect, behind one other parameter. Undefined for a plain effect. */
-export function functionOf(effect: object): object | undefined {
+export function wrappedFunctionOf(effect: object): object | undefined {
   return functions.get(effect);
 }
 
@@ -141,7 +141,7 @@ export function effect<F extends (context: EffectContext, ...args: never[]) => u
 
 /** Gives `made`, which stands for `effect`, the same parameters, tries, pauses and limits, but none of its hooks. */
 export function withPolicyOf<F extends object>(effect: object | undefined, made: F): F {
-  const run = effect && functionOf(effect);
+  const run = effect && wrappedFunctionOf(effect);
   if (run !== undefined) withFunction(made, run);
   const policy = effect === undefined ? undefined : policies.get(effect);
   if (policy === undefined) return made;

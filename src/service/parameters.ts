@@ -2,7 +2,7 @@
  * Reads the parameters of a method or effect from its text, so that a start can tell whether stored arguments still fit.
  * What the text does not show, as in a bound function, counts as taking any arguments.
  */
-import { functionOf } from "./effect.ts";
+import { wrappedFunctionOf } from "./effect.ts";
 
 /**
  * The names of parameters: "" for a pattern or a name that a minifier has chosen. "?" follows the name if the parameter
@@ -37,7 +37,7 @@ export function parametersOf(method: object): ParameterList {
 
 /** The parameters that take the arguments of `this.turn.outside`. */
 export function parametersOfEffect(effect: object): ParameterList {
-  const wrapped = functionOf(effect);
+  const wrapped = wrappedFunctionOf(effect);
   if (wrapped !== undefined) {
     const parameters = parametersOf(wrapped);
     return parameters[0] === "..." ? parameters : parameters.slice(1);

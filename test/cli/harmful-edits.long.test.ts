@@ -49,5 +49,6 @@ for (const parts of [[], ["--parts", "2"]])
     const passed = await dryRun("--strict");
     assert.equal(passed.code, exitCode.ok, passed.stdout);
     assert.match(passed.stdout, /> last +renamed to #number/);
+    assert.doesNotMatch(passed.stdout, /outline/);
     assert.deepEqual(await takeAll(), [2, 2, 2, 2, 2]);
   });

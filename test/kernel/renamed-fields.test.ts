@@ -65,6 +65,17 @@ describe("renamedFields", () => {
       assert.deepEqual((a.service("bank") as any).items.at(-1).labels, []);
     });
 
+    it(`moves a text from ${from} to ${to} of which the log has only the appended pieces`, () => {
+      const text = (field: string): string =>
+        `${field} = "x".repeat(300); add() { this.${field} += "y"; } read() { return this.${field}.length; }`;
+      const a = begin(text(from));
+      for (let i = 0; i < 4; i++) a.call("bank.add");
+      a.restart({ app: appOf(renaming({ [from]: to }) + text(to)) });
+      a.call("bank.add");
+      a.restart();
+      assert.deepEqual(a.value("bank.read"), [305, 300]);
+    });
+
     it(`lets a standby read ${to} while the log has ${from}, and take over`, () => {
       const a = begin(counter(from, 5));
       a.call("bank.add");

@@ -142,10 +142,13 @@ class PrivatesPlan {
     });
   }
 
-  /** What the object has for the value at this place of an image; undefined if its class has dropped the field. */
+  /** What the object has for the value at this place of an image; undefined if its class has dropped the field and renames none. */
   valueAt(object: object, place: number): unknown {
     const target = this.#targets.find(({ from }) => from.includes(place));
-    if (target === undefined) return undefined;
+    if (target === undefined) {
+      const dropped = this.#dropped.find((each) => each.place === place);
+      return dropped && droppedValues.get(object)?.[dropped.name];
+    }
     return target.record.info!.privates!.get(object)[target.from.indexOf(place)];
   }
 

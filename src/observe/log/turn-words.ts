@@ -169,6 +169,8 @@ class SystemWords {
     // Frames and promises need no words: the next thing a call waits for, or its end, already shows that it went on.
     if (object instanceof DurablePromise || Object.hasOwn(object, "$at")) return true;
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
+    // It describes the code, and is no change of the data.
+    if (object === state.outline) return true;
     // Counts of what the dead letters show.
     const { answers, refused } = state;
     if (refused !== undefined && [refused, ...Map.prototype.values.call(refused)].includes(object)) return true;
