@@ -175,7 +175,7 @@ test("log: turns in words and groups, aligned or as JSON, also while the node ru
   const text = (await folder.run("log", "data")).stdout;
   assert.match(
     text,
-    /^1 {2}\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}Z {2}first start +\d+ B\n {4}bank = Bank \{ accounts: Map\(0\) \{\}, healthy: false, #opened: 0 \}\n/,
+    /^1 {2}\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}Z {2}first start +[\d.]+ (?:Ki)?B\n {4}bank = Bank \{ accounts: Map\(0\) \{\}, healthy: false, #opened: 0 \}\n/,
   );
   assert.match(text, /^ {4}bank\.#opened: 0 -> 1\n {4}bank\.accounts\.set\("a", \{ balance: 100 \}\)\n/m);
   assert.match(

@@ -93,6 +93,11 @@ export const unpromisedExpectations: readonly {
     },
   },
   {
+    about: "wording",
+    why: "Since 0.4.0, the first record also describes the code. `log` shows its size in KiB, where the test expects bytes.",
+    at: { "0.3.0": inFile("cli/directory", 176) },
+  },
+  {
     about: "files of the node",
     why: "The test reads every file in the data directory, which has had a socket for its lock since 0.2.0.",
     at: { "0.1.0": inFile("cli/upgrade", 69) },
