@@ -11,7 +11,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { contextAbove } from "./context-above.ts";
 import { type DurablePromise, promiseOf, resolveWith, settle, subscribe } from "./durable-promise.ts";
-import { pathInFrame } from "./frame-paths.ts";
+import { pathInFrame, withoutCompilerNames } from "./frame-paths.ts";
 import { notePassage } from "./passages.ts";
 import { enqueue, noteThrown, type Waiter } from "./ready-jobs.ts";
 import { unwindingOf } from "./unwinding.ts";
@@ -100,6 +100,7 @@ export function run(frame: CallFrame, value: unknown, failed: boolean): void {
     running = caller;
   } catch (error) {
     running = caller;
+    if (error !== value) withoutCompilerNames(error, frame.$facts.details);
     // While functions are unwound, their errors do not undo the turn, and the path of the error has been noted before.
     if (ending === undefined) {
       if (failed && error === value) notePassage(error, frame);

@@ -1,4 +1,5 @@
 /** Names a value in a suspended function as the programmer has written it, and never by a variable of the compiler. */
+import type { AwaitDetails } from "../base/frame-class.ts";
 import type { NamedPath } from "../codec/value-path.ts";
 
 const runtimeFields: Readonly<Record<string, string>> = {
@@ -28,4 +29,24 @@ export function pathInFrame(
     path: `${start}: ${text.slice(0, -1)}${rest}\``,
     remedy: "It is evaluated before the `await`, and used after it. Await first, into a variable.",
   };
+}
+
+/** The messages of the engine that quote the compiled text. */
+const quotingMessage = / is not (?:a function|a constructor|(?:async )?iterable)|^Cannot destructure /;
+/** The engine's own words for an expression without a name. */
+const unnamed = "(intermediate value)";
+
+/** Takes the compiler's variables out of the message of a TypeError that the engine has thrown. */
+export function withoutCompilerNames(error: unknown, details?: () => AwaitDetails): unknown {
+  if (!(error instanceof TypeError) || !quotingMessage.test(error.message)) return error;
+  const temporaries = details?.().temporaries ?? {};
+  const message = error.message
+    .replaceAll("__macekenBarrier.d.P", "Promise")
+    .replace(/(?<![\w$])\$(?:\d+_)?\d+\./g, "")
+    .replace(/\(0 , ([\w$]+)\)/, "$1")
+    .replace(/(?<![\w$.])\$(?:\d+_)?(?:t\d*|v|[a-z]\(\.\.\.\))(?![\w$])/g, (name) => temporaries[name]?.slice(1, -1) ?? unnamed)
+    .replace(/(?<=\w)\$\d+\b/g, "");
+  if (message === error.message) return error;
+  const stack = error.stack?.replace(error.message, () => message);
+  return Object.assign(error, { message, stack });
 }

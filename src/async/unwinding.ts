@@ -8,6 +8,7 @@
 import { turnCount } from "../heap/changes/barrier.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
 import type { CallFrame } from "./call-frame.ts";
+import { withoutCompilerNames } from "./frame-paths.ts";
 
 /** The `catch` blocks that ran, by number in their function, each with its error. */
 export type CaughtErrors = ReadonlyMap<CallFrame, ReadonlyMap<number, unknown>>;
@@ -54,6 +55,7 @@ export function enterCatch(frame: CallFrame, block: number, error: unknown): unk
     if (ending.caught?.has(block) !== true) throw error;
     return ending.caught.get(block);
   }
+  withoutCompilerNames(error, frame.$facts.details);
   // A function that began in this turn is undone as a whole.
   if (!isPersistent(frame)) return error;
   enterTurn();

@@ -4,6 +4,7 @@
  * because it could not be stored.
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
+import { withoutCompilerNames } from "../../async/frame-paths.ts";
 import { abandon } from "../../base/abandon.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
@@ -25,7 +26,7 @@ export function callHandler(
     return { value: value instanceof DurablePromise ? turn.work.begun(value) : value };
   } catch (error) {
     if (error instanceof Rejection) return { rejection: error };
-    throw withTrueCause(error);
+    throw withTrueCause(withoutCompilerNames(error));
   }
 }
 
