@@ -42,7 +42,10 @@ const changes: Readonly<Record<string, Change>> = {
   "record[key] = x": [(count) => Object.fromEntries(pairs(count)), (record, i) => (record[`n${i}`] = i)],
   "delete record[key]": [(count) => Object.fromEntries(pairs(count + 2_000)), (record, i) => delete record[`k${i}`]],
   "map.set": [(count) => new Map(pairs(count)), (map, i) => map.set(`n${i}`, i)],
-  "map.delete and set": [(count) => new Map(pairs(count + 2_000)), (map, i) => map.delete(`k${i}`) && map.set(`k${i}`, i)],
+  "map.delete and set": [
+    (count) => new Map(pairs(count + 2_000)),
+    (map, i) => map.delete(`k${i}`) && map.set(`k${i}`, i),
+  ],
   "set.add": [(count) => new Set(range(count)), (set, i) => set.add(-i)],
   "bytes[i] = x": [(count) => new Uint8Array(8 * count), (bytes, i) => bytes[i]++],
   "text += more": [
@@ -120,7 +123,7 @@ export class Holder extends Service {
   }
 
   send(addresses: readonly string[], method: string, args: readonly unknown[] = []): void {
-    for (const address of addresses) (ref(`n/${address}`) as any)[method](...args);
+    for (const address of addresses) (ref<Holder>(`n/${address}`) as any)[method](...args);
   }
 
   async locked(delayMs: number): Promise<void> {

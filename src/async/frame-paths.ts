@@ -44,7 +44,10 @@ export function withoutCompilerNames(error: unknown, details?: () => AwaitDetail
     .replaceAll("__macekenBarrier.d.P", "Promise")
     .replace(/(?<![\w$])\$(?:\d+_)?\d+\./g, "")
     .replace(/\(0 , ([\w$]+)\)/, "$1")
-    .replace(/(?<![\w$.])\$(?:\d+_)?(?:t\d*|v|[a-z]\(\.\.\.\))(?![\w$])/g, (name) => temporaries[name]?.slice(1, -1) ?? unnamed)
+    .replace(
+      /(?<![\w$.])\$(?:\d+_)?(?:t\d*|v|[a-z]\(\.\.\.\))(?![\w$])/g,
+      (name) => temporaries[name]?.slice(1, -1) ?? unnamed,
+    )
     .replace(/(?<=\w)\$\d+\b/g, "");
   if (message === error.message) return error;
   const stack = error.stack?.replace(error.message, () => message);

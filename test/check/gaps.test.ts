@@ -186,14 +186,15 @@ test("each kind of gap is planted, and each member of this.turn has its row", ()
 });
 
 test("a member of this.turn without a row ends the search", async (t) => {
-  const use = script(({ turn }) => (turn as any).weather());
-  Object.assign(TurnFacade.prototype, { weather: () => "rain" });
-  t.after(() => delete (TurnFacade.prototype as any).weather);
+  const use = script(({ turn }) => turn.restoredAt);
+  const { restoredAt } = turnCoverage;
+  Object.assign(turnCoverage, { restoredAt: undefined });
+  t.after(() => Object.assign(turnCoverage, { restoredAt }));
   const found = await check(worldOf(() => new Scripted(), { clients: { ann: [at["run"]!(use)] } })).then(
     ({ violation }) => violation?.what,
     (error) => error.message,
   );
-  assert.match(found, /how a search covers this\.turn\.weather/);
+  assert.match(found, /how a search covers this\.turn\.restoredAt/);
 });
 
 class Idempotent extends Service {

@@ -21,9 +21,10 @@ import { waitingCalls } from "../../turn/state/suspended-call.ts";
 export interface SuspendedFate {
   /** `Bank.transfer` */
   readonly function: string;
-  /** The await at which it waits, as an entry of `static resume` with `@` counts, and as one with `#` does. */
+  /** The await at which it waits, as an entry of `static resume` with `@` counts. */
   readonly await: number;
-  readonly number: number | null;
+  /** As an entry with `#` counts, if that differs. */
+  readonly number?: number;
   /** `unchanged`, `moved` (to the new text), `retired` (in a retired module), `resumed` (by a method), or lost: `dead-letter` or `refused`. */
   readonly becomes: "unchanged" | "moved" | "retired" | "resumed" | "dead-letter" | "refused";
   /** `FILE:LINE`, or the name of the method; null if it is lost. */
@@ -43,10 +44,11 @@ export function suspendedFates(state: NodeState, app: AppDefinition): readonly S
   for (const { promise } of waitingCalls(state))
     for (const frame of framesBelow(promise)) {
       if (!isSuspended(frame)) continue;
+      const number = awaitNumberOf(frame) ?? frame.$at;
       const fate = {
         function: describeFrame(frame).title,
         await: frame.$at,
-        number: awaitNumberOf(frame) ?? null,
+        ...(number === frame.$at ? {} : { number }),
         ...becomes(frame, removed, held.has(frame) || app.missingMethods !== "refuse"),
       };
       const key = JSON.stringify(fate);

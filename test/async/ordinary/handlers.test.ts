@@ -359,14 +359,20 @@ describe("these are reported, and no message names a variable of the compiler:",
 
 describe("the engine's errors quote no variable of the compiler:", () => {
   for (const [body, message] of [
-    ["const { a } = await this.later();", "Cannot destructure property 'a' of '(intermediate value)' as it is undefined."],
+    [
+      "const { a } = await this.later();",
+      "Cannot destructure property 'a' of '(intermediate value)' as it is undefined.",
+    ],
     ["for (const each of await this.later(1)) this.note(each);", "(intermediate value) is not iterable"],
     ["this.seen.missing(await this.later());", "this.seen.missing is not a function"],
     ["let f = 1; const g = () => { f = 2; }; await this.later(); g(); f();", "f is not a function"],
     ["{ const n = 1; await this.later(n); } { const n = await this.later(2); n(); }", "n is not a function"],
     ["this.other = {}; this.other.push(1);", "(intermediate value).push is not a function"],
     ["await Promise.none();", "Promise.none is not a function"],
-    ["try { (await this.later({})).run(); } catch (error) { return `TypeError: ${error.message}`; }", "(intermediate value).run is not a function"],
+    [
+      "try { (await this.later({})).run(); } catch (error) { return `TypeError: ${error.message}`; }",
+      "(intermediate value).run is not a function",
+    ],
   ] as const)
     it(body, async () => {
       assert.equal(String((await runHandler({ body }, false)).answer).split("TypeError: ")[1], message);

@@ -28,7 +28,7 @@ exports.default = app({ version: 1 }).service("shop", () => new Shop()).outside(
 export interface Result {
   /** The answer, or the error as `CODE: message`. */
   readonly answer: unknown;
-  readonly remedy?: string;
+  readonly remedy?: string | undefined;
   readonly warnings: readonly string[];
 }
 
