@@ -278,7 +278,7 @@ export class KernelLoader {
           const warnings = judgeHarm(kernel.state, risks.find(), work);
           this.upgrade = { ...this.upgrade!, warnings };
           for (const warning of warnings) kernel.note(warningNote(warning));
-          noteOutline(kernel.state, app);
+          if (kernel.options.keepsOutline !== false) noteOutline(kernel.state, app);
         },
         bringUpToDate() {
           applyFates(fates);

@@ -205,7 +205,7 @@ export class Kernel {
     this.clock.begin(time);
     const root = new NodeState(this.options.app.version, this.options.newIncarnation());
     if (this.clock.stored !== undefined) root.clock = this.clock.stored;
-    root.outline = new Map();
+    if (this.options.keepsOutline !== false) root.outline = new Map();
     this.executed = 1;
     this.recorder.begin();
     const result = this.executor.birth(root, this.recorder.writer, this.#turnClock());

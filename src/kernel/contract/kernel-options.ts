@@ -32,6 +32,11 @@ export interface KernelOptions {
   /** For development: notes name code that is needlessly slow. */
   readonly givesHints?: boolean;
   /**
+   * False in simulations. The outline (turn/state/code-outline.ts) depends on which classes the process has loaded, and a
+   * seed must take the same course in every process.
+   */
+  readonly keepsOutline?: boolean;
+  /**
    * Suspended calls may finish, but no call may start that would have to wait. Used before an upgrade that changes
    * their code.
    */

@@ -303,6 +303,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     let tap: KernelTap | undefined;
     const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
     const kernel = new Kernel({
+      keepsOutline: false,
       name,
       app,
       peering,

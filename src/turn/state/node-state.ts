@@ -78,7 +78,7 @@ export class NodeState {
   declare grown?: readonly StoredGrowth[];
   /** What the constructors of the program made at the last start, by class. Absent in data of older releases. */
   declare constructed?: ConstructedFields;
-  /** What the next start compares its code with (code-outline.ts). Absent in data of older releases, and in the model checker. */
+  /** What the next start compares its code with (code-outline.ts). Absent in data of older releases, in simulations and in the model checker. */
   declare outline?: Map<string, string>;
   /** The data come from a release that kept no replaced turns, so the node keeps none unless it is given a quota. Absent otherwise. */
   declare keepsNoHistory?: true;
