@@ -96,10 +96,13 @@ test("random changes, failed turns and snapshots in slices leave the same string
     const change = (root: any): void => {
       for (let count = 1 + random.below(6); count > 0; count--) random.from(changes)(root);
     };
+    const follower = harness.follower();
     for (let turn = 0; turn < 150; turn++) {
+      if (turn % 7 === 0) follower.catchUp();
       if (random.chance(90)) harness.turn(change);
       else assert.throws(() => harness.turn((root) => (change(root), (root["bad"] = { run() {} }))), /a function/);
     }
+    assert.deepEqual(contentOf(follower.finish()), contentOf(harness), `seed ${seed}`);
     assert.deepEqual(contentOf(harness.recovered()), contentOf(harness), `seed ${seed}`);
     assert.deepEqual(contentOf(harness.recoveredFromSnapshot(30_000, change)), contentOf(harness), `seed ${seed}`);
   }

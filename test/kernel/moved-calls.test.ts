@@ -328,6 +328,12 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "1,1",
   ],
   [
+    "other arguments in the expression that is called",
+    `await this.step("one"); return await Promise.all([1, 2, 3].slice(0, 2).map((n) => this.step(n)));`,
+    `await this.step("one"); return await Promise.all([1, 2, 3].slice(0, 3).map((n) => this.step(n)));`,
+    "0,0",
+  ],
+  [
     "a join of more calls",
     `await this.step("one"); return await Promise.all([this.step("a")]);`,
     `await this.step("one"); return await Promise.all([this.step("a"), this.step("b")]);`,

@@ -2,7 +2,7 @@
  * Says which call an `await` waits for, without the arguments that the call was given. A function that waits has made its
  * call already, so it can go on in a text with other arguments (async/moved-frames.ts).
  */
-import { bare, isFunction, type Node } from "../text/ast.ts";
+import { bare, isFunction, keyName, type Node } from "../text/ast.ts";
 
 /**
  * For the functions of MaceKen and of the language that take the call which is meant, or an effect's name: which argument
@@ -24,7 +24,13 @@ export function outlineOf(written: Node, structureOf: (node: Node) => string): s
     case "ChainExpression":
       return outline(node["expression"]);
     case "CallExpression":
-      return `${structureOf(node["callee"])}(${outline(decidingArgument(node))})`;
+      return `${outline(node["callee"])}(${outline(decidingArgument(node))})`;
+    case "MemberExpression":
+      return node["computed"] === true && typeof node["property"].value !== "string"
+        ? `${outline(node["object"])}[${structureOf(node["property"])}]`
+        : `${outline(node["object"])}.${keyName(node["property"])}`;
+    case "AwaitExpression":
+      return `await ${outline(node["argument"])}`;
     case "ArrayExpression":
       return `[${(node["elements"] as (Node | null)[]).map(outline).join()}]`;
     case "SpreadElement":

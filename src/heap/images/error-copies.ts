@@ -16,6 +16,9 @@ import { shapeOf } from "./storable-shape.ts";
 /** These are copied even if the error inherits them, as a DOMException does. */
 const standardNames: readonly string[] = ["stack", "name", "message", "code", "cause"];
 
+/** Deep enough for the `issues` of a schema's error, or for `response.data`. */
+const maxDepth = 3;
+
 /** Also true for errors of another realm, such as those of Node's modules under Jest. */
 export function isError(object: object): boolean {
   // Asking a proxy would run code of the program.
@@ -40,13 +43,23 @@ export function storableCopy(heap: ImagedHeap, error: object): Error | undefined
   if (wasTurnedByName(error) || new TrialWriter(heap).canStore(error, true)) return undefined;
   const copy = emptyErrorLike(heap, error);
   for (const name of new Set([...standardNames, ...Object.getOwnPropertyNames(error)])) {
-    const value = readProperty(error, name);
-    if (value === undefined || !new TrialWriter(heap).canStore(value, false)) continue;
+    const value = storablePart(heap, readProperty(error, name), maxDepth);
+    if (value === undefined) continue;
     const enumerable = Object.prototype.propertyIsEnumerable.call(error, name);
     nativeDefineProperty(copy, name, { value, enumerable, writable: true, configurable: true });
   }
   noteErrorCopy(error, copy);
   return copy;
+}
+
+/** Of a plain object or an array that holds something which cannot be stored, a copy without that. */
+function storablePart(heap: ImagedHeap, value: unknown, depth: number): unknown {
+  if (new TrialWriter(heap).canStore(value, false)) return value;
+  if (depth === 0 || typeof value !== "object" || (unusualness(value!) ?? "") !== "") return undefined;
+  if (Array.isArray(value)) return Array.from(value, (element) => storablePart(heap, element, depth - 1));
+  if (Object.getPrototypeOf(value) !== Object.prototype) return undefined;
+  const entries = Object.keys(value!).map((key) => [key, storablePart(heap, readProperty(value!, key), depth - 1)]);
+  return Object.fromEntries(entries.filter(([, part]) => part !== undefined));
 }
 
 /** An error of the nearest class in the chain of `error` that can be stored. */

@@ -1,4 +1,5 @@
 /** `this.turn.log`: writes notes that appear when the turn has committed. It can be kept and stored like `this.turn`. */
+import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { currentTurn, type TurnLogger } from "../../service/turn-context.ts";
@@ -35,6 +36,7 @@ function volatileWriter(level: Level): (this: object) => unknown {
 registerClass(ServiceLogger, "maceken#ServiceLogger", {
   volatiles: { info: volatileWriter("info"), warn: volatileWriter("warn"), error: volatileWriter("error") },
 });
+describeAs(ServiceLogger, "this.turn.log");
 
 /** Outside of turns, the function writes nothing. */
 function writerOf(logger: ServiceLogger, level: Level): TurnLogger[Level] {

@@ -9,6 +9,7 @@ import { cancelCall, waiterAbove } from "../../async/suspended-calls.ts";
 import { contextToKeep, keepContext } from "../../base/async-context.ts";
 import { type Duration, durationRemedy, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { describeAs } from "../../codec/value-path.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { Deferred, Reply } from "../../service/messages.ts";
 import {
@@ -218,6 +219,7 @@ export class TurnFacade {
 }
 
 registerClass(TurnFacade, "maceken#Turn");
+describeAs(TurnFacade, "this.turn");
 
 function setTimer(promise: TimedPromise, delayMs: number): TimerState {
   const turn = live();

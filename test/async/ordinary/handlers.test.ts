@@ -108,7 +108,11 @@ const working: readonly (readonly [what: string, handler: Handler, answer: unkno
   ],
   [
     "an error of Valibot",
-    compensating('v.parse(v.number(), "five")', 'const v = require("valibot");', "[error.name, error.issues.length]"),
+    compensating(
+      "v.parse(v.pipe(v.number(), v.check(() => false)), 5)",
+      'const v = require("valibot");',
+      "[error.name, error.issues.length]",
+    ),
     ["ValiError", 1],
   ],
   ["a DOMException", compensating('atob("*")'), ["InvalidCharacterError", "Invalid char", 5, undefined]],
