@@ -326,7 +326,7 @@ test("what is no world is told with a remedy; wrong command lines do nothing", a
   const wrong: [string[], RegExp][] = [
     [["check"], /FILE is missing/],
     [["check", "nowhere.ts"], /no file nowhere/],
-    [["check", "good.ts", "--max-states", "many"], /--max-states must be a whole number, not "many"/],
+    [["check", "good.ts", "--max-states", "many"], /--max-states must be a whole number, 0 or more, not "many"/],
     [["check", "good.ts", "--seed", "1"], /--walk STEPS/],
     [["check", "good.ts", "--cores", "all"], /--cores must be a whole number/],
     [["check", "good.ts", "--walk", "9", "--max-depth", "1"], /--walk cannot be combined/],
