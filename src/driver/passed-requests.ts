@@ -140,9 +140,11 @@ export class PassedRequests {
     return this.#waiting;
   }
 
-  /** Whether another part has taken a request of this one, and has not answered it. */
+  /** Whether another part has not answered a request of this one that could not be sent again. */
   get awaitsAnswer(): boolean {
-    return this.#links.some(({ waiting }) => [...waiting.values()].some(({ place }) => place !== unsent));
+    const isAtRisk = ({ asked, place }: Waiting): boolean =>
+      place !== unsent && (typeof asked === "string" || !mayRepeat(asked));
+    return this.#links.some(({ waiting }) => [...waiting.values()].some(isAtRisk));
   }
 
   /** For how long the part has not taken requests; undefined if it does. */

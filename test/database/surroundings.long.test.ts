@@ -144,7 +144,7 @@ describe("the surroundings of a log in PostgreSQL", { skip: !isHere && "PostgreS
       };
       require("node:module").syncBuiltinESMExports();`,
     );
-    const node = start(await newRole("slow"), { NODE_OPTIONS: "--require ./slow-threads.cjs" });
+    const node = start(await newRole("slow_threads"), { NODE_OPTIONS: "--require ./slow-threads.cjs" });
     await node.until(
       /MK_HELD_BACK.*the heartbeat of this process is late, because its thread is slow to start/,
       "stderr",

@@ -26,6 +26,7 @@ export function verdictOn(frame: Uint8Array, channel: Channel | undefined): Verd
     case 5:
       return reader.isAtEnd ? "keep" : "close";
     case 64:
+    case 68:
       reader.uint();
       reader.string();
       return reader.isAtEnd ? "keep" : "close";

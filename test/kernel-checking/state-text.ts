@@ -62,6 +62,8 @@ export function stateText({ state, lastId }: Kernel): string {
     text += "},";
   };
   for (const key of Object.keys(state)) {
+    // It describes the code, and no turn reads it.
+    if (key === "outline") continue;
     const value = (state as unknown as Fields)[key];
     text += `\n${key}: `;
     if (unordered.has(key))

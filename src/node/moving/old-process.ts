@@ -18,7 +18,8 @@ import { waitUntil } from "../process/node-time.ts";
 
 const mostInAMinute = 10;
 const minuteMs = 60_000;
-const longestPassedMs = 500;
+/** On a busy machine, another part may need more than half a second for a turn and its sync. */
+const longestPassedMs = 2_000;
 const longestDrainMs = 5_000;
 const arrivalRounds = 5;
 /** How long the new process may take for its first record, beside the time that it needed in the rehearsal. */

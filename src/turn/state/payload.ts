@@ -94,11 +94,16 @@ export function copyArguments(args: readonly unknown[], what: string): unknown[]
 /** The length of what copyValue has just copied, and its bytes: a view, valid until the next message. */
 export const copiedLength = (): number => scratch.length;
 export const copiedBytes = (): Uint8Array => scratch.view();
+/** Shorter strings are copied, because a slice would keep the whole of its string in memory. */
+const maxCopiedLength = 1024 * 1024;
+
 /**
  * A copy of one value through the message codec, as copyArguments makes of several. Error messages call the value
  * `what`.
  */
 export function copyValue(value: unknown, what: string): unknown {
+  // A string cannot change, and a second copy of a very long one may not fit into a heap that is nearly full.
+  if (typeof value === "string" && value.length > maxCopiedLength) return value;
   scratch.reset();
   writeMessageValue(scratch, value, what);
   return readMessageValue(new Reader(scratch.bytes, 0, scratch.length));
