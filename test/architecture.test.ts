@@ -157,6 +157,14 @@ describe("rooms and imports", () => {
     finds(rule, { "src/log/a.ts": 'import "./writing/turn-log.ts";' }, /no other room uses the door turn-log of log/);
   });
 
+  test("only the simulator's tap looks inside the kernel", () => {
+    const importers = readdirSync(join(repository, "src"), { recursive: true, encoding: "utf8" })
+      .map((path) => path.replaceAll("\\", "/"))
+      .filter((path) => path.endsWith(".ts") && !path.startsWith("kernel/"))
+      .filter((path) => readFileSync(join(repository, "src", path), "utf8").includes('/kernel-core.ts"'));
+    assert.deepEqual(importers, ["sim/machines/kernel-tap.ts"]);
+  });
+
   test("no import goes up, types included", () => {
     holds(importRule);
     finds(

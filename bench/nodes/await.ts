@@ -2,6 +2,8 @@
  * What waiting costs, each without disk or wire: an await of a value in a turn beside a native one; three calls to another node, one after the other, with `await` and
  * with `this.turn.when`, two kernels in this process; and a node with many calls that wait.
  */
+// Not `view`, because `--against` runs this file with older builds.
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { runJobs } from "#maceken/async/ready-jobs.js";
 import { Heap } from "#maceken/heap/heap.js";
 import { app, ref, Service, startNode, type Messages, type Outcome, type Ref } from "#maceken/index.js";
@@ -121,13 +123,13 @@ obey({
       for (let j = 0; j < 1000; j++)
         void submit({ service: "shop", method: "waits", args: ["ann", i + j], via: "client" });
       while (
-        kernel.durable < kernel.executed ||
-        kernel.state.suspended === undefined ||
-        kernel.state.suspended.size < i + 1000
+        kernel.view.durable < kernel.view.executed ||
+        kernel.view.state.suspended === undefined ||
+        kernel.view.state.suspended.size < i + 1000
       )
         await new Promise((resolve) => setTimeout(resolve, 1));
     }
     return (log!.counters.bytesWritten - before) / count;
   },
-  suspended: () => nodeInternals(node!).kernel.state.suspended?.size ?? 0,
+  suspended: () => (nodeInternals(node!).kernel as KernelCore).state.suspended?.size ?? 0,
 });

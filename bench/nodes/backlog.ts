@@ -2,6 +2,8 @@
  * One of two nodes: "near" sends as told, 100 messages a turn; "far" counts what it hears. Arguments: name, data directory, the other's
  * name, the port to listen on.
  */
+// Not `view`, because `--against` runs this file with older builds.
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { app, ref, Service, startNode, type Messages } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { obey } from "../lib/obey.ts";
@@ -34,7 +36,7 @@ const node = await startNode({
   peers: { [other!]: dials === "-" ? null : `127.0.0.1:${dials}` },
   accept: "any",
 });
-const outbox = () => nodeInternals(node).kernel.channels.get(other!)?.outbox;
+const outbox = () => (nodeInternals(node).kernel as KernelCore).channels.get(other!)?.outbox;
 
 obey({
   /** Answers when that many are durable. */
@@ -45,7 +47,7 @@ obey({
   },
   /** Answers when that many were heard, with the ms since the first of them. */
   async hear(count: number) {
-    const counter = nodeInternals(node).kernel.state.services.get("counter") as Counter;
+    const counter = (nodeInternals(node).kernel as KernelCore).state.services.get("counter") as Counter;
     let begunAt = 0;
     const from = counter.heard;
     for (;;) {

@@ -1,7 +1,7 @@
 /** A page of metrics with everything that a node can have on it, for the reference and for tests. */
 import { Histogram, Histograms } from "#maceken/base/histogram.js";
 import type { NodePart } from "#maceken/base/part.js";
-import { Kernel } from "#maceken/kernel/kernel.js";
+import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
@@ -10,8 +10,8 @@ import { partsMetricsText } from "#maceken/observe/state/part-metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
 /** One that has not begun. */
-export function newKernel(part?: NodePart): Kernel {
-  return new Kernel({
+export function newKernel(part?: NodePart): KernelCore {
+  return new KernelCore({
     part,
     name: "bank",
     app: new AppDefinition({ version: 1 }),

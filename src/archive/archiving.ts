@@ -6,7 +6,7 @@ import { Worker } from "node:worker_threads";
 import { type Duration, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
-import type { Kernel } from "../kernel/kernel.ts";
+import type { KernelView } from "../kernel/kernel-view.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
 import { openStore } from "./archive-location.ts";
@@ -69,7 +69,7 @@ export class Archiving {
   }
 
   /** The node is ready, and its log is open. */
-  begin({ options, incarnation, state }: Kernel, directory: string, takeSnapshot: () => Promise<void>): void {
+  begin({ options, incarnation, state }: KernelView, directory: string, takeSnapshot: () => Promise<void>): void {
     const grownAfterTurn = state.restoredWith?.grownAfterTurn;
     this.#node = { name: options.name, incarnation, grownAfterTurn, directory, also: this.#also };
     this.#takeSnapshot = takeSnapshot;

@@ -93,13 +93,13 @@ export class Driver {
     const { kernel } = node;
     this.#node = node;
     this.#begun = true;
-    this.passed = kernel.options.part && this.#passing(kernel.options.part);
-    this.#begunTurn = kernel.executed;
+    this.passed = kernel.view.options.part && this.#passing(kernel.view.options.part);
+    this.#begunTurn = kernel.view.executed;
     this.#onBegun = begun;
     this.#orFail(() => this.#perform(effects));
     this.#drain();
     this.#flush(true);
-    if (kernel.options.audit === "rolling")
+    if (kernel.view.options.audit === "rolling")
       this.#audit = new RollingAudit(
         kernel,
         this.#ports.scheduler,
@@ -140,7 +140,7 @@ export class Driver {
 
   #considerBegun(): void {
     const { kernel } = this.#node;
-    if (this.#onBegun === undefined || kernel.durable < this.#begunTurn || kernel.isMakingRoom) return;
+    if (this.#onBegun === undefined || kernel.view.durable < this.#begunTurn || kernel.view.isMakingRoom) return;
     const begun = this.#onBegun;
     this.#onBegun = undefined;
     begun();
@@ -149,7 +149,7 @@ export class Driver {
   /** Why requests from outside are refused at the moment; undefined when they are accepted. */
   get heldBack(): string | undefined {
     if (!this.#begun) return "the node is not ready";
-    return this.#ports.ownership?.lack ?? this.#node.log?.lack ?? this.#node.kernel.heldBack;
+    return this.#ports.ownership?.lack ?? this.#node.log?.lack ?? this.#node.kernel.view.heldBack;
   }
 
   /** `more`: others may come in the same round of the event loop. They become one step at its end. */
@@ -190,7 +190,7 @@ export class Driver {
   get gathersCalls(): boolean {
     if (!this.#begun) return false;
     const { kernel } = this.#node;
-    return kernel.waitingRequests === 0 && this.#gathered.length < kernel.limits.turnsPerStep - 1;
+    return kernel.view.waitingRequests === 0 && this.#gathered.length < kernel.view.limits.turnsPerStep - 1;
   }
 
   operate(operation: Operation, answered: Answered): void {
@@ -495,7 +495,7 @@ export class Driver {
       log.liveBytes < this.#noSnapshotBelowBytes
     )
       return;
-    if (!kernel.heap.shapes.hasFormerNames && !isSnapshotDue(log, this.#snapshotPolicy)) return;
+    if (!kernel.view.heap.shapes.hasFormerNames && !isSnapshotDue(log, this.#snapshotPolicy)) return;
     this.snapshot(() => {});
   }
 
@@ -528,7 +528,7 @@ export class Driver {
     this.#noSnapshotBelowBytes = error === null ? 0 : log.liveBytes + this.#snapshotPolicy.atLeastBytes / 4;
     if (error === null) {
       // With `keepsSegments`, it may have been given up.
-      if (!this.keepsSegments) this.#node.kernel.heap.shapes.hasFormerNames = false;
+      if (!this.keepsSegments) this.#node.kernel.forgetFormerNames();
     } else
       this.#node.onNote({
         level: "error",
@@ -551,7 +551,7 @@ export class Driver {
 
   #left(): void {
     if (this.passed === undefined || this.#failed) return;
-    const { durable, executed, waitingRequests } = this.#node.kernel;
+    const { durable, executed, waitingRequests } = this.#node.kernel.view;
     if (durable >= executed && waitingRequests === 0 && this.#ports.ownership?.isOurs !== false) this.passed.left();
   }
 

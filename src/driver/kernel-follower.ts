@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import type { Disk } from "../log/disk/disk.ts";
@@ -85,9 +85,9 @@ export class KernelFollower {
   finish(found: FoundLog, time: TimeOfStep): KernelEffect[] {
     this.catchUp();
     const kernel = this.#kernel;
-    assert(kernel.executed === found.lastTurn, "the log ends with the last turn that was read");
+    assert(kernel.view.executed === found.lastTurn, "the log ends with the last turn that was read");
     const effects = this.loader.finish(time);
-    found.demandAnswers(kernel.state.answers?.files.keys() ?? []);
+    found.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
     return effects;
   }
 }

@@ -4,7 +4,7 @@
  * costs a system call or two, so this is done only when the wall clock and the monotonic clock have come apart. If
  * uptime shows no suspension, somebody has set the wall clock, which does not affect timers.
  */
-import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 
 export interface MachineTime {
   monotonicMs(): number;

@@ -5,7 +5,7 @@
  */
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../kernel/contract/memory-gauge.ts";
-import type { Kernel } from "../kernel/kernel.ts";
+import type { KernelView } from "../kernel/kernel-view.ts";
 import type { Driver } from "./driver.ts";
 import { type EngineHeap, type HeapLimits, HeapPressure } from "./heap-pressure.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
@@ -35,7 +35,7 @@ export interface MemoryGuardPorts {
   /** False for a node without a log, whose start loads nothing. */
   readonly isDurable: boolean;
   /** Asked when the kernel exists. */
-  kernel(): Pick<Kernel, "memory" | "heap">;
+  kernel(): Pick<KernelView, "memory" | "heap">;
   /** Work was paused and goes on, so effects may start again. */
   onResume(): void;
   onNote(note: Note): void;

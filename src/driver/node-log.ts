@@ -4,7 +4,7 @@
  * address: node.ts does that.
  */
 import type { Kernel } from "../kernel/kernel.ts";
-import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import { KernelLoader } from "../kernel/kernel-loader.ts";
 import { openDataDirectory, type DataDirectory, type DataDirectoryOptions } from "../log/disk/data-directory.ts";
@@ -62,6 +62,6 @@ export function recover(kernel: Kernel, found: FoundLog | undefined, time: TimeO
   const loader = new KernelLoader(kernel);
   found.load(loader);
   const effects = loader.finish(time);
-  found.demandAnswers(kernel.state.answers?.files.keys() ?? []);
+  found.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
   return effects;
 }

@@ -120,7 +120,7 @@ export class PassedRequests {
   constructor(part: NodePart, ports: PassingPorts) {
     this.#part = part;
     this.#ports = ports;
-    this.#recoveredTurn = ports.kernel.durable;
+    this.#recoveredTurn = ports.kernel.view.durable;
     this.#links = Array.from({ length: part.count }, (_, index) => ({
       index,
       contact: new PartContact(),
@@ -171,7 +171,7 @@ export class PassedRequests {
 
   /** The part that has the service that a caller asks for; undefined if that is this one. */
   otherPartOf(asked: string): number | undefined {
-    const { app } = this.#ports.kernel.options;
+    const { app } = this.#ports.kernel.view.options;
     const name = app.nameOf(asked);
     const index = name === undefined ? undefined : app.partOf(name, this.#part.count);
     return index === this.#part.index ? undefined : index;
@@ -181,7 +181,7 @@ export class PassedRequests {
     const link = this.#links[index]!;
     const waiting: Waiting = { asked, place: unsent };
     link.waiting.set(number, waiting);
-    const { maxWaitingRequests } = this.#ports.kernel.limits;
+    const { maxWaitingRequests } = this.#ports.kernel.view.limits;
     // Each part keeps its share, so that the requests for one that hangs do not crowd out those for the others.
     if (++this.#waiting > maxWaitingRequests && link.waiting.size > maxWaitingRequests / this.#part.count)
       this.#refuse(link, number, asked, `${link.waiting.size - 1} requests wait for ${this.#nameOf(link)}`);
@@ -280,7 +280,7 @@ export class PassedRequests {
     if (this.otherPartOf(request.service) !== undefined)
       return this.#sendAnswer(line, number, heldBackOutcome(request, "the parts of the node are being upgraded"));
     if (request.mustRead === "live") {
-      link.shownTurn = Math.min(link.shownTurn, kernel.executed);
+      link.shownTurn = Math.min(link.shownTurn, kernel.view.executed);
       this.#isWatched = true;
     }
     this.#ports.take(request);
@@ -291,7 +291,7 @@ export class PassedRequests {
     if (!this.#isWatched) return;
     this.#isWatched = false;
     for (const link of this.#links) {
-      if (link.shownTurn < this.#ports.kernel.durable) {
+      if (link.shownTurn < this.#ports.kernel.view.durable) {
         link.shownTurn = Infinity;
         if (link.line !== undefined) this.#say(link.line, passed.changed);
       }
@@ -444,7 +444,7 @@ export class PassedRequests {
     const others = this.#links.toSpliced(own, 1);
     for (const { index, contact, line } of others) {
       const wasSuspected = contact.isSuspected;
-      contact.check(line?.phase === "ready", this.#ports.kernel.peers.isPaused(nameOfPart(node, index)));
+      contact.check(line?.phase === "ready", this.#ports.kernel.view.peers.isPaused(nameOfPart(node, index)));
       if (wasSuspected && !contact.isSuspected) this.#sendHeld(line!);
     }
     const suspects = others.filter(({ contact }) => contact.isSuspected);
@@ -488,7 +488,7 @@ export class PassedRequests {
 
   /** Call it if all requests that were taken have had their turns, and all answers have been given. */
   left(): void {
-    const { executed } = this.#ports.kernel;
+    const { executed } = this.#ports.kernel.view;
     if (this.#isLeaving) for (const line of this.#lines.values()) this.#say(line, passed.left, executed);
     this.flush();
   }

@@ -5,7 +5,7 @@
  */
 import type { Outcome } from "../base/rejection.ts";
 import type { Kernel } from "../kernel/kernel.ts";
-import type { TimeOfStep } from "../kernel/time/kernel-clock.ts";
+import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { AcceptsAnswer } from "../turn/running/turn-input.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";

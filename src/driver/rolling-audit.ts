@@ -47,7 +47,7 @@ export class RollingAudit {
     const {
       executed,
       counters: { untrackedWrites },
-    } = this.#kernel;
+    } = this.#kernel.view;
     if (!this.#isWalking) {
       if (this.#beganAt === executed) return this.#later(leastPauseMs);
       this.#beganAt = executed;
@@ -57,7 +57,7 @@ export class RollingAudit {
     while (this.#isWalking && this.#scheduler.nowMs() - begun < sliceMs)
       this.#isWalking = this.#kernel.audit(sliceObjects);
     const took = this.#scheduler.nowMs() - begun;
-    if (this.#kernel.counters.untrackedWrites > untrackedWrites) this.#found();
+    if (this.#kernel.view.counters.untrackedWrites > untrackedWrites) this.#found();
     this.#later(Math.max(leastPauseMs, took * share));
   }
 }

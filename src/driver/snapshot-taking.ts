@@ -69,7 +69,7 @@ export class SnapshotTaking {
 
   #spillMessages(): void {
     this.#ports.spillMessages();
-    if (this.#ports.kernel.hasMessagesToSpill && ++this.#spilledBlocks < mostSpilledBlocks)
+    if (this.#ports.kernel.view.hasMessagesToSpill && ++this.#spilledBlocks < mostSpilledBlocks)
       this.#ports.scheduler.nextRound(() => this.#next(() => this.#spillMessages()));
     else if (!this.#ports.isStopped()) this.#begin();
   }
@@ -77,8 +77,8 @@ export class SnapshotTaking {
   #begin(): void {
     const { kernel, log } = this.#ports;
     // Between steps, all executed turns have been appended, so the snapshot begins at a turn that the log knows.
-    this.#snapshot = new KernelSnapshot(kernel, kernel.channels.all(), true);
-    this.#writer = log.beginSnapshot(kernel.executed);
+    this.#snapshot = new KernelSnapshot(kernel, { awaitsPatches: true });
+    this.#writer = log.beginSnapshot(kernel.view.executed);
     this.#bytesWritten = log.counters.bytesWritten;
     this.#write();
   }
@@ -126,8 +126,8 @@ export class SnapshotTaking {
       const message = `the state has untracked writes, and no turn has stored them within ${patchTimeoutMs} ms`;
       return this.#giveUp(new MaceKenError("MK_HEAP_UNTRACKED_WRITE", message));
     }
-    if (waiting.tickedAtTurn !== kernel.executed) {
-      waiting.tickedAtTurn = kernel.executed;
+    if (waiting.tickedAtTurn !== kernel.view.executed) {
+      waiting.tickedAtTurn = kernel.view.executed;
       tick();
     }
     if (!this.#ports.isStopped()) this.#pause();

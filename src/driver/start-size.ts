@@ -3,7 +3,7 @@
  * for everything that turns have made since, even if they have dropped it again (heap/images/load-size.ts). A new snapshot
  * takes the last of these away. memory-guard.ts acts on the result.
  */
-import type { MemoryUse } from "../kernel/waiting/memory-use.ts";
+import type { KernelView } from "../kernel/kernel-view.ts";
 import { criticalShare, distanceShare, type HeapLimits, inMargin, type Pressure } from "./heap-pressure.ts";
 
 /** The size is an estimate, so it must be a little above the limit for the running heap before requests are refused. */
@@ -14,11 +14,11 @@ export class StartSize {
   programBytes: number;
   /** What the process needed when it had loaded the log. Undefined for a new node. */
   loadedBytes: number | undefined;
-  readonly #use: Pick<MemoryUse, "snapshot" | "addedBytes">;
+  readonly #use: Pick<KernelView["memory"], "snapshot" | "addedBytes">;
   readonly #limits: HeapLimits;
   readonly #maxBytes: number;
 
-  constructor(use: Pick<MemoryUse, "snapshot" | "addedBytes">, limits: HeapLimits, programBytes: number) {
+  constructor(use: Pick<KernelView["memory"], "snapshot" | "addedBytes">, limits: HeapLimits, programBytes: number) {
     this.#use = use;
     this.#limits = limits;
     this.programBytes = programBytes;

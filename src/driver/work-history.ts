@@ -1,5 +1,5 @@
 /** Follows what a kernel's turns add, so that the memory guard can leave room for more of the same. */
-import type { Kernel } from "../kernel/kernel.ts";
+import type { KernelView } from "../kernel/kernel-view.ts";
 import type { RecentWork } from "./heap-pressure.ts";
 
 export class WorkHistory implements RecentWork {
@@ -22,7 +22,7 @@ export class WorkHistory implements RecentWork {
     return Math.max(this.#largestBytes, this.#earlierLargestBytes);
   }
 
-  update({ memory, heap }: Pick<Kernel, "memory" | "heap">): void {
+  update({ memory, heap }: Pick<KernelView, "memory" | "heap">): void {
     const addedBytes = memory.addedBytes - this.#addedBytes;
     const gapBytes = heap.patchGapBytes - this.#gapBytes;
     this.#addedBytes = memory.addedBytes;

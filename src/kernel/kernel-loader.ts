@@ -15,8 +15,9 @@ import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-out
 import { callOf } from "../turn/state/payload.ts";
 import { checkApp, countEqual, demandPart } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
+import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelEffect } from "./contract/kernel-effect.ts";
-import type { TimeOfStep } from "./time/kernel-clock.ts";
+import type { TimeOfStep } from "./contract/kernel-input.ts";
 import { judgeHarm } from "./start/upgrade-harm.ts";
 import { changedConstantNotes, upgradeNotes, type UpgradeFacts, warningNote } from "./start/upgrade-facts.ts";
 import { demandRecordFormat, readChannel, readRecord, type RecordHead, RecordNames } from "./records/record.ts";
@@ -41,7 +42,7 @@ const reportEveryBytes = 256 * 1024;
 export class KernelLoader {
   /** Known from `finish` on, also when it throws. */
   upgrade: UpgradeFacts | undefined;
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   readonly #heap: HeapLoader;
   #watch: LogWatch | undefined;
   #look: ((state: NodeState) => void) | undefined;
@@ -61,7 +62,8 @@ export class KernelLoader {
   #unreportedBytes = 0;
 
   /** `skipsHeap`: loads only the channels, and cannot be finished. */
-  constructor(kernel: Kernel, { skipsHeap = false } = {}) {
+  constructor(given: Kernel, { skipsHeap = false } = {}) {
+    const kernel = coreOf(given);
     this.#kernel = kernel;
     this.#skipsHeap = skipsHeap;
     this.#heap = new HeapLoader(kernel.heap);
@@ -304,6 +306,7 @@ export class KernelLoader {
     const waiting: ReplyState[] = [];
     this.#heap.finish((reply) => waiting.push(reply as ReplyState), { type: ReplyState, volatiles: false });
     for (const reply of waiting) this.#kernel.executor.replies.loaded(reply);
+    this.#kernel.durable = this.#kernel.executed;
     return missing.map(({ compiledName }) => compiledName);
   }
 
@@ -314,7 +317,7 @@ export class KernelLoader {
 }
 
 /** Messages that wait for peers belong to the traces of the calls that sent them, as far as these wait for an answer. */
-function restoreTraces({ channels, executor }: Kernel): void {
+function restoreTraces({ channels, executor }: KernelCore): void {
   for (const { outbox, traces } of channels.all()) {
     let number = outbox.sent - outbox.memoryLength;
     for (const payload of outbox.inMemory()) {

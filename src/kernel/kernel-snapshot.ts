@@ -7,6 +7,7 @@ import { Writer } from "../codec/writer.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { HeapSnapshot } from "../heap/images/heap-snapshot.ts";
 import type { Kernel } from "./kernel.ts";
+import { coreOf, type KernelCore } from "./kernel-core.ts";
 import { writeChannel } from "./records/record.ts";
 
 /** Writing a slice of this size takes a quarter of a millisecond, with the audit on. */
@@ -16,8 +17,15 @@ const sliceBytes = 16 * 1024;
  * A snapshot that is being taken. It may be installed only when every turn that it shows is durable: those up to the one that was executed last when the
  * last slice was made.
  */
+interface SnapshotOptions {
+  /** Which channels the snapshot has. Default: all. */
+  readonly hasChannelTo?: (peer: string) => boolean;
+  /** The caller runs a turn whenever `needsPatch` is true at the end. */
+  readonly awaitsPatches?: boolean;
+}
+
 export class KernelSnapshot {
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   readonly #heap: HeapSnapshot;
   readonly atTurn: number;
   readonly #addedBytes: number;
@@ -29,8 +37,10 @@ export class KernelSnapshot {
   readonly #channels: Iterator<Channel>;
   #channel: IteratorResult<Channel> | undefined;
 
-  /** `channels`: those that it has. `awaitsPatches`: the caller runs a turn whenever `needsPatch` is true at the end. */
-  constructor(kernel: Kernel, channels = kernel.channels.all(), awaitsPatches = false) {
+  constructor(given: Kernel, { hasChannelTo, awaitsPatches = false }: SnapshotOptions = {}) {
+    const kernel = coreOf(given);
+    const all = kernel.channels.all();
+    const channels = hasChannelTo === undefined ? all : [...all].filter(({ peer }) => hasChannelTo(peer));
     this.#kernel = kernel;
     this.#heap = new HeapSnapshot(kernel.heap, awaitsPatches);
     this.atTurn = kernel.executed;
@@ -98,6 +108,11 @@ export class KernelSnapshot {
 
   end(): void {
     this.#heap.end();
+  }
+
+  /** Ends a snapshot that was written for another log. The node's own log still has every object. */
+  abandon(): void {
+    this.#kernel.heap.logged.endSnapshot(undefined, 0);
   }
 
   /** Call it when the snapshot is durable, so that the next start begins with it. */

@@ -9,17 +9,19 @@ import { failureOutcome, type TurnResult } from "../turn/executor.ts";
 import type { TurnInput } from "../turn/running/turn-input.ts";
 import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
+import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
 
 export class StandbyReads {
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   readonly #loader: KernelLoader;
   readonly #writer = new Writer();
   /** The turn up to which volatile fields are up to date. */
   #turn = 0;
 
   /** The loader must have a state, and must show it. */
-  constructor(kernel: Kernel, loader: KernelLoader) {
+  constructor(given: Kernel, loader: KernelLoader) {
+    const kernel = coreOf(given);
     this.#kernel = kernel;
     this.#loader = loader;
   }

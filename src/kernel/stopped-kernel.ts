@@ -9,23 +9,24 @@ import { declareTables } from "../turn/state/node-state.ts";
 import { noteRetried } from "../turn/returned-work.ts";
 import type { Operation } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
+import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { RunEvent } from "./records/run-ledger.ts";
 import { operationTurn } from "./operations.ts";
 import type { KernelLoader } from "./kernel-loader.ts";
 import type { SystemInput } from "../turn/running/turn-input.ts";
 
 export class StoppedKernel {
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   /** Goes into the first record. */
   #event: RunEvent | undefined;
 
   /** Call it after `finishForInspection`. */
-  constructor(kernel: Kernel, { recorded }: Pick<KernelLoader, "recorded">) {
+  constructor(given: Kernel, { recorded }: Pick<KernelLoader, "recorded">) {
+    const kernel = coreOf(given);
     this.#kernel = kernel;
     kernel.clock.now = recorded.now;
     kernel.clock.skew = recorded.skew;
     kernel.recorder.resume({ ...recorded, lastId: kernel.lastId });
-    kernel.durable = kernel.executed;
     declareTables(kernel.heap, kernel.state);
     // Any other record would say that the process has survived the input that it was trying when it ended. Versions up to
     // 0.2.0 also tried several, with their names one per line, for which other records mean nothing.

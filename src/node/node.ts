@@ -138,7 +138,7 @@ export async function start<S>(
     scheduler: nodeScheduler,
     driver,
     isDurable: durable,
-    kernel: () => kernel,
+    kernel: () => kernel.view,
     onResume: () => Object.keys(app.effects).forEach((effect) => effects.resume(effect)),
     onNote,
   });
@@ -156,9 +156,9 @@ export async function start<S>(
       tracer,
       watch: effectWatch,
       watchdog,
-      above: (key) => effectsAbove(kernel.state, key),
+      above: (key) => effectsAbove(kernel.view.state, key),
       circle: circleNotes(onNote),
-      isPaused: (name) => memory.isPaused || kernel.state.paused?.has(name) === true,
+      isPaused: (name) => memory.isPaused || kernel.view.state.paused?.has(name) === true,
     },
   );
   watchdog?.watchEffects({ running: () => effectWatch.running, all: () => effects.underWay });
@@ -202,7 +202,7 @@ export async function start<S>(
     lock.announce();
     await gate.prepared();
   }
-  const log = found === undefined ? null : lockedLog.begin(found, kernel);
+  const log = found === undefined ? null : lockedLog.begin(found, kernel.view);
   if (log !== null) opened.closeWith(() => lockedLog.close());
   const http = await listenAt(node, "services");
   if (http !== undefined) opened.closeWith(callsArriveAt(http.port));
@@ -218,10 +218,10 @@ export async function start<S>(
     woken ??
     withSettingsNoted(
       () => kernel.birth(clock.atStart()),
-      () => kernel.state.services,
+      () => kernel.view.state.services,
       onNote,
     );
-  if (isWorthwhile(crashNote, kernel.ledger.uncleanStops)) {
+  if (isWorthwhile(crashNote, kernel.view.ledger.uncleanStops)) {
     await crashNote.prepare?.();
     effectWatch.begin();
   }
@@ -244,12 +244,12 @@ export async function start<S>(
   setTimeout(() => watchdog?.start(), watchdogAfterReadyMs).unref();
 
   // What only a running node has.
-  storage.archive?.begin(kernel, directory, node.snapshot);
+  storage.archive?.begin(kernel.view, directory, node.snapshot);
   watchAbsentPeers({
     peers: [...options.peering.listed].filter((peer) => !peers.has(peer) && indexOfPart(part, peer) === undefined),
     seeks: storage.log !== undefined,
     listen: node.address.listen && showHostPort(node.address.listen),
-    isAway: (peer) => node.isReady && kernel.peers.reachOf(peer).state === "away",
+    isAway: (peer) => node.isReady && kernel.view.peers.reachOf(peer).state === "away",
     onNote,
   });
   node.openControl();
@@ -292,15 +292,15 @@ async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined
 /** Its functions may be passed on without it: they do not need `this`. */
 function maceNode<S>(running: RunningNode, key: string, tracer: Tracer | undefined): MaceNode<S> {
   const { kernel, http, address } = running;
-  const statusOf = statusChooser(kernel.options.app.httpOptions, running.options.onNote);
-  const { name, part } = kernel.options;
+  const statusOf = statusChooser(kernel.view.options.app.httpOptions, running.options.onNote);
+  const { name, part } = kernel.view.options;
   const node: MaceNode<S> = {
     name: part?.node ?? name,
     ...(part && { part: `${part.index}/${part.count}` }),
     key,
     address,
     get turn() {
-      return kernel.durable;
+      return kernel.view.durable;
     },
     client: (service, calls) =>
       localClient(service, running.call, calls, tracer && (() => tracer.incoming()), statusOf) as never,

@@ -71,11 +71,11 @@ export class StoppedNode {
     const loader = new KernelLoader(kernel);
     log.load(loader);
     loader.finishForInspection();
-    log.demandAnswers(kernel.state.answers?.files.keys() ?? []);
+    log.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
     const stopped = (this.#kernel = new StoppedKernel(kernel, loader));
-    this.#executed = () => kernel.executed;
+    this.#executed = () => kernel.view.executed;
     this.answer = controlHandler({
-      kernel,
+      kernel: kernel.view,
       // What waits runs when the node starts.
       effects: { progressOf: () => undefined, hurry: () => false, resume: () => {} },
       async operate(operation) {

@@ -101,6 +101,13 @@ export class Outbox {
     return this.#turnTo(number)?.payloadOf(number);
   }
 
+  /** For observers: like `payloadOf`, but it asks for no block. */
+  peek(number: number): Uint8Array | undefined {
+    if (number > this.#storedUpTo) return this.payloadOf(number);
+    const stored = this.#blocks.find(({ last }) => number <= last);
+    return stored && this.#loaded.get(stored.block)?.payloadOf(number);
+  }
+
   /** Moves on to the block of a message. Also asks for the next block, and frees all others. */
   #turnTo(number: number): LoadedBlock | undefined {
     const at = this.#blocks.findIndex(({ last }) => number <= last);

@@ -179,7 +179,7 @@ export class World {
     const { nodes } = this.#definition;
     const { node, app, part } = this.#members.get(name)!;
     const { timeline } = this;
-    const ownWork = new OwnWork(name, this.#options.maxTurnsInARow, () => this.machines.get(name)!.kernel!.state);
+    const ownWork = new OwnWork(name, this.#options.maxTurnsInARow, () => this.machines.get(name)!.kernel!.view.state);
     return new SimulatedMachine({
       name,
       app,
@@ -211,7 +211,7 @@ export class World {
           machine: (node) => this.machines.get(node),
           violated: (property, what) => this.violated(property, what),
           begins: (input, consumed, clock) => {
-            const { state } = machine.kernel!;
+            const { state } = machine.kernel!.view;
             const notice = this.#circling.begins(name, input, consumed, state, timeline.nowMs);
             if (notice !== undefined) this.#options.onCircling?.(notice);
             const livelock = ownWork.begins(input, consumed, clock, state);
@@ -329,7 +329,7 @@ export class World {
       if (!this.#isOver) await this.#settle();
       if (!this.#isOver && this.#options.checksReference && !this.#isBackInTime) this.#compare();
       for (const { kernel } of this.machines.values())
-        for (const handler of handlersOf(kernel?.state.services ?? [])) this.#options.seen?.handlers.add(handler);
+        for (const handler of handlersOf(kernel?.view.state.services ?? [])) this.#options.seen?.handlers.add(handler);
     } finally {
       remove();
     }
@@ -467,12 +467,12 @@ export class World {
     // Of the last version that ran.
     const members = Array.from(this.#members.values(), (member) => ({
       ...member,
-      app: this.machines.get(member.name)!.kernel?.options.app ?? member.app,
+      app: this.machines.get(member.name)!.kernel?.view.options.app ?? member.app,
     }));
     const calls = new Map(this.clients.map(({ id, calls: encoded }) => [id, encoded]));
     const final = new Map(
       [...this.machines].flatMap(([name, { kernel, hasDeparted }]) =>
-        kernel === undefined || hasDeparted ? [] : [[name, kernel.state] as const],
+        kernel === undefined || hasDeparted ? [] : [[name, kernel.view.state] as const],
       ),
     );
     const difference = referenceDifference(this.history.inOrder(), members, calls, final);

@@ -69,7 +69,7 @@ export class NodeUnderTest {
   service(asked: string): object {
     const name = this.serviceName(asked);
     const { kernel } = this.#partWith(asked).machine;
-    const service = kernel && findService(kernel.state, name);
+    const service = kernel && findService(kernel.view.state, name);
     if (service === undefined)
       throw new MaceKenError(
         "MK_SERVICE_UNKNOWN",
@@ -109,7 +109,7 @@ export class NodeUnderTest {
     return this.#inTurn(async () => {
       const hasNoRequests = (): boolean => {
         calls.isPaused = true;
-        return (machine.process?.kernel.waitingRequests ?? 0) === 0;
+        return (machine.process?.kernel.view.waitingRequests ?? 0) === 0;
       };
       try {
         await progress.reach({ kind: "state", holds: hasNoRequests });
@@ -128,7 +128,7 @@ export class NodeUnderTest {
     return this.#inTurn(async () => {
       await progress.reach({ kind: "idle" });
       for (const { kernel } of parts.map(({ machine }) => machine))
-        if (kernel !== undefined) withTraps(() => demandNewClasses(kernel.state, app, name));
+        if (kernel !== undefined) withTraps(() => demandNewClasses(kernel.view.state, app, name));
       // If the first cannot start, nothing has changed yet.
       for (const part of parts.slice(1)) part.rehearse(app);
       for (const part of parts) {

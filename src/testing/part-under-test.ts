@@ -135,19 +135,25 @@ export class PartUnderTest {
         recovered: (lastTurn) => sent.cut(name, lastTurn),
         begins: (input, { kind }, { turnNumber }) => {
           sent.begins(member, turnNumber, input);
-          const livelock = system.livelocks.begins(node, input, machine.kernel!.state, kind === "call", progress.nowMs);
+          const livelock = system.livelocks.begins(
+            node,
+            input,
+            machine.kernel!.view.state,
+            kind === "call",
+            progress.nowMs,
+          );
           if (livelock !== undefined) progress.fail(livelock);
         },
         ran: (turn) => {
           const { clock, consumed, outputs } = turn;
           system.livelocks.ran(turn);
-          if (!this.#passesOn(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.state);
+          if (!this.#passesOn(consumed)) sent.ran(member, clock.turnNumber, outputs, machine.kernel!.view.state);
         },
         acknowledged() {},
         failed: (input, error) => {
           system.thrown.add(error);
           if (world === undefined) return;
-          const handler = handlerOf(input, machine.kernel!.state);
+          const handler = handlerOf(input, machine.kernel!.view.state);
           progress.fail(new RuleBroken(noHandlerThrows, `${node}: ${handler}: ${messageOf(error)}`, error));
         },
         settled: () => system.settled(),
@@ -213,7 +219,7 @@ export class PartUnderTest {
       { path: dataPath, name, salt: () => 0 },
       { ...log, onDurable() {}, onFailed() {} },
     );
-    const { crashNote, restoredAs, ...options } = machine.kernel!.options;
+    const { crashNote, restoredAs, ...options } = machine.kernel!.view.options;
     const kernel = new Kernel({ ...options, app: app.outside(this.#app.effects), random: () => 0.5 });
     withTraps(() => recover(kernel, found, new MachineClock(machine.clock).now()));
   }
@@ -249,7 +255,7 @@ export class PartUnderTest {
     const { kernel } = process;
     return new LazyHttp({
       app: this.#app,
-      kernel,
+      kernel: kernel.view,
       submit: (request, answered) => void this.#settings.submit(request).then(answered),
       notReady: () => process.driver?.heldBack,
       figures: () => ({ unanswered: process.driver!.unanswered, isHeldBack: process.driver!.heldBack !== undefined }),
@@ -259,7 +265,7 @@ export class PartUnderTest {
 
   get #letters(): readonly DeadLetterReport[] {
     const { kernel } = this.machine;
-    return kernel === undefined ? [] : deadLetterReports(kernel, { command: "dead ls" }, Infinity).letters;
+    return kernel === undefined ? [] : deadLetterReports(kernel.view, { command: "dead ls" }, Infinity).letters;
   }
 
   /** From now on the test knows of them. */

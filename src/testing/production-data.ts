@@ -39,7 +39,7 @@ export async function productionData(
   if (stored > 1)
     demandOneMoment(
       node,
-      Array.from({ length: stored }, (_, index) => readDirectory(partDirectory(path, index)).kernel),
+      Array.from({ length: stored }, (_, index) => readDirectory(partDirectory(path, index)).kernel.view),
     );
   if (parts === undefined || parts === stored) return data;
   const divide = parts > stored ? `, or divide a backup first: \`maceken restore BACKUP TARGET --parts ${parts}\`` : "";

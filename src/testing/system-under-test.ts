@@ -83,7 +83,7 @@ export class SystemUnderTest {
   ) {
     this.#startLine = startLine;
     const livelocks = new LivelockWatch(maxTurnsInARow, () =>
-      [...this.#parts.values()].flatMap(({ machine }) => machine.kernel?.state ?? []),
+      [...this.#parts.values()].flatMap(({ machine }) => machine.kernel?.view.state ?? []),
     );
     this.#startedAt = now === undefined ? usualStart : now.getTime();
     const timeline = new Timeline(new SeededChoices(seed));
@@ -367,7 +367,7 @@ function keyOf(name: string, given: ReadonlyMap<string, string>, parts: Readonly
   const own = given.get(name);
   if (own !== undefined && own !== "") return own;
   for (const { machine } of parts.values()) {
-    const pinned = machine.kernel?.channels.get(name)?.key;
+    const pinned = machine.kernel?.view.channels.get(name)?.key;
     if (pinned !== undefined && pinned !== "") return pinned;
   }
   return simulatedKey(name);

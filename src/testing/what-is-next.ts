@@ -28,13 +28,13 @@ export function whatIsNext(nodes: ReadonlyMap<string, PartUnderTest>, nowMs: num
       other.push(`${inWords} is down`);
       continue;
     }
-    const { state, channels } = machine.kernel;
+    const { state, channels } = machine.kernel.view;
     for (const { peer, sent, acknowledged } of channels.all()) {
       const other = nodes.get(peer);
       const isThere = other !== undefined;
       if (sent === acknowledged || (isThere && other.machine.process === undefined)) continue;
       // Acknowledgements may wait for the next tick, and time stands still.
-      if (isThere && sent <= (other.machine.kernel?.channels.get(name)?.received ?? 0)) continue;
+      if (isThere && sent <= (other.machine.kernel?.view.channels.get(name)?.received ?? 0)) continue;
       if (!isThere) absent.add(peer);
       cutOff.push(`${node} waits for ${peer}, which ${isThere ? "it cannot reach" : "is not in this system"}`);
     }

@@ -18,6 +18,7 @@ import { type MaceNode, startNode } from "#maceken/index.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
+import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { identityName } from "#maceken/transport/identity-node.js";
@@ -71,7 +72,7 @@ class Archived {
     const { kernel, snapshot } = nodeInternals(this.node);
     this.writer = new ArchiveWriter({
       name: "counter",
-      incarnation: kernel.incarnation,
+      incarnation: kernel.view.incarnation,
       directory,
       also: [identityName],
       disk,
@@ -110,14 +111,17 @@ class Archived {
     const stretch = stretchWith(await stretchesIn(this.store), wanted, "memory");
     const fetched = await fetchMoment(this.store, stretch, wanted, disk, directory);
     const { kernel } = readDirectory(directory);
-    await fetchAnswers(this.store, stretch, fetched, kernel.state.answers?.files.keys() ?? [], disk, directory);
-    assert.equal(kernel.executed, fetched.turn);
+    await fetchAnswers(this.store, stretch, fetched, kernel.view.state.answers?.files.keys() ?? [], disk, directory);
+    assert.equal(kernel.view.executed, fetched.turn);
     return { directory, kernel };
   }
 
   async valueAt(wanted: Wanted): Promise<{ readonly turn: number; readonly value: number }> {
     const { kernel } = await this.restore(wanted);
-    return { turn: kernel.executed, value: (kernel.state.services.get("counter") as unknown as Counter).count };
+    return {
+      turn: kernel.view.executed,
+      value: (kernel.view.state.services.get("counter") as unknown as Counter).count,
+    };
   }
 
   /** Goes on from there, as a new incarnation. */
@@ -184,7 +188,7 @@ test("a time means the last turn until then", async () => {
   for (let i = 0; i < 4; i++) {
     await archived.add(2);
     await new Promise((resolve) => setTimeout(resolve, 4));
-    times.push([nodeInternals(archived.node).kernel.recorded.now + 1, archived.node.turn]);
+    times.push([coreOf(nodeInternals(archived.node).kernel).recorded.now + 1, archived.node.turn]);
   }
   await archived.archive();
   await archived.node.stop();
@@ -393,7 +397,7 @@ test("long answers and messages that wait for a peer are in the archive too", as
   const names = readdirSync(archived.directory).filter((name) => /^(?:outbox|answers)-/.test(name));
   assert.ok(names.some((name) => name.startsWith("outbox-")));
   assert.equal(await ask("a"), "a".repeat(1_000_000));
-  assert.equal(nodeInternals(archived.node).kernel.state.dead.size, 150);
+  assert.equal(nodeInternals(archived.node).kernel.view.state.dead.size, 150);
   await archived.node.stop();
 });
 
@@ -429,7 +433,9 @@ test("archives that releases have written can be restored", async () => {
     ] as const) {
       const directory = mkdtempSync(join(root, "fixture-"));
       await fetchMoment(store, stretches[0]!, { turn }, disk, directory);
-      const { list } = readDirectory(directory).kernel.state.services.get("numbers") as unknown as { list: number[] };
+      const { list } = readDirectory(directory).kernel.view.state.services.get("numbers") as unknown as {
+        list: number[];
+      };
       assert.deepEqual(
         list,
         Array.from({ length }, (_, i) => i + 1),

@@ -4,7 +4,7 @@
  */
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import { Kernel } from "#maceken/kernel/kernel.js";
+import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { openDataDirectory } from "#maceken/log/disk/data-directory.js";
 import type { Disk } from "#maceken/log/disk/disk.js";
@@ -36,7 +36,7 @@ const services = appOf({
 const time = { monotonicMs: 1_000, wallMs: 1_700_000_000_000 };
 
 export interface Recovered {
-  readonly kernel: Kernel;
+  readonly kernel: KernelCore;
   /** Everything a flipped bit may not change: the heap, the marks of the channels, turns and numbers. */
   readonly digest: string;
   begin(): TurnLog;
@@ -62,7 +62,7 @@ export function recoverNode(disk: Disk, sizes: LogSizes, onDurable: (turn: numbe
     },
   });
   let random = 1;
-  const kernel = new Kernel({
+  const kernel = new KernelCore({
     name: "a",
     app: services as never,
     random: () => (random = (random * 48271) % 2147483647) / 2147483647,
@@ -99,7 +99,7 @@ function begun(log: TurnLog, markBorn: () => void): TurnLog {
   return log;
 }
 
-function digestOf(kernel: Kernel, manifest: object): string {
+function digestOf(kernel: KernelCore, manifest: object): string {
   const channels = [...kernel.channels.all()].map(
     ({ peer, incarnation, key, sent, released, acknowledged, received, executed, consumed, outbox }) =>
       [peer, incarnation, key, sent, released, acknowledged, received, executed, consumed, outbox.payloadBytes].join(),
@@ -122,7 +122,7 @@ export interface LogSizes {
 
 /** A node at work. */
 export class MemoryNode {
-  readonly kernel: Kernel;
+  readonly kernel: KernelCore;
   readonly #disk: MemoryDisk;
   readonly #log: TurnLog;
   #durable = 0;

@@ -139,5 +139,5 @@ async function contentsSoon(path: string): Promise<Buffer> {
 
 /** The state, apart from what each start writes of the machine's clocks. */
 function textOf(node: object): string {
-  return exactText({ ...nodeInternals(node).kernel.state, clock: undefined });
+  return exactText({ ...nodeInternals(node).kernel.view.state, clock: undefined });
 }

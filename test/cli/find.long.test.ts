@@ -108,7 +108,9 @@ before(async () => {
   await orders.client("orders").note(hostile);
   await until(
     "both orders wait",
-    () => nodeInternals(stock).kernel.state.deferred.size === 2 && nodeInternals(orders).kernel.state.dead.size === 2,
+    () =>
+      nodeInternals(stock).kernel.view.state.deferred.size === 2 &&
+      nodeInternals(orders).kernel.view.state.dead.size === 2,
   );
 });
 after(() => Promise.all([orders.stop(), stock.stop()]));
@@ -271,7 +273,7 @@ test("the page asks each node with its own token, and fits a phone", {
 });
 
 test("messages that wait on the disk are found", async () => {
-  const outbox = nodeInternals(orders).kernel.channels.get("mails")!.outbox;
+  const outbox = nodeInternals(orders).kernel.view.channels.get("mails")!.outbox;
   for (let first = 0; outbox.blocks.length === 0; first += 10) await orders.client("orders").flood(first);
   const [found] = await results(both(), "mail-4005");
   assert.deepEqual(
@@ -283,7 +285,7 @@ test("messages that wait on the disk are found", async () => {
 test("hits are bounded, turns run during a search, and a search that ends early says so", async () => {
   await orders.client("orders").remind(20_000);
   const { kernel } = nodeInternals(orders);
-  const node = { kernel, effects: { progressOf: () => undefined } };
+  const node = { kernel: kernel.view, effects: { progressOf: () => undefined } };
   const { hits, more } = await findWaiting(node, matchingWord("reminder"), 60_000);
   assert.deepEqual([hits.length, more], [20, ["timer"]]);
   let hasPaused = false;

@@ -127,7 +127,7 @@ const mistakes: [what: string, make: () => unknown, message: RegExp, remedy: Reg
   ],
   [
     "a write outside of a turn",
-    () => void ((nodeInternals(node).kernel.state.services.get("shop") as Shop).total = 5),
+    () => void ((nodeInternals(node).kernel.view.state.services.get("shop") as Shop).total = 5),
     /#Shop\) was changed outside of a turn/,
     /this\.turn\.schedule\(…\).* instead of setTimeout/,
   ],

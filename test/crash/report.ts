@@ -56,7 +56,7 @@ export interface ThirdState {
 
 export function reportOf(node: MaceNode<unknown>): NodeReport {
   const { kernel, log } = nodeInternals(node);
-  const { state, counters } = kernel;
+  const { state, counters } = kernel.view;
   const pending: Record<string, number> = {
     calls: state.calls.size,
     effects: state.effects.size,
@@ -64,10 +64,10 @@ export function reportOf(node: MaceNode<unknown>): NodeReport {
     deferred: state.deferred.size,
     timers: [...state.timers.values()].filter((timer) => timer.periodMs === 0).length,
   };
-  for (const channel of kernel.channels.all()) pending[`to ${channel.peer}`] = channel.outbox.length;
+  for (const channel of kernel.view.channels.all()) pending[`to ${channel.peer}`] = channel.outbox.length;
   return {
     turn: node.turn,
-    executed: kernel.executed,
+    executed: kernel.view.executed,
     dead: [...state.dead.values()].map(
       ({ input, error }) => `${whatOf(input as { kind: string; effect?: EffectState })}: ${error.slice(0, 200)}`,
     ),

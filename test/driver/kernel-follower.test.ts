@@ -94,7 +94,7 @@ async function begin(name: string) {
 }
 
 function assertSame(kernel: Kernel, node: object): void {
-  const itemsOf = ({ state }: Kernel): unknown => (state.services.get("shop") as Shop).items;
+  const itemsOf = ({ view: { state } }: Kernel): unknown => (state.services.get("shop") as Shop).items;
   assert.deepEqual(itemsOf(kernel), itemsOf(nodeInternals(node).kernel));
 }
 

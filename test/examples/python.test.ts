@@ -118,7 +118,7 @@ for (const release of releases())
     const options = { encoding: "utf8", maxBuffer: 1e8 } as const;
     const { stdout, stderr } = spawnSync(python3, [join(example, "state.py"), directory], options);
     const expected: string[] = [];
-    for (const [name, service] of readDirectory(directory).kernel.state.services)
+    for (const [name, service] of readDirectory(directory).kernel.view.state.services)
       for (const [field, value] of Object.entries(service))
         expected.push(`${name}.${field} = ${JSON.stringify(plain(value, new Set()))}`);
     // Code outside of a class cannot see its private fields.

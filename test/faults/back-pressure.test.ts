@@ -99,19 +99,19 @@ describe("back-pressure", () => {
         })),
       );
     for (let request = 1; request <= 100; request++) ask(request);
-    const executed = kernel.executed - 1;
+    const executed = kernel.view.executed - 1;
     assert.ok(executed >= 11 && executed <= 16, `${executed} turns were executed`);
     assert.deepEqual([answered.size, refused.size], [0, 100 - executed - 30], "30 wait, the others are refused");
     assert.ok(
       !last.some(({ kind }) => kind === "again" || kind === "alarm"),
       "a full node waits, it does not turn in circles",
     );
-    for (let i = 0; i < 50; i++) note(step({ kind: "durable", turn: kernel.executed }));
+    for (let i = 0; i < 50; i++) note(step({ kind: "durable", turn: kernel.view.executed }));
     assert.equal(answered.size, executed + 30);
     ask(101);
-    note(step({ kind: "durable", turn: kernel.executed }));
+    note(step({ kind: "durable", turn: kernel.view.executed }));
     assert.ok(answered.has(101));
-    assert.equal((kernel.state.services.get("recorder") as Recorder).got.length, executed + 31);
+    assert.equal((kernel.view.state.services.get("recorder") as Recorder).got.length, executed + 31);
   });
 });
 

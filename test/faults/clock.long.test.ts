@@ -154,7 +154,7 @@ test("F14: while a sync takes long, timers run, what they answer waits for the d
     NodeDisk.prototype.sync = callSync;
     // The policy must not choose the blocking way, which would stop the world as a slow disk does not.
     NodeDisk.prototype.syncNow = () => assert.fail("a blocking sync on a slow disk");
-    const clock = kernel.state.services.get("clock") as Clock;
+    const clock = kernel.view.state.services.get("clock") as Clock;
     const { groups } = log!.counters;
     let answered = 0;
     const asked = Array.from({ length: 200 }, () =>
@@ -164,7 +164,7 @@ test("F14: while a sync takes long, timers run, what they answer waits for the d
     );
     await until("all timers have fired although nothing of it is durable", () => clock.fired.length === 200);
     assert.equal(answered, 0, "answers wait for the sync");
-    assert.ok(kernel.durable < kernel.executed);
+    assert.ok(kernel.view.durable < kernel.view.executed);
     assert.ok(log!.counters.groups - groups <= 1, "one group");
     assert.ok(log!.pendingBytes < 400 * 1024, `${log!.pendingBytes} bytes wait`);
     goOn();

@@ -19,7 +19,7 @@ describe("ten thousand peers", () => {
       node.connect(peer, 1);
       node.say(peer, 1);
     }
-    const hub = node.kernel.state.services.get("hub") as Counter;
+    const hub = node.kernel.view.state.services.get("hub") as Counter;
     assert.equal(hub.count, peers);
     node.closed = 0;
     node.pass(defaultLimits.idleConnectionMs / 2, 4);

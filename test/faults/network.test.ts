@@ -99,7 +99,7 @@ test("F24: single bytes, resets in the middle of frames, delays, one way silent 
   await until("everything is answered", async () => (await answered()) === sent);
   assert.deepEqual((await b.client("talker").look()).heard, upTo(sent));
   assert.deepEqual(await answersOf(a), upTo(sent));
-  assert.equal(nodeInternals(a).kernel.channels.get("b")!.outbox.length, 0);
+  assert.equal(nodeInternals(a).kernel.view.channels.get("b")!.outbox.length, 0);
 });
 
 const hello = (over: Partial<Hello> = {}): Uint8Array =>

@@ -7,6 +7,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
@@ -60,7 +61,7 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
   );
   assert.match(await (await get("metrics")).text(), /^maceken_held_back 1$/m);
   assert.equal((await near.client("talker").look()).told, taken, "who sends nothing there is answered");
-  const waiting = nodeInternals(near).kernel.channels.get("far")!.outbox.weightBytes;
+  const waiting = coreOf(nodeInternals(near).kernel).channels.get("far")!.outbox.weightBytes;
   assert.ok(waiting > quotaBytes / 2 && waiting < quotaBytes, `${waiting} bytes wait`);
 
   await near.stop();
@@ -95,7 +96,7 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
   const count = 30_000;
   for (let told = 0; told < count; ) told = await near.client("talker").tell("far", 250, 1000);
   const boundBytes = 8 * 1024 * 1024;
-  const outboxOf = (node: object) => nodeInternals(node).kernel.channels.get("far")!.outbox;
+  const outboxOf = (node: object) => coreOf(nodeInternals(node).kernel).channels.get("far")!.outbox;
   assert.equal(outboxOf(near).length, count);
   assert.ok(outboxOf(near).memoryBytes < boundBytes, `${outboxOf(near).memoryBytes} bytes in memory`);
   assert.ok(blocks() >= 20, `${blocks()} blocks`);

@@ -144,7 +144,7 @@ test("F12, F06: a directory put back in time is noticed by whoever was told more
         `${count} lines are heard and acknowledged`,
         async () =>
           (await heard()).length >= count &&
-          nodeInternals(nodes[teller]()).kernel.channels.get(hearer)!.outbox.length === 0,
+          nodeInternals(nodes[teller]()).kernel.view.channels.get(hearer)!.outbox.length === 0,
       );
       assert.equal((await heard()).length, count);
     };

@@ -3,7 +3,7 @@
  * calls wait for its answer.
  */
 import { incarnationTowards } from "#maceken/kernel/peers/channel-restarts.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, readPayload } from "#maceken/turn/state/payload.js";
 import type { Draw } from "../lib/random.ts";
@@ -30,11 +30,11 @@ const methods = [
 
 export class Conversation {
   readonly #random: Draw;
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   readonly #calls = new Set<number>();
   #incarnations = 1;
 
-  constructor(random: Draw, kernel: Kernel) {
+  constructor(random: Draw, kernel: KernelCore) {
     this.#random = random;
     this.#kernel = kernel;
   }

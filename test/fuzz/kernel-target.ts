@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { app, ref, Rejection, Service, type Messages, type Outcome, type Ref } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import { Kernel } from "#maceken/kernel/kernel.js";
+import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { Reader } from "#maceken/codec/reader.js";
 import type { Channel } from "#maceken/protocol/channel.js";
@@ -79,8 +79,8 @@ export class Keeper extends Service {
   }
 }
 
-const newKernel = (key: string, random: Draw): Kernel =>
-  new Kernel({
+const newKernel = (key: string, random: Draw): KernelCore =>
+  new KernelCore({
     name: "a",
     app: app({ version: 1 }).service("keeper", () => new Keeper()) as never,
     peering: {
@@ -108,7 +108,7 @@ export class KernelTarget implements FuzzTarget {
   readonly tally: Tally = { accepted: 0, refused: 0 };
   readonly #random: Draw;
   readonly #key: string;
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   readonly #conversation: Conversation;
   /** The channel of the connection at hand, once it has greeted. */
   #session: Channel | undefined;
@@ -295,8 +295,8 @@ export class KernelTarget implements FuzzTarget {
     for (const chunk of this.#snapshot) loader.snapshotChunk(chunk);
     for (const bytes of this.#records) loader.records(bytes);
     loader.finishForInspection();
-    assert.equal(exactText(again.state), exactText(this.#kernel.state), "a recovery finds what was there");
-    const kept = (kernel: Kernel): unknown =>
+    assert.equal(exactText(again.view.state), exactText(this.#kernel.state), "a recovery finds what was there");
+    const kept = (kernel: KernelCore): unknown =>
       [...kernel.channels.all()]
         .filter(({ recordIndex }) => recordIndex >= 0)
         .map(({ peer, incarnation, key, sent, executed }) => [peer, incarnation, key, sent, executed]);
@@ -319,7 +319,7 @@ function nodeOf(hello: Uint8Array): string {
   return readHello(reader).node;
 }
 
-function marksOf(kernel: Kernel): string {
+function marksOf(kernel: KernelCore): string {
   return [...kernel.channels.all()]
     .map(({ peer, incarnation, key, received, executed, consumed, sent, released, acknowledged }) =>
       [peer, incarnation, key, received, executed, consumed, sent, released, acknowledged].join(),

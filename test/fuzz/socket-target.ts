@@ -97,7 +97,7 @@ export class SocketTarget implements FuzzTarget {
 
   #state(): string {
     const { kernel } = nodeInternals(this.#node);
-    return `${exactText(kernel.state.services)} ${kernel.state.dead.size} ${kernel.channels.size} ${[...kernel.channels.all()].map(({ key, received }) => `${key} ${received}`).join()}`;
+    return `${exactText(kernel.view.state.services)} ${kernel.view.state.dead.size} ${kernel.view.channels.size} ${[...kernel.view.channels.all()].map(({ key, received }) => `${key} ${received}`).join()}`;
   }
 
   get #directory(): string {

@@ -233,7 +233,7 @@ describe("a node's audit", () => {
     while (kernel.audit(100));
     await node.client("shelf").run(poke, 3);
     while (kernel.audit(100));
-    assert.equal(kernel.counters.untrackedWrites, 1);
+    assert.equal(kernel.view.counters.untrackedWrites, 1);
     driver.step({ kind: "tick" });
     assert.ok(
       notes.some((note) => /^MK_HEAP_UNTRACKED_WRITE .*shelf\.kept/.test(note)),

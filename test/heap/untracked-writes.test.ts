@@ -72,10 +72,10 @@ test("what the audit finds is stored without a further request, with the new obj
   const shop = await open(context, "rolling");
   await shop.client.run(poke, body);
   const { kernel } = shop;
-  const { executed } = kernel;
+  const { executed } = kernel.view;
   await until(
     "the write is found and stored",
-    () => kernel.counters.untrackedWrites === 1 && kernel.durable > executed,
+    () => kernel.view.counters.untrackedWrites === 1 && kernel.view.durable > executed,
   );
   assert.deepEqual(await shop.stateAfterCrash(), expectedAfter(body));
 });

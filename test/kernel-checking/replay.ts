@@ -7,7 +7,7 @@ import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
 import { Heap } from "#maceken/heap/heap.js";
 import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/state/node-state.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { TurnExecutor, type ParkOptions, type TurnResult } from "#maceken/turn/executor.js";
 import { stepAside, type StepAside } from "#maceken/kernel/waiting/retry-lanes.js";
@@ -31,18 +31,18 @@ interface Ran {
 
 export class Replay {
   readonly #name: string;
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   readonly #bornAt: number;
   readonly #incarnation: string;
   readonly #ran: Ran[] = [];
   /** A turn that cannot be executed again was among them. */
   #isPartial = false;
 
-  constructor(name: string, born: Kernel) {
+  constructor(name: string, born: KernelCore) {
     this.#name = name;
     this.#kernel = born;
-    this.#bornAt = born.clock.now;
-    this.#incarnation = born.incarnation;
+    this.#bornAt = born.view.clock.now;
+    this.#incarnation = born.view.incarnation;
   }
 
   plan(input: TurnInput): Planned {
@@ -130,7 +130,7 @@ export class Replay {
       const now = outputsOf(result);
       if (now !== outputs) return `turn ${turn} gave out ${outputs}, and without failures ${now}`;
     }
-    const now = stateText({ state: root, lastId } as Kernel);
+    const now = stateText({ state: root, lastId } as KernelCore);
     return now === text
       ? undefined
       : `the surviving turns without failures leave another state: ${firstDifference(text, now)}`;

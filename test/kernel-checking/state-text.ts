@@ -3,13 +3,13 @@
  * the order in which they are reached, collections in their order but for the system's own tables, whose order is nobody's business.
  */
 import { refAddress } from "#maceken/codec/ref-value.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 
 type Fields = Record<string, unknown>;
 
 const unordered = new Set(["timers", "calls", "local", "deferred", "effects", "keys", "sessions", "dead"]);
 
-export function stateText({ state, lastId }: Kernel): string {
+export function stateText({ state, lastId }: KernelCore): string {
   const numbers = new Map<object, number>();
   let text = `last ${lastId}\n`;
   const write = (value: unknown): void => {

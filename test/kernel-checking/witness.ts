@@ -4,7 +4,7 @@
  */
 import { Reader } from "#maceken/codec/reader.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Channel } from "#maceken/protocol/channel.js";
 import { frameType, readHello } from "#maceken/protocol/frame.js";
 import { durableTurn, type SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
@@ -29,7 +29,7 @@ interface ChannelBook {
 }
 
 interface NodeBook {
-  kernel: Kernel | undefined;
+  kernel: KernelCore | undefined;
   executed: number;
   durable: number;
   /** By turn. */
@@ -150,7 +150,7 @@ export class Witness {
   }
 
   /** A process has started: what it found must be what the last turn on its disk had left. */
-  #begins(node: SimulatedNode, book: NodeBook, kernel: Kernel): void {
+  #begins(node: SimulatedNode, book: NodeBook, kernel: KernelCore): void {
     book.kernel = kernel;
     const isBirth = kernel.durable === 0;
     const found = kernel.durable;
@@ -216,7 +216,7 @@ export class Witness {
   }
 
   /** Which turn gave out what. */
-  #observe(executor: TurnExecutor, kernel: Kernel, book: NodeBook): void {
+  #observe(executor: TurnExecutor, kernel: KernelCore, book: NodeBook): void {
     const { run, park } = executor;
     let isRunning = false;
     executor.run = (input, writer, clock, options) => {

@@ -42,7 +42,7 @@ test("kept records of format 4 are read", async (t) => {
   t.after(() => rmSync(directory, { recursive: true }));
   unpackData(fileURLToPath(new URL("../fixtures/formats/records-4", import.meta.url)), directory);
   const { kernel } = await readDirectory(directory);
-  const { text, byKey, lines } = kernel.state.services.get("chat") as any;
+  const { text, byKey, lines } = kernel.view.state.services.get("chat") as any;
   const expected = `${"x".repeat(300)}one two ü😀`;
   assert.deepEqual([text, byKey.get("a"), lines[0]], [expected, expected, expected]);
 });

@@ -42,8 +42,8 @@ class Abandoned {
   step(input: KernelInput): void {
     const kernel = this.#kernel;
     this.#take(kernel.step(input, this.#time()));
-    while (kernel.durable < kernel.executed)
-      this.#take(kernel.step({ kind: "durable", turn: kernel.executed }, this.#time()));
+    while (kernel.view.durable < kernel.view.executed)
+      this.#take(kernel.step({ kind: "durable", turn: kernel.view.executed }, this.#time()));
   }
 
   request(service: string, method: string, ...args: unknown[]): void {

@@ -19,7 +19,7 @@ const planted = [
 
 const named = {
   "driver/driver.ts": ["#performOther"],
-  "kernel/kernel.ts": ["#takeOther"],
+  "kernel/kernel-core.ts": ["#takeOther"],
   "kernel/operations.ts": ["operationTurn"],
   "kernel/start/deadly-inputs.ts": ["nameOf"],
   "kernel/waiting/retry-lanes.ts": ["#isPending", "groupOf"],
@@ -54,7 +54,7 @@ test("the compiler names each place that a new kind concerns", (t) => {
   const { stdout } = spawnSync(process.execPath, [tsc, "-p", "tsconfig.pure.json"], { cwd: copy, encoding: "utf8" });
 
   const found: Record<string, string[]> = {};
-  const declaration = /^(?:(?:export )?function |  (?:readonly )?)(#?\w+)(?:\(|: Readonly)/;
+  const declaration = /^(?:(?:export )?function | {2}(?:readonly )?)(#?\w+)(?:\(|: Readonly)/;
   for (const [, file, line] of stdout.matchAll(/^src\/(\S+)\((\d+),\d+\): error/gm)) {
     const before = read(file!).split("\n").slice(0, Number(line));
     const name = declaration.exec(before.findLast((each) => declaration.test(each)) ?? "")?.[1] ?? "";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import { Kernel } from "#maceken/kernel/kernel.js";
+import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { KernelOptions, Peering } from "#maceken/kernel/contract/kernel-options.js";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import { helloFrame } from "../lib/written.ts";
@@ -22,7 +22,7 @@ const listed: Peering = {
 };
 
 function newKernel(options: Partial<KernelOptions> = {}) {
-  const kernel = new Kernel({
+  const kernel = new KernelCore({
     name: "a",
     app: appOf({ counter: Counter, scripted: Scripted }) as never,
     peering: listed,

@@ -40,7 +40,7 @@ class Hand {
   }
 
   durable(): string[] {
-    return this.step({ kind: "durable", turn: this.kernel.executed });
+    return this.step({ kind: "durable", turn: this.kernel.view.executed });
   }
 
   after(ms: number): string[] {
@@ -169,7 +169,7 @@ test("a peer that wants to rest while something waits for it is dialled again", 
   const idle = new Hand();
   idle.meet(1, "x");
   assert.deepEqual(idle.frame(1, frameType.rest), ["close 1"]);
-  assert.equal(idle.kernel.peers.reachOf("x").state, "resting");
+  assert.equal(idle.kernel.view.peers.reachOf("x").state, "resting");
 });
 
 test("K2: while the disk is slow, a key and an incarnation that come on two connections are taken once", () => {
@@ -177,15 +177,15 @@ test("K2: while the disk is slow, a key and an incarnation that come on two conn
   const hand = new Hand({ unsyncedBytes: 1 });
   const noted = (shorts: string[]): string[] => shorts.filter((each) => each.startsWith("note"));
   hand.step({ kind: "request", request: 1, service: "talker", method: "tell", args: ["x"], via: "http" });
-  const { executed } = hand.kernel;
+  const { executed } = hand.kernel.view;
   for (const connection of [1, 2]) {
     assert.deepEqual(hand.opened(connection, "x"), [`transmit ${connection}`], "a greeting");
     assert.deepEqual(hand.hello(connection), []);
   }
-  assert.equal(hand.kernel.executed, executed);
+  assert.equal(hand.kernel.view.executed, executed);
   assert.deepEqual(noted(hand.durable()), ["note x has proved the configured key"]);
-  assert.equal(hand.kernel.executed, executed + 1);
-  const channel = hand.kernel.channels.get("x")!;
+  assert.equal(hand.kernel.view.executed, executed + 1);
+  const channel = hand.kernel.view.channels.get("x")!;
   assert.deepEqual(
     [channel.key, channel.incarnation, channel.outbox.length],
     ["K", "x-1", 1],

@@ -52,8 +52,8 @@ export class HubNode {
 
   step(input: KernelInput): void {
     this.#take(this.kernel.step(input, this.#time()));
-    while (this.kernel.durable < this.kernel.executed)
-      this.#take(this.kernel.step({ kind: "durable", turn: this.kernel.executed }, this.#time()));
+    while (this.kernel.view.durable < this.kernel.view.executed)
+      this.#take(this.kernel.step({ kind: "durable", turn: this.kernel.view.executed }, this.#time()));
   }
 
   #take(effects: readonly KernelEffect[]): void {

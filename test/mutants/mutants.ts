@@ -147,7 +147,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "reply-at-execution",
-    file: "kernel/kernel.js",
+    file: "kernel/kernel-core.js",
     invariant: "K2",
     find: "this.#unsynced.addOutput(this.executed, output);",
     replace:
@@ -156,7 +156,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "effect-not-run-again",
-    file: "kernel/kernel.js",
+    file: "kernel/kernel-core.js",
     invariant: "K10",
     find: "this.#effectStarts.restore(this.executed);",
     replace: "",

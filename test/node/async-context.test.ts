@@ -383,7 +383,7 @@ const around: Record<string, Record<string, string>> = {
 /** Waits for what goes on after the answer. */
 const rest = (): Promise<void> =>
   until("the node has nothing to do", () => {
-    const { timers, effects, local, calls } = nodeInternals(node).kernel.state;
+    const { timers, effects, local, calls } = nodeInternals(node).kernel.view.state;
     return timers.size + effects.size + local.size + calls.size === 0;
   });
 
@@ -403,14 +403,14 @@ for (const [way, ask] of Object.entries(ways)) {
     const both = (method: string): Promise<unknown> => Promise.all(users.map((whose) => ask(method, whose)));
 
     let answers = both("guarded");
-    await until("both are deferred", () => kernel.state.deferred.size === 2);
+    await until("both are deferred", () => kernel.view.state.deferred.size === 2);
     await eve("open");
     await answers;
     await eve("close" as never);
     assertFound({ schema: "own", guard: "own and none", deferred: "own", ...around[way] });
 
     answers = both("waitsForEvent");
-    await until("both wait", () => kernel.state.suspended?.size === 2);
+    await until("both wait", () => kernel.view.state.suspended?.size === 2);
     await eve("happens");
     await answers;
     await rest();
@@ -423,7 +423,7 @@ for (const [way, ask] of Object.entries(ways)) {
     });
 
     answers = both("shares");
-    await until("both wait", () => kernel.state.suspended?.size === 2);
+    await until("both wait", () => kernel.view.state.suspended?.size === 2);
     await eve("happens");
     await answers;
     assertFound({

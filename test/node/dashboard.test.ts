@@ -171,7 +171,7 @@ test("the first page names handlers that are slow or fail, a stuck call, a full 
   await shop.wrong();
   for (const call of [shop.refuse, shop.break, shop.break, shop.breakLater]) await assert.rejects(call());
   const { kernel } = nodeInternals(node);
-  while (kernel.state.dead.size === 0 || kernel.peers.reachOf("depot").state !== "unreachable")
+  while (kernel.view.state.dead.size === 0 || kernel.view.peers.reachOf("depot").state !== "unreachable")
     await new Promise((next) => setTimeout(next, 10));
   const { attention, counters, refuses } = await answer({ command: "overview" });
   assert.equal(refuses, null);
@@ -186,7 +186,7 @@ test("the first page names handlers that are slow or fail, a stuck call, a full 
   assert.match(attention[0].remedy, /^Start depot if it does not run/);
   const later = await attentionOf(
     {
-      kernel,
+      kernel: kernel.view,
       effects: { progressOf: () => undefined },
       refuses: () => "the disk is full",
       watch: { lately: [], failing: new FailingHandlers() },

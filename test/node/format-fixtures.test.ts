@@ -94,11 +94,11 @@ function compare(found: any): void {
 for (const release of releases()) {
   test(`data of ${release.version}: read without running it`, () => {
     const { kernel, unknownClasses } = readDirectory(copyOf(release));
-    const { state, channels } = kernel;
+    const { state, channels } = kernel.view;
     assert.deepEqual(unknownClasses, []);
     assert.equal(state.version, 3);
     assert.deepEqual(
-      { incarnation: state.incarnation, turn: kernel.executed },
+      { incarnation: state.incarnation, turn: kernel.view.executed },
       { incarnation: release.incarnation, turn: release.turn },
     );
     const service = state.services.get("everything") as any;
@@ -171,7 +171,7 @@ for (const release of releases()) {
     for (const run of [1, 2]) {
       const node = await startNode({ app: everythingApp, name: "everything", data, peers: { peer: null } });
       const { submit, snapshot, kernel } = nodeInternals(node);
-      const service = kernel.state.services.get("everything") as any;
+      const service = kernel.view.state.services.get("everything") as any;
       compare(service.values);
       assert.deepEqual(
         service.values.items.map((item: Item) => [item.label, item.base(), item.own(), item.cache]),
@@ -219,7 +219,7 @@ for (const release of releases()) {
     assert.equal(await answerOf("key of bob's order", "place", "bob", ["screw"]), "screw,14");
     assert.equal(await answerOf("key of the first", "alone", "first"), "first is there");
     assert.equal(await answerOf("key of the second", "alone", "second"), "second is there");
-    const { log } = kernel.state.services.get("orders") as unknown as { log: string[] };
+    const { log } = kernel.view.state.services.get("orders") as unknown as { log: string[] };
     assert.deepEqual([...log].sort(), [
       "alone first",
       "alone second",
@@ -229,7 +229,7 @@ for (const release of releases()) {
       "bob is done, 0 left",
       "bob screw, 0 left",
     ]);
-    assert.deepEqual((kernel.state.services.get("everything") as unknown as { log: string[] }).log, ["effect"]);
+    assert.deepEqual((kernel.view.state.services.get("everything") as unknown as { log: string[] }).log, ["effect"]);
 
     const shelf = new Recorder<string>();
     await using absent = await startNode({
@@ -239,7 +239,7 @@ for (const release of releases()) {
       peers: { everything: listen },
       insecurePlaintext: true,
     });
-    const { outbox } = kernel.channels.get("absent")!;
+    const { outbox } = kernel.view.channels.get("absent")!;
     for (let i = 0; i < 1000 && outbox.length > 0; i++) await new Promise((next) => setTimeout(next, 5));
     assert.deepEqual(
       shelf.got.map((what) => `${what.length} of ${what[0]}`),

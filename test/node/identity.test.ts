@@ -44,7 +44,7 @@ const stop = async (node: MaceNode<any>): Promise<void> => {
   await node.stop();
 };
 const address = (node: MaceNode<any>): string => `127.0.0.1:${node.address.listen!.port}`;
-const channel = (node: MaceNode<any>, peer: string) => nodeInternals(node).kernel.channels.get(peer);
+const channel = (node: MaceNode<any>, peer: string) => nodeInternals(node).kernel.view.channels.get(peer);
 const noted = (code: string): boolean => notes.some((note) => note.code === code);
 
 describe("peers", () => {
@@ -78,7 +78,7 @@ describe("peers", () => {
     const lost = shop.client("relay").forward("bank/recorder.echo", "three");
     await until("the other key is noticed", () => noted("MK_PEER_KEY_CHANGED"));
     assert.equal(channel(shop, "bank")!.key, keys[0]);
-    assert.equal(nodeInternals(thief).kernel.counters.received, 0);
+    assert.equal(nodeInternals(thief).kernel.view.counters.received, 0);
     const gone = await nodeInternals(shop).operate({ kind: "forgetPeer", peer: "bank" });
     assert.ok(gone.ok);
     await assert.rejects(lost, { code: "MK_PEER_LOST" });
@@ -199,7 +199,7 @@ describe("the port of a node", () => {
       /^127\.0\.0\.1:\d+$/,
       "who it was is said",
     );
-    assert.equal(nodeInternals(host).kernel.channels.size, 0);
+    assert.equal(nodeInternals(host).kernel.view.channels.size, 0);
     const guest = await start("visitor", { peers: { fort: address(host) } });
     assert.equal(await guest.client("relay").forward("fort/recorder.echo", "still here"), "still here");
     await stop(guest);

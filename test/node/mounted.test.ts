@@ -363,7 +363,7 @@ test("the dashboard is also a middleware, and is found where the framework leave
 });
 
 test("answers are kept for as long as the program says", async () => {
-  assert.equal(nodeInternals(node).kernel.limits.idempotencyKeepMs, 7 * 86_400_000);
+  assert.equal(nodeInternals(node).kernel.view.limits.idempotencyKeepMs, 7 * 86_400_000);
   const start = (keepAnswers: string): Promise<unknown> =>
     startNode({ app: shop, name: "shop", data: join(data, "other"), keepAnswers: keepAnswers as "7 d" });
   for (const wrong of ["7 months", "0 d", ""]) await assert.rejects(start(wrong), { code: "MK_USAGE" });

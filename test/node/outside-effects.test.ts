@@ -191,14 +191,14 @@ test("an effect ends when its call is cancelled or has waited long enough; a pla
       const begun = keys.length;
       const cancelled = assert.rejects(async () => waiter[method](), { code: "MK_CANCELLED" });
       await until(keys, begun + 1);
-      const [{ promise }] = waitingCalls(kernel.state) as unknown as [{ promise: object }];
+      const [{ promise }] = waitingCalls(kernel.view.state) as unknown as [{ promise: object }];
       await new Promise((resolve) => driver.operate({ kind: "cancelCall", id: idOf(promise) }, resolve));
       await cancelled;
       await until(ended, begun);
       assert.equal(ended.at(-1), `${method} MK_CANCELLED`);
     }
     assert.equal(ended.length, 3);
-    assert.equal(kernel.state.effects.size, 1, "the plain one");
+    assert.equal(kernel.view.state.effects.size, 1, "the plain one");
   } finally {
     await node.stop();
     rmSync(folder, { recursive: true });

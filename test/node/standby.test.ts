@@ -108,7 +108,7 @@ async function outcome(
     /^this process is a standby: counter runs as process 7 on db1\. .* turn \d+, and takes over when/,
   );
   assert.deepEqual(asked, asks && number !== 2 ? ["7@db1 word"] : [], "only another version asks the owner to stop");
-  return kernel.state.version;
+  return kernel.view.state.version;
 }
 
 // The data are of version 2.

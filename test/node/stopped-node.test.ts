@@ -64,7 +64,11 @@ function load(disk: MemoryDisk): { readonly kernel: Kernel; readonly recorded: o
   return { kernel, recorded: loader.recorded };
 }
 
-const shown = ({ kernel: { state, executed, lastId, channels } }: ReturnType<typeof load>): object => ({
+const shown = ({
+  kernel: {
+    view: { state, executed, lastId, channels },
+  },
+}: ReturnType<typeof load>): object => ({
   executed,
   lastId,
   tables: [state.effects, state.dead, state.local, state.calls, state.timers, state.keys, state.deferred].map(

@@ -38,7 +38,7 @@ test("messages that peers have sent and a new version lacks are named, also thos
     for (const { bytes } of b.node.durable) loader.records(bytes);
     loader.finish({ monotonicMs: 0, wallMs: 0 });
     assert.deepEqual(
-      messages.refusedBy(kernel.state, (index) => kernel.channels.at(index)!.peer),
+      messages.refusedBy(kernel.view.state, (index) => kernel.view.channels.at(index)!.peer),
       [
         { what: "shelf.add", count: 2, from: ["a"] },
         { what: "shelf.fail", count: 1, from: ["a"] },

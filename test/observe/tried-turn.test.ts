@@ -24,5 +24,5 @@ test("later turns are not read, because they use names that skipped ones introdu
   const { directory, manifest } = demandDirectory(disk, data);
   const { turns } = turnsInWords(disk, directory, manifest, 2, { tried: { turn: 2, record: new Uint8Array() } });
   assert.deepEqual([...turns], []);
-  assert.equal(readDirectory(data, 1).kernel.executed, 1);
+  assert.equal(readDirectory(data, 1).kernel.view.executed, 1);
 });

@@ -49,7 +49,7 @@ function wordsOf(a: TestNode, first = 1): TurnInWords[] {
   const loader = new KernelLoader(kernel);
   const told: TurnInWords[] = [];
   const words = new TurnWords(
-    (index) => kernel.channels.at(index)?.peer,
+    (index) => kernel.view.channels.at(index)?.peer,
     (turn) => void (turn.turn >= first && told.push(turn)),
   );
   for (const chunk of a.node.snapshot?.chunks ?? []) loader.snapshotChunk(chunk);

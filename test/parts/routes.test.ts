@@ -10,10 +10,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { app, client, partOf, startNode } from "maceken";
+import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { upTo } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
-import { Cart, carts, keyIn, outside, scratch } from "./carts.ts";
+import { type Cart, carts, keyIn, outside, scratch } from "./carts.ts";
 
 const post = (port: number, path: string, args: unknown[], headers = {}) =>
   fetch(`http://127.0.0.1:${port}/${path}`, {
@@ -64,7 +65,7 @@ test("services cannot see parts: senders, addresses and answers are as in one pi
     await node.client(a).tell("other/cart", upTo(300));
     await until("all arrive", async () => (await cart.list()).length + (await node.client(b).list()).length === 600);
     assert.deepEqual([await cart.list(), await node.client(b).list()], [upTo(300), upTo(300)]);
-    const peersOfOther = Array.from(nodeInternals(other).kernel.channels.all(), ({ peer }) => peer);
+    const peersOfOther = Array.from(coreOf(nodeInternals(other).kernel).channels.all(), ({ peer }) => peer);
     return [...seen, peersOfOther, notes.length];
   };
   const whole = await seenWith(1);
@@ -145,7 +146,7 @@ test("when a connection between parts breaks, a request with a key goes on, and 
   const plain = assert.rejects(node.client(b).wait(), { code: "MK_CLIENT_STOPPED", certainlyDidNotRun: false });
   assert.deepEqual(await node.client(b).list(), ["waits"]);
   const { kernel, driver } = nodeInternals(node);
-  kernel.peers.closePeer("carts.1");
+  coreOf(kernel).peers.closePeer("carts.1");
   driver.step({ kind: "tick" });
   await plain;
   await node.client(a).release();
@@ -182,7 +183,7 @@ test("while parts drain, a suspended call still gets the async answer of another
   await alone.client(here).list();
   await alone.stop();
   const node = keep(await startNode({ ...common, parts: 2, drainFrames: true }));
-  await until("the call has ended", () => nodeInternals(node).kernel.state.suspended!.size === 0);
+  await until("the call has ended", () => coreOf(nodeInternals(node).kernel).state.suspended!.size === 0);
   assert.deepEqual(await node.client(here).list(), ["done"]);
   await assert.rejects(node.client(there).ask(`carts/${here}`, "list"), { code: "MK_HELD_BACK" });
 });

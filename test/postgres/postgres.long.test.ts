@@ -234,7 +234,7 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
         onNote: () => {},
       });
     const notedBy = (node: MaceNode<unknown>) =>
-      (nodeInternals(node).kernel.state.services.get("ledger") as Recorder).got;
+      (nodeInternals(node).kernel.view.state.services.get("ledger") as Recorder).got;
     const write = (database: pg.ClientBase | pg.Pool, node: string, method: string, args: string) =>
       database.query("INSERT INTO maceken_messages (node, service, method, args) VALUES ($1, 'ledger', $2, $3)", [
         node,
@@ -266,7 +266,7 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
       notedBy(second),
       numbers.filter((at) => at % 2 === 1),
     );
-    const { dead } = nodeInternals(first).kernel.state;
+    const { dead } = nodeInternals(first).kernel.view.state;
     await until("dead letters", () => dead.size === 4);
     const reasons = [...dead.values()].map(({ error }) => error).join("\n");
     for (const reason of [/there is no method then/, /missing/, /nobody/, /12345678901234567890 would arrive as/])

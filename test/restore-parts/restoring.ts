@@ -125,7 +125,7 @@ export async function beginAll(node: Accounts): Promise<Begun> {
       .catch(() => {});
     await node.client(key).begin(nextKey(key));
   }
-  const { state } = nodeInternals(node).kernel;
+  const { state } = nodeInternals(node).kernel.view;
   await until("held calls and effects", () => state.dead.size === keys.length && world.effects.length === keys.length);
   await until("answers in files", () => state.answers!.files.size > 0);
   return { answers, effects: world.effects.toSorted() };

@@ -1,12 +1,12 @@
 /** Mistakes planted into a kernel or its driver from outside: each breaks one promise of Ken, and the simulator is to find each. */
 import type { Channel } from "#maceken/protocol/channel.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Tampering } from "#maceken/sim/machines/simulated-process.js";
 
 /** Changes each channel that the kernel will ever have. */
 function withChannels(change: (channel: Channel) => void): Tampering {
   return {
-    kernel({ channels }: Kernel) {
+    kernel({ channels }: KernelCore) {
       const demand = channels.getOrCreate.bind(channels);
       const changed = new Set<Channel>();
       channels.getOrCreate = (peer) => {
@@ -80,7 +80,7 @@ export const mutants: Readonly<Record<string, Tampering>> = {
     };
   }),
   "gives numbers again after a recovery": {
-    kernel(kernel) {
+    kernel(kernel: KernelCore) {
       const resume = kernel.resume.bind(kernel);
       kernel.resume = (...args) => {
         kernel.lastId = Math.max(0, kernel.lastId - 3);
@@ -89,12 +89,12 @@ export const mutants: Readonly<Record<string, Tampering>> = {
     },
   },
   "does not restore its timers": {
-    kernel({ queue }) {
+    kernel({ queue }: KernelCore) {
       queue.restore = () => {};
     },
   },
   "forgets a timer that was set anew": {
-    kernel({ queue }) {
+    kernel({ queue }: KernelCore) {
       const addOutputs = queue.addOutputs.bind(queue);
       let count = 0;
       queue.addOutputs = (outputs) => {
@@ -104,7 +104,7 @@ export const mutants: Readonly<Record<string, Tampering>> = {
     },
   },
   "forgets a message to itself": {
-    kernel({ queue }) {
+    kernel({ queue }: KernelCore) {
       const addOutputs = queue.addOutputs.bind(queue);
       queue.addOutputs = (outputs) => {
         if (outputs.localIds.length > 1) outputs.localIds = outputs.localIds.slice(0, -1);
@@ -114,7 +114,7 @@ export const mutants: Readonly<Record<string, Tampering>> = {
     },
   },
   "recovers without its last record": {
-    kernel(kernel) {
+    kernel(kernel: KernelCore) {
       const resume = kernel.resume.bind(kernel);
       kernel.resume = (time, recorded, work) => {
         kernel.executed--;

@@ -128,7 +128,7 @@ export async function deployedRun(seed: number, trace?: (line: TraceLine) => voi
   while (run.violation === undefined && timeline.step(endMs));
 
   const notesOf = (key: string): readonly string[] => {
-    const { state } = machines.get(parts[key === "list" ? 0 : partOf(key, count)]!)!.kernel!;
+    const { state } = machines.get(parts[key === "list" ? 0 : partOf(key, count)]!)!.kernel!.view;
     return ((state.services.get(key) ?? state.keyed!.get(key)) as Talker | undefined)?.notes ?? [];
   };
   if (run.violation !== undefined) wrong = `${run.violation.property}: ${run.violation.what}`;

@@ -5,6 +5,7 @@
 import { ofTheDay } from "../lib/of-the-day.ts";
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { simulate } from "#maceken/sim/sim.js";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
 import { hastyShops, shops } from "./worlds.ts";
@@ -27,7 +28,7 @@ describe("a mistake in the kernel is found", () => {
 
 test("a kernel that asks for steps without end, and runs no turn, ends the run", async () => {
   const tampering: InternalOptions["tampering"] = {
-    kernel: ({ queue }) => void Object.defineProperty(queue, "hasReady", { value: true }),
+    kernel: ({ queue }: KernelCore) => void Object.defineProperty(queue, "hasReady", { value: true }),
   };
   const options: InternalOptions = { seeds: 1, tampering, shrink: false };
   assert.match((await simulate(shops(), options)).violation?.what ?? "", /one step after another/);

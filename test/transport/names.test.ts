@@ -142,7 +142,7 @@ test("a node that dials a peer which is away asks for its name now and then, and
       onNote: ({ message }) => notes.push(message),
     });
     while (!notes.some((note) => note.startsWith("stock cannot be reached"))) await delay(20);
-    const reach = nodeInternals(node).kernel.peers.reachOf("stock");
+    const reach = nodeInternals(node).kernel.view.peers.reachOf("stock");
     await node.stop();
     assert.match(notes.find((note) => note.startsWith("stock cannot be reached"))!, reason);
     assert.match((reach as { reason: string }).reason, reason);

@@ -19,9 +19,9 @@ export interface StoredNode {
  * version of the app.
  */
 export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode): NodeMoment {
-  if (kernel.options.name !== ports.name)
-    throw invalidWorld(`the data directory given for ${ports.name} belongs to ${kernel.options.name}`);
-  const [stored, declared] = [kernel.state.part?.count ?? 1, ports.part?.count ?? 1];
+  if (kernel.view.options.name !== ports.name)
+    throw invalidWorld(`the data directory given for ${ports.name} belongs to ${kernel.view.options.name}`);
+  const [stored, declared] = [kernel.view.state.part?.count ?? 1, ports.part?.count ?? 1];
   if (stored !== declared)
     throw invalidWorld(
       `the data of ${ports.name} were written with \`parts: ${stored}\`, but the world has ${declared}`,
@@ -29,12 +29,12 @@ export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode):
         remedy: `Declare the node as { app, parts: ${stored} }.`,
       },
     );
-  if (kernel.state.version !== ports.app.version)
+  if (kernel.view.state.version !== ports.app.version)
     throw invalidWorld(
-      `the data of ${ports.name} were written by version ${kernel.state.version} of its app, but the world has version ${ports.app.version}`,
+      `the data of ${ports.name} were written by version ${kernel.view.state.version} of its app, but the world has version ${ports.app.version}`,
       { remedy: "Upgrade a copy of the data first, or use the version of the app that wrote them." },
     );
-  return LoadedNode.stored(ports, kernel.heap, nowMs);
+  return LoadedNode.stored(ports, kernel.releaseHeap(), nowMs);
 }
 
 /**
@@ -42,15 +42,15 @@ export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode):
  * there were too many to be kept in memory.
  */
 export function underWay(from: Kernel, to: Kernel): Uint8Array[] {
-  const channel = from.channels.get(to.options.name);
+  const channel = from.view.channels.get(to.view.options.name);
   if (channel === undefined) return [];
-  const consumed = to.channels.get(from.options.name)?.executed ?? 0;
+  const consumed = to.view.channels.get(from.view.options.name)?.executed ?? 0;
   const payloads: Uint8Array[] = [];
   for (let number = Math.max(channel.acknowledged, consumed) + 1; number <= channel.sent; number++) {
-    const payload = channel.outbox.payloadOf(number);
+    const payload = channel.outbox.peek(number);
     if (payload === undefined)
       throw invalidWorld(
-        `too many messages from ${from.options.name} to ${to.options.name} are waiting to start a check with them`,
+        `too many messages from ${from.view.options.name} to ${to.view.options.name} are waiting to start a check with them`,
       );
     payloads.push(payload);
   }

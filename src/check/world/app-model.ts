@@ -147,7 +147,7 @@ export class AppModel implements Model {
       if (parts !== undefined && from.has(node))
         demandOneMoment(
           node,
-          namesOfParts(definition.nodes, node).map((name) => from.get(name)!.kernel),
+          namesOfParts(definition.nodes, node).map((name) => from.get(name)!.kernel.view),
         );
     const hasBackup = faults.includes("restored backup");
     const linear = properties.filter(({ kind }) => kind === "linearizable");

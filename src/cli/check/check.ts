@@ -139,7 +139,7 @@ async function run(input: CommandInput): Promise<number> {
   const from = new Map<string, ReturnType<typeof readDirectory>>();
   for (const directory of input.lists["from"]!.flatMap(directoriesOfParts)) {
     const stored = await whileRunning(directory, () => readDirectory(directory));
-    const { name } = stored.kernel.options;
+    const { name } = stored.kernel.view.options;
     if (from.has(name)) throw usage(command, `--from: two of the directories belong to node ${name}`);
     from.set(name, stored);
     directories.set(name, directory);

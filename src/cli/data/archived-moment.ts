@@ -17,7 +17,7 @@ import {
   wholeNodeOf,
 } from "../../archive/stretches.ts";
 import { nameOfPart } from "../../base/part.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
@@ -44,10 +44,10 @@ export interface ArchivedMoment {
   /** The marks after the last turn. */
   readonly peers: ReadonlyMap<string, PeerMarks>;
   /** Call it when the state is known, before the directory is copied. */
-  complete(kernel: Kernel): Promise<void>;
+  complete(kernel: KernelView): Promise<void>;
 }
 
-function marksOf({ channels }: Kernel): Map<string, PeerMarks> {
+function marksOf({ channels }: KernelView): Map<string, PeerMarks> {
   return new Map(
     [...channels.all()].map(({ peer, incarnation, sent, executed }) => [
       peer,
@@ -87,7 +87,8 @@ export async function withArchived<T>(
     fetchOne(store, all, nameOfPart(name, index), wanted, join(below, `part-${index}`), isEarly, index === 0);
   try {
     const moments = [await fetchPart(0, false)];
-    const count = ofPart(1).length === 0 ? 1 : (readDirectory(moments[0]!.directory).kernel.state.part?.count ?? 1);
+    const count =
+      ofPart(1).length === 0 ? 1 : (readDirectory(moments[0]!.directory).kernel.view.state.part?.count ?? 1);
     if (count === 1) return await action(moments);
     if (wanted !== undefined && "turn" in wanted)
       throw usage(command, `each part of ${name} counts its own turns: give --at a time, as \`maceken log\` shows it`);
@@ -164,7 +165,7 @@ async function lastMarks(store: ObjectStore, stretch: Stretch, parent: string): 
   const directory = mkdtempSync(join(parent, "maceken-restore-"));
   try {
     await fetchMoment(store, stretch, undefined, new NodeDisk(), directory);
-    return marksOf(readDirectory(directory).kernel);
+    return marksOf(readDirectory(directory).kernel.view);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -21,7 +21,7 @@ import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
 import { readBlock } from "../../log/writing/outbox-blocks.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { kernelWithoutApp, loadInto } from "../../observe/log/read-directory.ts";
-import type { Channel } from "../../protocol/channel.ts";
+import type { ChannelView } from "../../kernel/kernel-view.ts";
 import { laterThan } from "../../protocol/incarnation.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import { Division } from "../../turn/dividing.ts";
@@ -48,7 +48,7 @@ export interface DivisionFacts {
 }
 
 /** One end of the channel between two old parts. */
-interface ChannelEnd extends Pick<Channel, "sent" | "executed" | "acknowledged"> {
+interface ChannelEnd extends Pick<ChannelView, "sent" | "executed" | "acknowledged"> {
   /** The incarnations of this end, and of the other as this end knows it. */
   readonly self: string;
   readonly known: string;
@@ -86,7 +86,7 @@ export class LogDivider {
     let restoredWith: string | undefined;
     for (const [index, log] of this.#logs.entries()) {
       const { kernel, loader, owners } = this.#load(index);
-      const { state, channels } = kernel;
+      const { state, channels } = kernel.view;
       if (index === 0) restoredWith = state.restoredWith?.id;
       else if (state.restoredWith?.id !== restoredWith)
         throw new MaceKenError(
@@ -96,7 +96,7 @@ export class LogDivider {
             remedy: "Take all parts from one backup. From an archive, take a time at which all parts were running.",
           },
         );
-      await log.archived?.complete(kernel);
+      await log.archived?.complete(kernel.view);
       demandAnswerFiles(this.#disk, log.directory, state.answers?.files.keys() ?? []);
       look(kernel, index, loader.nowMs);
       this.#division.learn(state, owners);
@@ -122,7 +122,7 @@ export class LogDivider {
     const loader = new KernelLoader(kernel);
     loadInto(loader, this.#disk, log.directory, log.manifest.salt, log.turn);
     loader.finishForInspection();
-    const { state } = kernel;
+    const { state } = kernel.view;
     if (state.keyed === undefined)
       throw new MaceKenError("MK_USAGE", `the app of ${node} has no keyed services, so there is nothing to divide`, {
         remedy: "Leave --parts out. Only a node whose app has `keyed` can have parts.",
@@ -133,22 +133,15 @@ export class LogDivider {
     return (this.#loaded = { log, kernel, loader, owners: new WorkOwners(state, this.#plan) });
   }
 
-  #endOf({ state }: Kernel, channel: Channel, { directory, manifest }: OldLog): ChannelEnd {
-    const { peer, incarnation, sent, executed, acknowledged, outbox } = channel;
-    const payloads: Uint8Array[] = [];
-    while (payloads.length < outbox.length) {
-      const payload = outbox.payloadOf(acknowledged + payloads.length + 1);
-      if (payload !== undefined) payloads.push(payload.slice());
-      for (const { block } of outbox.takeWanted())
-        outbox.load(block, readBlock(this.#disk, directory, manifest.salt, block));
-    }
+  #endOf(kernel: Kernel, channel: ChannelView, { directory, manifest }: OldLog): ChannelEnd {
+    const { peer, incarnation, sent, executed, acknowledged } = channel;
     return {
-      self: incarnationTowards(state, peer),
+      self: incarnationTowards(kernel.view.state, peer),
       known: incarnation,
       sent,
       executed,
       acknowledged,
-      outbox: payloads,
+      outbox: kernel.readOutbox(peer, (block) => readBlock(this.#disk, directory, manifest.salt, block)),
     };
   }
 
@@ -178,10 +171,10 @@ export class LogDivider {
     // The last one is still loaded.
     for (let index = before - 1; index >= 0; index--) {
       const { log, kernel, loader, owners } = this.#load(index);
-      const { state } = kernel;
+      const { state } = kernel.view;
       const { incarnation } = state;
       const stopped = new StoppedKernel(kernel, loader);
-      const peers = Array.from(kernel.channels.all(), ({ peer }) => peer);
+      const peers = Array.from(kernel.view.channels.all(), ({ peer }) => peer);
       const divide = this.#division.divide(state, owners, peers);
       for (let part = index; part < count; part += before) {
         stopped.run({
@@ -202,17 +195,17 @@ export class LogDivider {
 
   #store(kernel: Kernel, { directory: from, manifest }: OldLog, part: number, directory: string): ReadyLog {
     const { node, before: count, keepsPeers } = this.#plan;
-    const isOtherNode = ({ peer }: Channel): boolean =>
+    const isOtherNode = (peer: string): boolean =>
       count === 1 || indexOfPart({ node, index: 0, count }, peer) === undefined;
-    const snapshot = new KernelSnapshot(kernel, part === 0 ? [...kernel.channels.all()].filter(isOtherNode) : []);
+    const snapshot = new KernelSnapshot(kernel, { hasChannelTo: (peer) => part === 0 && isOtherNode(peer) });
     function* chunks(): Iterable<Uint8Array> {
       while (!snapshot.done) yield snapshot.slice(chunkBytes);
     }
     const { atTurn: turn, blocks } = snapshot;
     this.#disk.makeDirectory(directory);
     writeLoneSnapshot(this.#disk, directory, manifest.salt, { turn, chunks: chunks(), blocks });
-    // As if it was given up: the heap must not forget the objects of the other parts.
-    kernel.heap.logged.endSnapshot(undefined, 0);
+    // The heap must not forget the objects of the other parts.
+    snapshot.abandon();
     const also = part === 0 && manifest.meta.length > 0 ? [identityName] : [];
     const files = [...also, ...Array.from(blocks, blockName), ...Array.from(snapshot.answers.needed, answersName)];
     for (const file of files) copyFile(this.#disk, join(from, file), join(directory, file));
@@ -222,7 +215,7 @@ export class LogDivider {
       directory,
       manifest: { ...manifest, name: nameOfPart(node, part), meta },
       also,
-      ...(keepsPeers && { incarnation: kernel.incarnation }),
+      ...(keepsPeers && { incarnation: kernel.view.incarnation }),
     };
   }
 }

@@ -117,7 +117,7 @@ function readMarker(directory: string): string | undefined {
 /** Whether an earlier restore has left it to the next start to give the data a new incarnation. */
 function awaitsIncarnation({ directory, manifest: { restoredAs } }: RestoreSource): boolean {
   if (restoredAs === undefined) return false;
-  return uniquePartOf(restoredAs) !== uniquePartOf(readDirectory(directory).kernel.incarnation);
+  return uniquePartOf(restoredAs) !== uniquePartOf(readDirectory(directory).kernel.view.incarnation);
 }
 
 async function shownDatabase(log: string, name: string): Promise<string> {

@@ -34,7 +34,7 @@ export function readLogEnd(path: string): LogEnd {
   // Copies of a directory that have run separately differ in the times or the content of their last records.
   const hash = lastEntry === undefined ? snapshotHash : createHash("sha256").update(lastEntry);
   const { name, salt, restoredAs, backup } = manifest;
-  const { ended, beganAt } = kernel.ledger;
-  hash.update(JSON.stringify([name, salt, restoredAs, kernel.executed, beganAt, loader.nowMs]));
+  const { ended, beganAt } = kernel.view.ledger;
+  hash.update(JSON.stringify([name, salt, restoredAs, kernel.view.executed, beganAt, loader.nowMs]));
   return { fingerprint: hash.digest("hex"), isClean: ended, isBackup: backup !== undefined };
 }

@@ -39,7 +39,7 @@ class Progress {
     const kernel = kernelWithoutApp(manifest);
     const loader = new KernelLoader(kernel, { skipsHeap: true });
     const noteAll = (turn: number): void => {
-      for (const { peer, sent, executed, acknowledged } of kernel.channels.all()) {
+      for (const { peer, sent, executed, acknowledged } of kernel.view.channels.all()) {
         const before = this.with(peer);
         if (sent === before.sent && executed === before.executed && acknowledged === before.acknowledged) continue;
         if (canGoBack && turn > firstTurn) this.#changes.push({ turn, peer, before });
@@ -52,7 +52,7 @@ class Progress {
     if (canGoBack) loader.watch({ image() {}, entry() {}, turn: ({ turn }) => noteAll(turn) });
     for (const { bytes } of log.entries()) loader.records(bytes);
     noteAll(0);
-    this.turn = kernel.executed;
+    this.turn = kernel.view.executed;
   }
 
   with(peer: string): Marks {

@@ -45,7 +45,7 @@ export async function restoreParts(
     turnTimes.push(nowMs);
     const own = { node: name, index, count: sources.length };
     if (index === 0 && growth === undefined)
-      peers = whatIsLost(kernel, sources[0]!.archived).filter((peer) => indexOfPart(own, peer.name) === undefined);
+      peers = whatIsLost(kernel.view, sources[0]!.archived).filter((peer) => indexOfPart(own, peer.name) === undefined);
   });
   let done: WrittenParts | undefined;
   if (target !== undefined && input.flags["dry-run"] !== true) {

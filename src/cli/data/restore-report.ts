@@ -1,6 +1,6 @@
 /** What `maceken restore` finds in its source, and how it says so. */
 import { MaceKenError } from "../../base/error.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { damaged } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
@@ -44,7 +44,7 @@ export interface LostWithPeer {
   readonly since?: { readonly sent: number; readonly received: number };
 }
 
-export function whatIsLost(kernel: Kernel, archived: ArchivedMoment | undefined): LostWithPeer[] {
+export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefined): LostWithPeer[] {
   const { state, channels } = kernel;
   const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
     const later = archived?.peers.get(peer);

@@ -209,19 +209,19 @@ function demandNoPart(directory: string): void {
 async function restoreWhole(input: CommandInput, source: RestoreSource, also: readonly string[]): Promise<Restored> {
   const { directory, manifest, archived } = source;
   const { kernel } = readDirectory(directory);
-  if (kernel.state.part !== undefined) throw wrongPart(source, kernel.state.part, true);
-  demandWhole(manifest, kernel.executed);
-  await archived?.complete(kernel);
+  if (kernel.view.state.part !== undefined) throw wrongPart(source, kernel.view.state.part, true);
+  demandWhole(manifest, kernel.view.executed);
+  await archived?.complete(kernel.view);
   const { backup } = manifest;
   return {
     name: manifest.name,
-    turn: kernel.executed,
+    turn: kernel.view.executed,
     at: backup === undefined ? null : new Date(backup.wallMs).toISOString(),
     ...(archived && {
-      lostTurns: archived.last.turn - kernel.executed,
+      lostTurns: archived.last.turn - kernel.view.executed,
       until: new Date(archived.last.ms).toISOString(),
     }),
-    peers: whatIsLost(kernel, archived),
+    peers: whatIsLost(kernel.view, archived),
     ...(await putWhole(input, { directory, manifest, also })),
   };
 }

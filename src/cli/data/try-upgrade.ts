@@ -119,7 +119,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
     return tryUpgrade(path, app, takesBack, { node, ...stored });
   }
   const objects = loader.objectCount;
-  const turn = kernel.executed;
+  const turn = kernel.view.executed;
   let effects: readonly KernelEffect[] = [];
   let error: MaceKenError | null = null;
   let suspended: readonly SuspendedFate[] = [];
@@ -151,7 +151,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   const { turnNumber } = upgrade;
   const firstTurn = record && findTurn(inWords(turn + 1, { turn: turn + 1, record }), turn + 1);
   const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(inWords(turnNumber), turnNumber) : undefined;
-  const names = namedServices(kernel.state, app);
+  const names = namedServices(kernel.view.state, app);
   const warned = new Set(facts.warnings.map((warning) => warningNote(warning).message));
   return {
     node: manifest.name,
@@ -176,10 +176,11 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
     ...(isWayBack && { changedBefore: turnBefore && changesByService(turnBefore) }),
     ...(takenBack !== undefined && facts.fromVersion < app.version && { upgradedBefore: takenBack }),
     waiting: waiting!,
-    peers: Array.from(kernel.channels.all(), ({ peer }) => peer).filter(
+    peers: Array.from(kernel.view.channels.all(), ({ peer }) => peer).filter(
       (peer) => indexOfPart(part, peer) === undefined,
     ),
-    refused: error === null ? messages.refusedBy(kernel.state, (index) => kernel.channels.at(index)!.peer) : [],
+    refused:
+      error === null ? messages.refusedBy(kernel.view.state, (index) => kernel.view.channels.at(index)!.peer) : [],
     warnings: facts.warnings,
     notes: effects.flatMap((effect) =>
       effect.kind === "note" && !warned.has(effect.note.message) ? [effect.note] : [],
@@ -193,7 +194,7 @@ function messagesIn(records: Uint8Array, kernel: Kernel): UpgradeTrial["messages
   const names = new RecordNames();
   for (const reader = new Reader(records); !reader.done; )
     for (const { index } of readRecord(reader, names).head.sent) {
-      const peer = kernel.channels.at(index)?.peer ?? `channel ${index}`;
+      const peer = kernel.view.channels.at(index)?.peer ?? `channel ${index}`;
       counts.set(peer, (counts.get(peer) ?? 0) + 1);
     }
   return [...counts].map(([to, count]) => ({ to, count }));

@@ -45,7 +45,7 @@ export async function ask<T>(
   // It may belong to a node that is still starting.
   const { kernel, unknownClasses } = await whileRunning(path, () => readDirectory(resolve(path)));
   return {
-    answer: answerFromState(kernel, request) as T,
+    answer: answerFromState(kernel.view, request) as T,
     running: false,
     unknownClasses,
     ...(holder === undefined ? {} : { holder }),

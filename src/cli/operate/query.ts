@@ -68,7 +68,7 @@ async function servicesIn(directory: string, at: TurnOrTime | undefined): Promis
   const { kernel } = await whileRunning(directory, () =>
     readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms))),
   );
-  return new Map(allServices(kernel.state));
+  return new Map(allServices(kernel.view.state));
 }
 
 /** Fails if a part cannot be read, because a count or a sum would be wrong without it. */

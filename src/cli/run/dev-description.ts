@@ -25,7 +25,7 @@ export function describeForDev(node: MaceNode<object>, file: string): Ready {
   const {
     state: { services },
     options: { app },
-  } = nodeInternals(node).kernel;
+  } = nodeInternals(node).kernel.view;
   const initialisers = [...services].flatMap(([name, { constructor }]) => [
     [`the call of service("${name}", …)`, String(app.factories.get(name))],
     ...Object.entries(declarations.initialisersOf(constructor.name)).map(([key, code]) => [`${name}.${key}`, code]),

@@ -5,7 +5,7 @@ import type { KeptSources } from "../../cluster/parts/kept-sources.ts";
 import type { RunSettings } from "../../cluster/parts/launch.ts";
 import { keepCodeCache } from "../../compile/loader/code-cache-keeper.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
 import type { DeploymentGate } from "../../node/moving/deployment-gate.ts";
 import { programFrames } from "../../observe/words/program-frames.ts";
@@ -85,7 +85,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
   // does.
   setInterval(() => {}, 2 ** 30);
-  if (options.drainFrames === true) void drain(kernel, caller).then(() => end(exitCode.ok));
+  if (options.drainFrames === true) void drain(kernel.view, caller).then(() => end(exitCode.ok));
   void stopping.then((why) => {
     if (why !== undefined) onNote({ level: "warn", message: why });
     end(exitCode.ok);
@@ -95,7 +95,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   return code;
 }
 
-async function drain({ state }: Kernel, caller: NodeCaller): Promise<void> {
+async function drain({ state }: KernelView, caller: NodeCaller): Promise<void> {
   while ((state.suspended?.size ?? 0) > 0) await delay(drainPollMs);
   await caller.onDrained();
 }

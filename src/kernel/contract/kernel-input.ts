@@ -98,3 +98,19 @@ export type Operation =
   | { readonly kind: "forgetPeer"; readonly peer: string }
   /** `id`: of the suspended call, as `maceken calls ls` shows it. */
   | { readonly kind: "cancelCall"; readonly id: number };
+
+export interface TimeOfStep {
+  /** Milliseconds of a clock that never goes back. Only differences mean anything. */
+  readonly monotonicMs: number;
+  /** Milliseconds since 1970, according to the machine. */
+  readonly wallMs: number;
+  /** Given when a node starts. Without it, node time does not follow when the wall clock is set. */
+  readonly machine?: MachineRun;
+}
+
+/** Facts about the current run of the machine, for a node that starts. */
+export interface MachineRun {
+  /** A name that no other run of the machine has; undefined if the system provides none. */
+  readonly boot: string | undefined;
+  readonly uptimeMs: number;
+}

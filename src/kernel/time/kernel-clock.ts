@@ -5,17 +5,9 @@
  * node time follows: forward at once, in a turn that gives timers the time they had left (clock-keeper.ts); back by
  * running slower, since it never goes back. Reads no clock itself.
  */
+import type { MachineRun, TimeOfStep } from "../contract/kernel-input.ts";
 import type { Jump, StoredClock } from "../../turn/state/node-state.ts";
-import { awayFor, certainlyBefore, lostAfter, withJump, type MachineRun, type RecordedTime } from "./time-away.ts";
-
-export interface TimeOfStep {
-  /** Milliseconds of a clock that never goes back. Only differences mean anything. */
-  readonly monotonicMs: number;
-  /** Milliseconds since 1970, according to the machine. */
-  readonly wallMs: number;
-  /** Given when a node starts. Without it, node time does not follow when the wall clock is set. */
-  readonly machine?: MachineRun;
-}
+import { awayFor, certainlyBefore, lostAfter, withJump, type RecordedTime } from "./time-away.ts";
 
 /** The recorded and stored times from which a restarted node continues. */
 export interface ClockMemory extends RecordedTime {

@@ -4,14 +4,8 @@
  * machine's uptime is right, but says nothing across a restart of the machine. Reads no clock and writes nothing.
  */
 
+import type { MachineRun } from "../contract/kernel-input.ts";
 import type { Jump, StoredClock } from "../../turn/state/node-state.ts";
-
-/** Facts about the current run of the machine, for a node that starts. */
-export interface MachineRun {
-  /** A name that no other run of the machine has; undefined if the system provides none. */
-  readonly boot: string | undefined;
-  readonly uptimeMs: number;
-}
 
 /** From the last record: node time, and how far the wall clock was ahead of it. */
 export interface RecordedTime {

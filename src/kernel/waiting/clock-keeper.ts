@@ -6,7 +6,8 @@
 import { span as exactSpan } from "../../base/span.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { KernelClock, TimeOfStep, TimerShift } from "../time/kernel-clock.ts";
+import type { KernelClock, TimerShift } from "../time/kernel-clock.ts";
+import type { TimeOfStep } from "../contract/kernel-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { RecordedTime } from "../time/time-away.ts";
 import type { TurnQueue } from "./turn-queue.ts";

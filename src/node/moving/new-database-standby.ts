@@ -17,6 +17,7 @@ import { demandVersion } from "../../kernel/start/check-app.ts";
 import { heldBackOutcome } from "../../kernel/requests/client-requests.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { StandbyReads } from "../../kernel/standby-reads.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
@@ -141,7 +142,9 @@ export class Standby implements Predecessor {
     const line = http === undefined ? undefined : this.#options.line;
     // Early, because it takes some time.
     if (line !== undefined) followed.prepare(log);
-    const control = await this.#options.startControl((request) => this.#answer(request, kernel)).catch(() => undefined);
+    const control = await this.#options
+      .startControl((request) => this.#answer(request, kernel.view))
+      .catch(() => undefined);
     const follower = load(kernel);
     const isOther = this.#changesVersion(kernel, follower);
     const rehearsedMs = isOther ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
@@ -159,7 +162,7 @@ export class Standby implements Predecessor {
     this.#owner = this.#reads = undefined;
     const found = openLog(this.#known);
     follower.catchUp();
-    if (kernel.executed !== found.lastTurn) throw this.#again();
+    if (kernel.view.executed !== found.lastTurn) throw this.#again();
     return { found, effects: follower.finish(found, atStart()) };
   }
 
@@ -202,9 +205,9 @@ export class Standby implements Predecessor {
         if (sweeping === undefined) caughtUp();
       }
       // Another standby may have upgraded the data.
-      demandVersion(follower.loader.state, kernel.options.app, kernel.options.takesBack === true);
+      demandVersion(follower.loader.state, kernel.view.options.app, kernel.view.options.takesBack === true);
       const isOther = this.#changesVersion(kernel, follower);
-      if (seen !== undefined) this.#noteOwner(seen, kernel, isOther, onNote);
+      if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOther, onNote);
       if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
         await sweeping;
         if (await followed.claim(seen, log)) return;
@@ -264,7 +267,7 @@ export class Standby implements Predecessor {
   }
 
   #changesVersion(kernel: Kernel, { loader }: KernelFollower): boolean {
-    return kernel.options.app.version !== loader.state.version;
+    return kernel.view.options.app.version !== loader.state.version;
   }
 
   get #isGated(): boolean {
@@ -277,7 +280,7 @@ export class Standby implements Predecessor {
     return free === "stopped" || !this.#hasSeenOwner || !isOther || this.#options.asks;
   }
 
-  #noteOwner(seen: OwnerSeen, { executed, options }: Kernel, isOther: boolean, onNote: (note: Note) => void): void {
+  #noteOwner(seen: OwnerSeen, { executed, options }: KernelView, isOther: boolean, onNote: (note: Note) => void): void {
     const { node } = this.#options.found;
     const { version } = options.app;
     // The parent says what a deployment waits for.
@@ -368,7 +371,7 @@ export class Standby implements Predecessor {
   }
 
   /** Answers an operator's command. */
-  async #answer(request: unknown, { executed, options }: Kernel): Promise<unknown> {
+  async #answer(request: unknown, { executed, options }: KernelView): Promise<unknown> {
     if ((request as { command?: unknown } | null)?.command !== "status")
       throw new MaceKenError("MK_HELD_BACK", this.lack, { remedy: "Run the command on the machine of that process." });
     const { name, app } = options;

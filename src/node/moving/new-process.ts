@@ -4,7 +4,7 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import type { FoundLog } from "../../driver/node-log.ts";
-import type { TimeOfStep } from "../../kernel/time/kernel-clock.ts";
+import type { TimeOfStep } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";

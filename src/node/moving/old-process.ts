@@ -159,22 +159,25 @@ export class HandOver {
     const passedUntilMs = performance.now() + longestPassedMs;
     const waitsForParts = (): boolean => driver.passed?.awaitsAnswer === true && performance.now() < passedUntilMs;
     // What has begun to arrive is usually there after some rounds of the event loop.
-    for (let round = 0; round < arrivalRounds || kernel.waitingRequests > 0 || waitsForParts(); round++) {
+    for (let round = 0; round < arrivalRounds || kernel.view.waitingRequests > 0 || waitsForParts(); round++) {
       if (performance.now() > untilMs) break;
       await this.#nextRound(http);
     }
-    if (kernel.waitingRequests > 0) {
+    if (kernel.view.waitingRequests > 0) {
       this.#phase = "serving";
       driver.passed?.stay();
       http?.resume();
       if (!this.#channel.isOpen) return this.#isAlone();
-      return this.#channel.send({ say: "busy", why: `${kernel.waitingRequests} requests still wait for their turns` });
+      return this.#channel.send({
+        say: "busy",
+        why: `${kernel.view.waitingRequests} requests still wait for their turns`,
+      });
     }
     this.#node.postpone(
       new Promise((resolve) => (this.#decided = () => void (this.#node.postpone(undefined), resolve()))),
     );
     driver.end();
-    while (kernel.durable < kernel.executed && driver.failure === undefined) await this.#nextRound(http);
+    while (kernel.view.durable < kernel.view.executed && driver.failure === undefined) await this.#nextRound(http);
     // The node is ending, with this error.
     if (driver.failure !== undefined) return this.#channel.close();
     driver.suspend();
@@ -182,7 +185,7 @@ export class HandOver {
     this.#phase = "ended";
     if (!this.#channel.isOpen) return this.#isAlone();
     this.#patience = setTimeout(() => void this.#endOther(), patienceMs + 4 * rehearsedMs);
-    this.#channel.send({ say: "ended", turn: kernel.executed });
+    this.#channel.send({ say: "ended", turn: kernel.view.executed });
   }
 
   /** Answers leave in the meantime, and their connections are then paused as well. */

@@ -1,7 +1,7 @@
 /** The OpenAPI document of a running node, and whether its answers are what the document says. Loaded if the app has `openapi`. */
 import { MaceKenError } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { Target } from "../http/http-request.ts";
@@ -10,14 +10,14 @@ import { complaintOf } from "./json-schemas.ts";
 import { anyKey, classesOf, classesOfApp, type ServiceClasses } from "./service-classes.ts";
 
 export class ServedDocument {
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelView;
   readonly #onNote: (note: Note) => void;
   readonly #noteRarely: (note: Note) => void;
   #description: Description | undefined;
   /** Why no keyed service could be made for the document. It is tried only once. */
   #failure: MaceKenError | undefined;
 
-  constructor(kernel: Kernel, onNote: (note: Note) => void) {
+  constructor(kernel: KernelView, onNote: (note: Note) => void) {
     this.#kernel = kernel;
     this.#onNote = onNote;
     this.#noteRarely = rareNotes(onNote);

@@ -7,7 +7,7 @@ import { statfsSync } from "node:fs";
 import { pending } from "../../async/durable-promise.ts";
 import { firstLine } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { canRetry } from "../../kernel/operations.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
@@ -21,7 +21,7 @@ import type { OutsideEffects } from "../effects/outside-effects.ts";
 import { inSlices } from "./slices.ts";
 
 export interface Watched {
-  readonly kernel: Kernel;
+  readonly kernel: KernelView;
   readonly effects: Pick<OutsideEffects, "progressOf">;
   /** Why requests are refused. */
   refuses(): string | undefined;
@@ -82,7 +82,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   return found.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
 }
 
-async function deadLetters({ state }: Kernel): Promise<Attention[]> {
+async function deadLetters({ state }: KernelView): Promise<Attention[]> {
   let [failed, final] = [0, 0];
   await inSlices(state.dead.values(), (letter) => void (canRetry(state, letter) ? failed++ : final++));
   const some = (count: number, more: string, why: string, remedy: string): Attention[] =>
@@ -171,7 +171,7 @@ export function lateArchive(archive: ArchiveProgress | undefined, nowMs: number)
 }
 
 /** Those that have failed, and those for which something waits. Others may come and go. */
-async function awayPeers(kernel: Kernel): Promise<Attention[]> {
+async function awayPeers(kernel: KernelView): Promise<Attention[]> {
   const found: Attention[] = [];
   let more = 0;
   const look = (peer: string): void => {
@@ -218,7 +218,7 @@ async function awayPeers(kernel: Kernel): Promise<Attention[]> {
 }
 
 /** All peers: those that the node has met, and those that it was told of. */
-export function* peerNames({ channels, options: { peering } }: Kernel): Iterable<string> {
+export function* peerNames({ channels, options: { peering } }: KernelView): Iterable<string> {
   for (const { peer } of channels.all()) yield peer;
   for (const peer of new Set([...peering.listed, ...peering.dials])) if (channels.get(peer) === undefined) yield peer;
 }
@@ -262,7 +262,7 @@ function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[
 }
 
 /** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
-async function stuckCalls({ state, options: { name, part } }: Kernel, nowMs: number): Promise<Attention[]> {
+async function stuckCalls({ state, options: { name, part } }: KernelView, nowMs: number): Promise<Attention[]> {
   const byHandler = new Map<string, { oldest: SuspendedCall; count: number }>();
   let seen = 0;
   await inSlices(state.suspended ?? [], (call) => {
@@ -324,7 +324,7 @@ function whereToLook([first = ""]: readonly string[], next: string | undefined):
 }
 
 /** Somebody may have forgotten them. */
-function pausedEffects({ state }: Kernel): Attention[] {
+function pausedEffects({ state }: KernelView): Attention[] {
   return [...(state.paused ?? [])].slice(0, mostOfKind).map((name) => ({
     level: "warn",
     what: `${name} is paused`,
@@ -334,7 +334,7 @@ function pausedEffects({ state }: Kernel): Attention[] {
   }));
 }
 
-async function failingEffects({ state }: Kernel, effects: Watched["effects"]): Promise<Attention[]> {
+async function failingEffects({ state }: KernelView, effects: Watched["effects"]): Promise<Attention[]> {
   const failing = new Map<string, { count: number; error: string }>();
   await inSlices(state.effects.values(), ({ key, name }) => {
     const error = effects.progressOf(key)?.error;

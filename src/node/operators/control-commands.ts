@@ -7,7 +7,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { effectReports } from "../../observe/state/effects.ts";
 import { inspectState } from "../../observe/state/inspect.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
@@ -160,7 +160,7 @@ interface AnswerBounds {
 
 /** Answers the requests that only read. Errors: MK_USAGE, MK_PATH_UNKNOWN. */
 export function answerFromState(
-  kernel: Kernel,
+  kernel: KernelView,
   request: ControlRequest | null,
   bounds: AnswerBounds = { mostMeasured: Infinity, mostLetters: Infinity },
 ): unknown {
@@ -204,7 +204,7 @@ async function operateDurably(target: ControlTarget, operation: Operation): Prom
     : outcome.error;
 }
 
-function statusOf(kernel: Kernel): object {
+function statusOf(kernel: KernelView): object {
   const { state, channels } = kernel;
   return {
     name: kernel.options.name,
@@ -234,7 +234,7 @@ function statusOf(kernel: Kernel): object {
 }
 
 /** Number and size of all messages that wait for peers. */
-function waitingOf(channels: Kernel["channels"]): object {
+function waitingOf(channels: KernelView["channels"]): object {
   let waitingMessages = 0;
   let waitingBytes = 0;
   for (const { length, payloadBytes } of channels.outboxes()) {
@@ -248,7 +248,7 @@ function waitingOf(channels: Kernel["channels"]): object {
  * Names of the peers that are unreachable or refused, and of those with so many waiting messages that requests which
  * would send to them are refused.
  */
-function reachesOf(kernel: Kernel): object {
+function reachesOf(kernel: KernelView): object {
   const named = { unreachable: [] as string[], refused: [] as string[] };
   for (const { name, state } of peerReports(kernel, true))
     if (state === "unreachable" || state === "refused") named[state].push(name);

@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Histogram, Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isInTrouble, isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReport } from "../../observe/state/peers.ts";
@@ -162,7 +162,7 @@ function timesOf(name: string, { counts, sum }: Pick<Histogram, "counts" | "sum"
 const order = ["refused", "unreachable", "away", "connected", "resting"];
 
 /** Those in trouble first, then those for which most waits. */
-async function findPeers(kernel: Kernel, text: string, skip: number): Promise<PeersFound> {
+async function findPeers(kernel: KernelView, text: string, skip: number): Promise<PeersFound> {
   const found: { readonly name: string; readonly trouble: number; readonly waiting: number }[] = [];
   const needle = text.toLowerCase();
   await inSlices(peerNames(kernel), (name) => {

@@ -5,7 +5,7 @@
  */
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { canRetry } from "../../kernel/operations.ts";
 import { sayAll } from "../../observe/words/print-view.ts";
 import { payloadInWords } from "../../observe/state/payload-words.ts";
@@ -83,7 +83,7 @@ const mostAtOnce = 10_000;
 
 /** Lists letters in the order of their IDs. Errors: MK_USAGE for an ID in `ids` that does not exist. */
 export function deadLetterReports(
-  { state }: Kernel,
+  { state }: KernelView,
   { ids, peer, after = 0, whole = false }: DeadQuestion,
   most: number,
 ): DeadLetterReports {
@@ -104,7 +104,7 @@ export function deadLetterReports(
  * errors of `operate`.
  */
 export async function operateOnLetters(
-  kernel: Kernel,
+  kernel: KernelView,
   request: DeadRequest,
   operate: (operation: Operation) => Promise<void>,
 ): Promise<DeadAnswer> {

@@ -5,7 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { canRetry } from "../../kernel/operations.ts";
 import { effectsOf, type FoundEffect } from "../../observe/state/effects.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
@@ -41,7 +41,7 @@ export interface EffectAnswer {
  * Errors: MK_USAGE for an effect that does not exist or cannot run again; then nothing is done. Also those of `operate`.
  */
 export async function operateOnEffects(
-  { state }: Kernel,
+  { state }: KernelView,
   { command, ids, all }: EffectRequest,
   effects: Pick<OutsideEffects, "hurry">,
   operate: (operation: Operation) => Promise<void>,
@@ -73,7 +73,7 @@ export async function operateOnEffects(
 
 /** Tries under way go on. Errors: MK_USAGE for an effect that the app does not have; then nothing is done. */
 export async function pauseEffects(
-  { state, options }: Kernel,
+  { state, options }: KernelView,
   { command, names }: PauseRequest,
   effects: Pick<OutsideEffects, "resume">,
   operate: (operation: Operation) => Promise<void>,

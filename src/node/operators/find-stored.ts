@@ -44,9 +44,9 @@ export function findStored(
 ): Hits {
   const matches = matchingWord(word);
   const hits = new Hits();
-  for (const place of searchState(kernel.state, matches, mostOfKind + 1).found) hits.add(placeHit(place));
-  if (kernel.executed < durable)
-    hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.executed} of ${durable}.`);
+  for (const place of searchState(kernel.view.state, matches, mostOfKind + 1).found) hits.add(placeHit(place));
+  if (kernel.view.executed < durable)
+    hits.gaps.push(`The state is large, and was searched as it was after turn ${kernel.view.executed} of ${durable}.`);
   const disk = new NodeDisk();
   const { manifest } = demandDirectory(disk, directory);
   const endMs = performance.now() + mostMs;

@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { DurablePromise, pending } from "../../async/durable-promise.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { deferredReport } from "../../observe/state/deferred.ts";
 import { effectReports } from "../../observe/state/effects.ts";
 import { callHit, effectHit, Hits, letterHit, timerHit, type Hit, type HitKind } from "../../observe/state/hits.ts";
@@ -29,7 +29,7 @@ import { withOnly } from "./live-lists.ts";
 import { inSlices } from "./slices.ts";
 
 export interface Searched {
-  readonly kernel: Kernel;
+  readonly kernel: KernelView;
   readonly effects: Pick<OutsideEffects, "progressOf">;
 }
 
@@ -206,7 +206,7 @@ function* outboxes({ kernel }: Searched): Candidates {
     const first = (): number => outbox.sent - outbox.memoryLength + 1;
     for (let number = first(); number <= Math.min(last, outbox.sent); number = Math.max(number + 1, first())) {
       // A copy, because the outbox uses the memory again.
-      const payload = new Uint8Array(outbox.payloadOf(number)!);
+      const payload = new Uint8Array(outbox.peek(number)!);
       yield {
         values: valuesOfPayload(payload),
         hit: () => messageHit(peer, payload, kernel.peers.reachOf(peer).state),

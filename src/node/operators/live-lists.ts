@@ -4,7 +4,7 @@
  */
 import { pending } from "../../async/durable-promise.ts";
 import { idOf } from "../../heap/objects/mark.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { deferredReport, type DeferredReports } from "../../observe/state/deferred.ts";
 import { effectReports, type EffectReports } from "../../observe/state/effects.ts";
 import { suspendedCallReport, type SuspendedCallReports } from "../../observe/state/suspended.ts";
@@ -28,7 +28,7 @@ interface Part {
 type Found = Omit<SuspendedCallReports, "count"> | DeferredReports | TimerReports | EffectReports | DeadLetterReports;
 
 export async function partOfList(
-  { kernel, effects }: { readonly kernel: Kernel; readonly effects: Pick<OutsideEffects, "progressOf"> },
+  { kernel, effects }: { readonly kernel: KernelView; readonly effects: Pick<OutsideEffects, "progressOf"> },
   command: ListCommand,
   part: Part,
 ): Promise<Found> {

@@ -5,7 +5,7 @@
 import { hostname } from "node:os";
 import { MaceKenError } from "../../base/error.ts";
 import type { Driver } from "../../driver/driver.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import { causeWords } from "../../observe/state/missing-parts.ts";
 import type { OtherParts } from "../parts/other-parts.ts";
 import { waitUntil } from "../process/node-time.ts";
@@ -31,7 +31,7 @@ export interface PartShare {
 }
 
 export interface PartTarget {
-  readonly kernel: Kernel;
+  readonly kernel: KernelView;
   readonly driver?: Pick<Driver, "passed">;
   readonly parts?: Pick<OtherParts, "ask" | "missing" | "isSilent"> | undefined;
   readonly http?: { ownMetrics(): Promise<string>; ownAnswer(question: unknown): Promise<string> };

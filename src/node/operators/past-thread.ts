@@ -52,16 +52,16 @@ parentPort!.on("message", ({ number, question }: { readonly number: number; read
 function answerTo(question: PastQuestion): unknown {
   if (question.command === "turns") return turnsUpTo(question.upTo);
   if (question.command === "find") {
-    if (lastReadMs < quickMs.state && (known?.kernel.executed ?? 0) < question.durable) known = undefined;
+    if (lastReadMs < quickMs.state && (known?.kernel.view.executed ?? 0) < question.durable) known = undefined;
     const state = stateAt(undefined);
     return findStored(directory, state, question, lastReadMs < quickMs.turns);
   }
   const { kernel } = stateAt(question.turn);
   const answer =
     question.command === "search"
-      ? searchState(kernel.state, matchingText(question.text), mostFound)
-      : answerFromState(kernel, question);
-  return { ...(answer as object), turn: kernel.executed };
+      ? searchState(kernel.view.state, matchingText(question.text), mostFound)
+      : answerFromState(kernel.view, question);
+  return { ...(answer as object), turn: kernel.view.executed };
 }
 
 function stateAt(turn: number | undefined): DirectoryState {

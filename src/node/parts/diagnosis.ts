@@ -1,5 +1,5 @@
 /** Says why a part does not answer, and what to do about it, from the evidence that part-watch.ts has collected. Pure. */
-import type { Reach } from "../../kernel/peers/peers.ts";
+import type { Reach } from "../../kernel/kernel-view.ts";
 import type { MissingPart } from "../../observe/state/missing-parts.ts";
 
 /** The process that has the lock on a part's directory, or the lease on its log in the database. */

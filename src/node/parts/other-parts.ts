@@ -74,9 +74,9 @@ export class OtherParts implements PartPorts, LiveParts {
       isSupervised,
       findOwners: storage.log === undefined ? ownersInDirectory(directory) : ownersInDatabase(storage.log, this.part),
       contactWith: (index) => passed.contactWith(index),
-      reachOf: (index) => kernel.peers.reachOf(nameOfPart(this.part.node, index)),
-      versions: () => versionsOfParts(kernel, this.part),
-      heldMessages: () => heldMessagesOf(kernel),
+      reachOf: (index) => kernel.view.peers.reachOf(nameOfPart(this.part.node, index)),
+      versions: () => versionsOfParts(kernel.view, this.part),
+      heldMessages: () => heldMessagesOf(kernel.view),
       wallMs,
       onNote: (note) => void (own.isReady && options.onNote(note)),
     });

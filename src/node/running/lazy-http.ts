@@ -4,7 +4,7 @@
  */
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { DriverFigures, ProgramMetric } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -25,7 +25,7 @@ export interface LazyHttpOptions
     "name" | "metrics" | "ask" | "kindOf" | "missing" | "isKnown" | "document" | "http" | "isKeyed"
   > {
   readonly app: AppDefinition;
-  readonly kernel: Kernel;
+  readonly kernel: KernelView;
   figures(): DriverFigures;
   /** Called with the first question of the dashboard. Errors: MK_HELD_BACK while the node starts. */
   dashboard?(): Omit<DashboardOptions, "kernel" | "figures" | "refuses">;
@@ -144,7 +144,7 @@ export class LazyHttp {
   }
 }
 
-function kindOf(kernel: Kernel, { service, method }: Target): MessageKind {
+function kindOf(kernel: KernelView, { service, method }: Target): MessageKind {
   // The request is refused for another reason.
   if (!kernel.hasState) return "reads";
   const found = serviceLike(kernel, service);
@@ -155,16 +155,16 @@ function kindOf(kernel: Kernel, { service, method }: Target): MessageKind {
 }
 
 /** The service, or another one of the same class. The class of keyed services is unknown until there is one, and that of named ones outside of part 0. */
-function serviceLike({ state, options }: Kernel, name: string): object | undefined {
+function serviceLike({ state, options }: KernelView, name: string): object | undefined {
   return options.app.isKeyed(name) ? state.keyed?.values().next().value : state.services.get(name);
 }
 
-function knownEntry(kernel: Kernel, { service, method }: Target): MessageEntry | undefined {
+function knownEntry(kernel: KernelView, { service, method }: Target): MessageEntry | undefined {
   const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
   return found && entryOf(classOfService(found), method);
 }
 
-function missing(kernel: Kernel, { service, method }: Target): MaceKenError | undefined {
+function missing(kernel: KernelView, { service, method }: Target): MaceKenError | undefined {
   const found = kernel.hasState ? serviceLike(kernel, service) : undefined;
   if (found === undefined && (!kernel.hasState || kernel.options.app.perKey !== undefined)) return undefined;
   try {

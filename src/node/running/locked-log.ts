@@ -7,7 +7,7 @@ import type { Driver } from "../../driver/driver.ts";
 import { findLog, type FoundLog } from "../../driver/node-log.ts";
 import { SpaceWatch } from "../../driver/space-watch.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
 import type { HistoryQuota } from "../../log/writing/history.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
@@ -57,7 +57,7 @@ export class LockedLog {
   }
 
   /** From now on it is written. `kernel` has the state that was found, if there was any. */
-  begin(found: FoundLog, kernel: Kernel): TurnLog {
+  begin(found: FoundLog, kernel: KernelView): TurnLog {
     this.#storage.lock.announce();
     const usual = kernel.hasState && kernel.state.keepsNoHistory === true ? 0 : "spare";
     this.#history = this.#storage.history ?? usual;
@@ -85,7 +85,7 @@ export class LockedLog {
   }
 
   /** For the kernel that wrote it. Errors: MK_TAKE_OVER_FAILED if the other process has written a turn. */
-  async takeBack(kernel: Kernel): Promise<TurnLog> {
+  async takeBack(kernel: KernelView): Promise<TurnLog> {
     const { log, lock } = this.#storage;
     const find = (): FoundLog => this.find(undefined, blocksOf(kernel));
     if (log === undefined) await lock.take(lockAgainMs, this.#onNote);
@@ -101,6 +101,6 @@ export class LockedLog {
 }
 
 /** The blocks of messages that a running kernel needs. */
-function* blocksOf({ channels }: Kernel): Generator<number> {
+function* blocksOf({ channels }: KernelView): Generator<number> {
   for (const outbox of channels.outboxes()) for (const { block } of outbox.blocks) yield block;
 }

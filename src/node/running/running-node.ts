@@ -10,6 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { heldBackOutcome, quotedKeys } from "../../kernel/requests/client-requests.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
+import type { ControlTarget } from "../operators/control-commands.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { identityName } from "../../transport/identity-node.ts";
@@ -88,13 +89,13 @@ export class RunningNode {
   #makeHttp({ options, storage, kernel, driver, effects, watch, tracer, parts }: NodeParts): LazyHttp {
     const { old } = storage;
     return new LazyHttp({
-      app: kernel.options.app,
-      kernel,
+      app: kernel.view.options.app,
+      kernel: kernel.view,
       submit: (request, answered) => this.#ask(request, answered, true),
       live: {
         read: (request, answered) => this.#ask(request, answered, false),
-        turn: () => (this.#phase === "starting" ? kernel.executed : kernel.durable),
-        executed: () => kernel.executed,
+        turn: () => (this.#phase === "starting" ? kernel.view.executed : kernel.view.durable),
+        executed: () => kernel.view.executed,
         watch: (changed) => void (driver.onDurable = changed),
         keyFile: join(storage.directory, identityName),
         parts,
@@ -116,7 +117,7 @@ export class RunningNode {
         turnTimes: watch.times,
         effectTimes: effects.times,
         effectTries: effects.tries,
-        pausedEffects: this.isReady ? [...(kernel.state.paused ?? [])] : [],
+        pausedEffects: this.isReady ? [...(kernel.view.state.paused ?? [])] : [],
         log: driver.log,
         parts: parts?.view,
       }),
@@ -129,7 +130,7 @@ export class RunningNode {
       dashboard: () => {
         if (this.#phase === "starting") throw whileStarting(old, options);
         const control: Commands = async (request) => (await this.commands())(request);
-        return { effects, watch, control, directory: kernel.options.durable ? storage.directory : undefined };
+        return { effects, watch, control, directory: kernel.view.options.durable ? storage.directory : undefined };
       },
     });
   }
@@ -168,13 +169,22 @@ export class RunningNode {
   /** Answers operators' commands, from the command line and from the dashboard. Loaded when it is needed. */
   commands(): Promise<Commands> {
     return (this.#commands ??= import("../operators/control-commands.ts").then(({ controlHandler }) =>
-      controlHandler(this),
+      controlHandler(this.#controlTarget()),
     ));
   }
 
-  /** For the answer to the command "snapshot". */
-  get keepsHistory(): boolean {
-    return this.#parts.lockedLog.keepsHistory;
+  #controlTarget(): ControlTarget {
+    const { lockedLog } = this.#parts;
+    return {
+      kernel: this.kernel.view,
+      effects: this.effects,
+      operate: this.operate,
+      snapshot: this.snapshot,
+      status: () => this.status(),
+      get keepsHistory() {
+        return lockedLog.keepsHistory;
+      },
+    };
   }
 
   /** For the answer to the command "status". */
@@ -202,7 +212,7 @@ export class RunningNode {
 
   /** Whether another process can read the log in the directory. */
   get isFollowable(): boolean {
-    return this.kernel.options.durable && this.storage.log === undefined;
+    return this.kernel.view.options.durable && this.storage.log === undefined;
   }
 
   get log(): TurnLog | null {
@@ -231,7 +241,7 @@ export class RunningNode {
   /** The first record is durable. */
   async begun(): Promise<void> {
     const { old } = this.storage;
-    this.#isKeyQuoted = quotedKeys(this.kernel.state);
+    this.#isKeyQuoted = quotedKeys(this.kernel.view.state);
     this.#phase = "ready";
     if (this.parts !== undefined) this.#parts.opened.closeWith(this.parts.startWatch());
     const addresses = { services: this.address.http, operators: this.address.admin };
@@ -253,7 +263,7 @@ export class RunningNode {
 
   /** Opens all of this again. Errors: MK_TAKE_OVER_FAILED if the node has gone on elsewhere. */
   async takeBack(): Promise<void> {
-    const log = await this.#parts.lockedLog.takeBack(this.kernel);
+    const log = await this.#parts.lockedLog.takeBack(this.kernel.view);
     if (this.address.listen !== undefined) await this.#parts.transport.listen(this.address.listen);
     this.driver.resume(log);
     this.openControl();
@@ -301,14 +311,14 @@ export class RunningNode {
     driver.leave();
     kernel.stop();
     await this.http.close(1_000);
-    await waitUntil(() => kernel.waitingRequests === 0 || driver.failure !== undefined, 5_000, 2);
+    await waitUntil(() => kernel.view.waitingRequests === 0 || driver.failure !== undefined, 5_000, 2);
     // Other parts answer within this time, unless a call is suspended.
     await waitUntil(() => (driver.passed?.size ?? 0) === 0, 1_000, 2);
     driver.end();
     // Then their outputs have been released.
-    await waitUntil(() => kernel.durable >= kernel.executed, 2_000, 2);
+    await waitUntil(() => kernel.view.durable >= kernel.view.executed, 2_000, 2);
     // The next start knows nothing of requests that have had no turn.
-    driver.stop(keepsCallers && kernel.waitingRequests === 0);
+    driver.stop(keepsCallers && kernel.view.waitingRequests === 0);
     await this.#parts.opened.close();
   }
 

@@ -88,12 +88,11 @@ export function readDirectory(path: string, upTo = Infinity): DirectoryState {
   const kernel = kernelWithoutApp(manifest);
   const loader = new KernelLoader(kernel);
   loadInto(loader, disk, directory, manifest.salt, upTo);
-  if (upTo !== Infinity && kernel.executed !== upTo)
+  if (upTo !== Infinity && kernel.view.executed !== upTo)
     throw new MaceKenError("MK_USAGE", `the log does not show the state after turn ${upTo}`, {
-      remedy: `It begins ${kernel.executed > upTo ? "after" : "before"} turn ${kernel.executed}: --history-quota says how much is kept of older turns.`,
+      remedy: `It begins ${kernel.view.executed > upTo ? "after" : "before"} turn ${kernel.view.executed}: --history-quota says how much is kept of older turns.`,
     });
   const unknownClasses = loader.finishForInspection();
-  kernel.durable = kernel.executed;
   return { kernel, nowMs: loader.nowMs, unknownClasses };
 }
 

@@ -40,7 +40,7 @@ export function turnsInWords(
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
   const told: TurnInWords[] = [];
   const words = new TurnWords(
-    (index) => kernel.channels.at(index)?.peer,
+    (index) => kernel.view.channels.at(index)?.peer,
     (turn) => void (turn.turn >= first && told.push(turn)),
     mostAlike,
   );

@@ -6,7 +6,7 @@
 import { visibleLine } from "../../base/visible-text.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import type { Heap } from "../../heap/heap.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
 import { pendingOf, type PendingReport } from "./pending.ts";
@@ -31,7 +31,7 @@ export interface Inspection {
 }
 
 export interface Measuring {
-  readonly heap: Heap;
+  readonly heap: KernelView["heap"];
   /** Measuring stops after this many objects, so that it does not block a running node for long. */
   readonly mostObjects: number;
 }
@@ -225,7 +225,7 @@ interface Frame {
  * `mostObjects`.
  */
 function measureParts(
-  heap: Heap,
+  heap: KernelView["heap"],
   roots: readonly object[],
   parts: ReadonlyMap<object, Sized>,
   mostObjects: number,

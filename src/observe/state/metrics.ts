@@ -5,7 +5,7 @@
 import { performance } from "node:perf_hooks";
 import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { ChannelView, KernelView } from "../../kernel/kernel-view.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { messageOf } from "../../base/error.ts";
 import { keyOfName } from "../../base/service-key.ts";
@@ -59,7 +59,7 @@ const peersShown = 100;
 const othersLabel = "others";
 
 export function metricsOf(
-  kernel: Kernel,
+  kernel: KernelView,
   driver: DriverFigures,
 ): { readonly contentType: string; readonly body: string } {
   return { contentType: metricsContentType, body: metricsText(kernel, driver) };
@@ -69,7 +69,7 @@ type Sample = readonly [labels: string, value: number];
 
 type Metric = (name: string, help: string, samples: number | readonly Sample[]) => void;
 
-export function metricsText(kernel: Kernel, driver: DriverFigures): string {
+export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   let text = "";
   const metric = (type: "counter" | "gauge", name: string, help: string, samples: number | readonly Sample[]): void => {
     const full = type === "counter" ? `maceken_${name}_total` : `maceken_${name}`;
@@ -306,16 +306,14 @@ function logMetrics(counter: Metric, gauge: Metric, log: TurnLog): void {
   );
 }
 
-type Channel = ReturnType<Kernel["channels"]["getOrCreate"]>;
-
 /** Where any node may connect, strangers do not take the places of the peers that the operator has listed. */
-function* listedFirst({ channels, options }: Kernel): Iterable<Channel> {
+function* listedFirst({ channels, options }: KernelView): Iterable<ChannelView> {
   const { listed } = options.peering;
   for (const channel of channels.all()) if (listed.has(channel.peer)) yield channel;
   for (const channel of channels.all()) if (!listed.has(channel.peer)) yield channel;
 }
 
-function perPeer(kernel: Kernel, valueOf: (channel: Channel) => number): Sample[] {
+function perPeer(kernel: KernelView, valueOf: (channel: ChannelView) => number): Sample[] {
   const samples: Sample[] = [];
   const isSummedUp = kernel.channels.size > peersShown;
   let others = 0;

@@ -3,7 +3,7 @@
  * parts that others miss, and mixed versions of the app. node/parts/part-watch.ts finds them.
  */
 import { nameOfPart, type NodePart } from "../../base/part.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 
 /** Why a part is missing, with the words that follow its name in a sentence. */
 export const causeWords = {
@@ -77,14 +77,14 @@ export function mixedVersions(
 }
 
 /** By part, the version of the app that it ran when this part last met it. */
-export function versionsOfParts(kernel: Kernel, part: NodePart): (number | undefined)[] {
+export function versionsOfParts(kernel: KernelView, part: NodePart): (number | undefined)[] {
   return Array.from({ length: part.count }, (_, index) =>
     index === part.index ? kernel.state.version : kernel.peers.partVersions.get(nameOfPart(part.node, index)),
   );
 }
 
 /** How many messages wait for parts with a lower version of the app. */
-export function heldMessagesOf(kernel: Kernel): number {
+export function heldMessagesOf(kernel: KernelView): number {
   let count = 0;
   for (const [peer, version] of kernel.peers.partVersions)
     if (version < kernel.state.version) count += kernel.channels.get(peer)?.outbox.length ?? 0;

@@ -1,9 +1,9 @@
 /** Tells the parts of a node from its other peers, also in a log that is read without the node's options. */
 import { indexOfPart, type NodePart } from "../../base/part.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 
 /** Undefined for a node in one piece. */
-function partOfKernel(kernel: Kernel): NodePart | undefined {
+function partOfKernel(kernel: KernelView): NodePart | undefined {
   const { name, part } = kernel.options;
   const stored = kernel.hasState ? kernel.state.part : undefined;
   if (part !== undefined || stored === undefined) return part;
@@ -11,7 +11,7 @@ function partOfKernel(kernel: Kernel): NodePart | undefined {
   return { node: index === 0 ? name : name.slice(0, name.lastIndexOf(".")), index, count };
 }
 
-export function isOwnPart(kernel: Kernel, peer: string): boolean {
+export function isOwnPart(kernel: KernelView, peer: string): boolean {
   return indexOfPart(partOfKernel(kernel), peer) !== undefined;
 }
 

@@ -1,6 +1,6 @@
 /** Describes a node's peers for operators: what waits for each, and whether it can be reached. */
-import type { Kernel } from "../../kernel/kernel.ts";
-import type { Reach } from "../../kernel/peers/peers.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import type { Reach } from "../../kernel/kernel-view.ts";
 
 export interface PeerReport {
   readonly name: string;
@@ -25,7 +25,7 @@ export interface PeerReport {
 }
 
 /** Peers with a channel and, if the node is running, those that it should connect to but has not reached yet. */
-export function peerReports(kernel: Kernel, isRunning: boolean): PeerReport[] {
+export function peerReports(kernel: KernelView, isRunning: boolean): PeerReport[] {
   const { channels, options } = kernel;
   const names = Array.from(channels.all(), ({ peer }) => peer);
   if (isRunning) for (const peer of options.peering.dials) if (channels.get(peer) === undefined) names.push(peer);
@@ -33,7 +33,7 @@ export function peerReports(kernel: Kernel, isRunning: boolean): PeerReport[] {
 }
 
 /** One peer, known to the node or only listed. */
-export function peerReport(kernel: Kernel, name: string, isRunning: boolean): PeerReport {
+export function peerReport(kernel: KernelView, name: string, isRunning: boolean): PeerReport {
   const channel = kernel.channels.get(name);
   const reach = isRunning ? kernel.peers.reachOf(name) : undefined;
   return {

@@ -87,19 +87,19 @@ export class InvariantWatch implements TapListener {
     this.#machine.kernel = kernel;
     this.#ports.started();
     // The acknowledgements that a recovered node believes in are not sent again, so they are checked here.
-    for (const { peer, acknowledged } of kernel.channels.all())
+    for (const { peer, acknowledged } of kernel.view.channels.all())
       if (acknowledged > 0) this.acknowledged(peer, acknowledged);
   }
 
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void {
     const { name } = this.#machine;
     this.#ports.begins(input, consumed, clock);
-    this.#ports.ran?.add(handlerOf(input, this.#machine.kernel!.state));
+    this.#ports.ran?.add(handlerOf(input, this.#machine.kernel!.view.state));
     if (this.#ports.timeline.trace !== undefined)
-      this.#words = inputInWords(input, consumed, this.#machine.kernel!.state);
+      this.#words = inputInWords(input, consumed, this.#machine.kernel!.view.state);
     const { violated, areChannelsIntact } = this.#ports;
     if (consumed.kind === "timer") {
-      const dueAt = this.#machine.kernel?.state.timers.get(consumed.id)?.dueAt;
+      const dueAt = this.#machine.kernel?.view.state.timers.get(consumed.id)?.dueAt;
       if (dueAt !== undefined && dueAt > clock.now)
         violated(
           "K9 a timer is never early",
@@ -113,7 +113,7 @@ export class InvariantWatch implements TapListener {
     if (sent === undefined)
       violated(
         "K3 a message is consumed once",
-        `${name} is about to consume message ${number} of ${consumed.from}, which no surviving turn has sent: ${handlerOf(input, this.#machine.kernel!.state)}`,
+        `${name} is about to consume message ${number} of ${consumed.from}, which no surviving turn has sent: ${handlerOf(input, this.#machine.kernel!.view.state)}`,
       );
     else if (sender.durable < sent.turn)
       violated(
@@ -157,7 +157,7 @@ export class InvariantWatch implements TapListener {
   }
 
   failed(input: TurnInput, error: unknown): void {
-    const handler = handlerOf(input, this.#machine.kernel!.state);
+    const handler = handlerOf(input, this.#machine.kernel!.view.state);
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
       return this.#ports.violated(error.code, `${this.#machine.name}: ${handler}: ${error.message}`);
     this.#ports.violated(

@@ -67,7 +67,7 @@ export class LiveView implements WorldView {
     const machine = this.#machines.get(memberWith(this.#declared, nodeOfAddress(address), serviceOfAddress(address)));
     if (machine === undefined || machine.hasDeparted) return undefined;
     this.#isEarly ||= machine.kernel === undefined;
-    return machine.kernel && (findService(machine.kernel.state, serviceOfAddress(address)) as T | undefined);
+    return machine.kernel && (findService(machine.kernel.view.state, serviceOfAddress(address)) as T | undefined);
   }
 
   services<T>(name: string): readonly T[] {
@@ -76,7 +76,7 @@ export class LiveView implements WorldView {
     for (const [node, { hasDeparted, kernel }] of this.#machines) {
       if (hasDeparted) continue;
       if (kernel === undefined) this.#isEarly ||= this.#members.get(node)!.app.factories.has(name);
-      const service = kernel && findService(kernel.state, name);
+      const service = kernel && findService(kernel.view.state, name);
       if (service !== undefined) found.push(service as T);
     }
     return found;
@@ -86,10 +86,10 @@ export class LiveView implements WorldView {
     const found: MessageView[] = [];
     for (const [from, { hasDeparted, kernel }] of this.#machines) {
       this.#isEarly ||= kernel === undefined && !hasDeparted;
-      for (const { peer, sent, acknowledged, outbox } of kernel?.channels.all() ?? []) {
-        const consumed = this.#machines.get(peer)?.kernel?.channels.get(from)?.executed ?? 0;
+      for (const { peer, sent, acknowledged, outbox } of kernel?.view.channels.all() ?? []) {
+        const consumed = this.#machines.get(peer)?.kernel?.view.channels.get(from)?.executed ?? 0;
         for (let number = Math.max(consumed, acknowledged) + 1; number <= sent; number++) {
-          const payload = outbox.payloadOf(number);
+          const payload = outbox.peek(number);
           if (payload !== undefined) found.push(messageView(this.#members.get(from)!, peer, payload));
         }
       }

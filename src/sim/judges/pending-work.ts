@@ -50,10 +50,10 @@ function addNode(
     pending.set(`start ${name}`, `${name} has not come up`);
     if (kernel === undefined) return;
   }
-  const { state } = kernel;
-  if (kernel.durable < kernel.executed)
-    pending.set(`durable ${name} ${kernel.executed}`, `turn ${kernel.executed} of ${name} is not durable`);
-  for (const { peer, sent, acknowledged, executed, inbox } of kernel.channels.all()) {
+  const { state } = kernel.view;
+  if (kernel.view.durable < kernel.view.executed)
+    pending.set(`durable ${name} ${kernel.view.executed}`, `turn ${kernel.view.executed} of ${name} is not durable`);
+  for (const { peer, sent, acknowledged, executed, inbox } of kernel.view.channels.all()) {
     if (gone.has(peer)) continue;
     if (sent > acknowledged)
       pending.set(
@@ -72,9 +72,9 @@ function addNode(
     pending.set(`local ${name} ${id}`, `a message of ${name} to itself: ${handlerOf({ kind: "local", id }, state)}`);
   for (const [key, effect] of state.effects)
     pending.set(`effect ${name} ${key}`, `an effect of ${name}: ${effect.name}`);
-  const until = kernel.clock.now + timersWithinMs;
+  const until = kernel.view.clock.now + timersWithinMs;
   for (const [id, timer] of state.timers)
-    if (timer.dueAt <= (timer.periodMs === 0 ? until : kernel.clock.now - timer.periodMs))
+    if (timer.dueAt <= (timer.periodMs === 0 ? until : kernel.view.clock.now - timer.periodMs))
       pending.set(
         `timer ${name} ${id} ${timer.dueAt}`,
         `a timer of ${name}: ${handlerOf({ kind: "timer", id }, state)}`,
@@ -88,7 +88,7 @@ export function nextTimer(
   let next: { readonly inMs: number; readonly what: string } | undefined;
   for (const { name, kernel, hasDeparted } of machines) {
     if (kernel === undefined || hasDeparted) continue;
-    const { state, clock } = kernel;
+    const { state, clock } = kernel.view;
     for (const [id, { dueAt, periodMs }] of state.timers) {
       const inMs = dueAt - clock.now;
       if (periodMs === 0 && inMs > 0 && inMs < (next?.inMs ?? Infinity))
@@ -108,8 +108,8 @@ export function untilPeriodicTimersMs(machines: Iterable<SimulatedMachine>): num
   let ms: number | undefined;
   for (const { kernel, hasDeparted } of machines) {
     if (kernel === undefined || hasDeparted) continue;
-    for (const { periodMs, dueAt } of kernel.state.timers.values())
-      if (periodMs > 0) ms = Math.max(ms ?? 0, dueAt - kernel.clock.now);
+    for (const { periodMs, dueAt } of kernel.view.state.timers.values())
+      if (periodMs > 0) ms = Math.max(ms ?? 0, dueAt - kernel.view.clock.now);
   }
   return ms;
 }
@@ -117,6 +117,6 @@ export function untilPeriodicTimersMs(machines: Iterable<SimulatedMachine>): num
 /** The async functions that wait, such as `shop/orders.place`. */
 export function waitingHandlers(machines: Iterable<SimulatedMachine>): string[] {
   return [...machines].flatMap(({ name, kernel }) =>
-    Array.from(kernel?.state.suspended ?? [], ({ what }) => `${name}/${what}`),
+    Array.from(kernel?.view.state.suspended ?? [], ({ what }) => `${name}/${what}`),
   );
 }

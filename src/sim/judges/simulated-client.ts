@@ -111,10 +111,10 @@ export class SimulatedClient {
   /** Neither its call nor the answer is on the way: it can only wait. */
   get isWaiting(): boolean {
     const handling = this.#handling;
-    if (handling?.isDead !== false || handling.kernel.waitingRequests > 0) return false;
+    if (handling?.isDead !== false || handling.kernel.view.waitingRequests > 0) return false;
     const { name, kernel } = this.#ports.owner(this.calls[this.#number - 1]!);
     if (name === handling.name) return true;
-    const known = kernel?.state.keys.get(sessionKey(this.id, this.#number));
+    const known = kernel?.view.state.keys.get(sessionKey(this.id, this.#number));
     return known?.outcome === null && known.answer === undefined;
   }
 

@@ -4,11 +4,11 @@
  * the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
-import type { TimeOfStep } from "../../kernel/time/kernel-clock.ts";
+import type { TimeOfStep } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
 import type { ExternalRequest, KernelInput } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import type { NextTurn } from "../../kernel/waiting/turn-queue.ts";
+import { coreOf, type KernelCore } from "../../kernel/kernel-core.ts";
 import type { TurnResult, ParkOptions } from "../../turn/executor.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import { copyOfOutcome } from "../world/message-copies.ts";
@@ -16,6 +16,8 @@ import { type TrappedTurn, runTrapped } from "../time/turn-traps.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { TurnOutputs } from "../../turn/running/turn-outputs.ts";
 import type { TurnClock } from "../../turn/running/turn-ports.ts";
+
+type NextTurn = NonNullable<ReturnType<KernelCore["queue"]["next"]>>;
 
 /** The input that a turn has consumed. */
 export type Consumed =
@@ -75,7 +77,7 @@ export interface TapPorts {
 const mostIdleTicks = 1_000;
 
 export class KernelTap {
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
   readonly #listener: TapListener;
   readonly #wallMs: () => number;
   readonly #trapped: TrappedTurn;
@@ -90,7 +92,7 @@ export class KernelTap {
   readonly #acknowledged = new Map<number, number>();
 
   constructor({ kernel, wallMs, random, listener }: TapPorts) {
-    this.#kernel = kernel;
+    this.#kernel = coreOf(kernel);
     this.#listener = listener;
     this.#wallMs = wallMs;
     this.#random = random;

@@ -5,7 +5,7 @@
  */
 import type { FoundLog } from "../../driver/node-log.ts";
 import type { Ownership } from "../../driver/ports.ts";
-import type { TimeOfStep } from "../../kernel/time/kernel-clock.ts";
+import type { TimeOfStep } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { Disk } from "../../log/disk/disk.ts";

@@ -102,7 +102,7 @@ export class SimulatedMachine {
 
   /** The last turn that the log has ever reported durable. */
   get durable(): number {
-    return this.#ports.hasDisk ? this.#durable : (this.kernel?.durable ?? 0);
+    return this.#ports.hasDisk ? this.#durable : (this.kernel?.view.durable ?? 0);
   }
 
   get isReady(): boolean {

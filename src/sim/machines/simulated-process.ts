@@ -213,11 +213,11 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     driver!.leave();
     kernel.stop();
     const leavesAtMs = scheduler.nowMs() + leaveMs;
-    while (passed !== undefined && passed.size + kernel.waitingRequests > 0 && scheduler.nowMs() < leavesAtMs)
+    while (passed !== undefined && passed.size + kernel.view.waitingRequests > 0 && scheduler.nowMs() < leavesAtMs)
       await new Promise<void>((resolve) => scheduler.pause(2, resolve));
     driver!.end();
     const untilMs = scheduler.nowMs() + stopMs;
-    while (kernel.durable < kernel.executed && scheduler.nowMs() < untilMs)
+    while (kernel.view.durable < kernel.view.executed && scheduler.nowMs() < untilMs)
       await new Promise<void>((resolve) => scheduler.pause(2, resolve));
     driver!.stop();
     await new Promise<void>((resolve) => driver!.log!.close(resolve));
@@ -242,11 +242,11 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
       ownership: this.#log,
       scheduler,
       clock: stepClock,
-      random: kernel.options.random,
+      random: kernel.view.options.random,
       watch: { stepBegins() {} },
       peers: {
         get: (peer): HostPort | undefined =>
-          kernel.options.peering.dials.has(peer) ? { host: peer, port: 1 } : undefined,
+          kernel.view.options.peering.dials.has(peer) ? { host: peer, port: 1 } : undefined,
       },
       snapshots: this.#ports.snapshots,
       longestAlarmMs: this.#ports.longestAlarmMs,

@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
-import type { Kernel } from "../../kernel/kernel.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { AppDefinition } from "../../service/app.ts";
 
 /** A node as a world or a test declares it. */
@@ -73,8 +73,8 @@ export function innerParts(members: ReadonlyMap<string, Member>): string[] {
  * `kernels`: the stored parts of one node. A backup of a node at work copies them one after the other, so one may be ahead of
  * another. Errors: MK_PARTS_DIFFER.
  */
-export function demandOneMoment(node: string, kernels: readonly Kernel[]): void {
-  const isAhead = (one: Kernel, other: Kernel): boolean => {
+export function demandOneMoment(node: string, kernels: readonly KernelView[]): void {
+  const isAhead = (one: KernelView, other: KernelView): boolean => {
     const ours = one.channels.get(other.options.name);
     const theirs = other.channels.get(one.options.name);
     return ours !== undefined && (ours.executed > (theirs?.sent ?? 0) || ours.acknowledged > (theirs?.executed ?? 0));

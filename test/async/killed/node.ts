@@ -60,14 +60,14 @@ const node = await startNode({
   data,
 });
 const { kernel, submit } = nodeInternals(node);
-const thirty = kernel.state.services.get("thirty") as Thirty;
+const thirty = kernel.view.state.services.get("thirty") as Thirty;
 const before = thirty.log.length;
 let reachedAt = 0;
 const step = kernel.step.bind(kernel);
 kernel.step = (input, time) => {
   const output = step(input, time);
-  if (reachedAt === 0 && steps > 0 && thirty.log.length >= before + steps) reachedAt = kernel.executed;
-  if (reachedAt > 0 && kernel.durable >= reachedAt) process.kill(process.pid, "SIGKILL");
+  if (reachedAt === 0 && steps > 0 && thirty.log.length >= before + steps) reachedAt = kernel.view.executed;
+  if (reachedAt > 0 && kernel.view.durable >= reachedAt) process.kill(process.pid, "SIGKILL");
   return output;
 };
 // The key joins the call that waits.
@@ -76,8 +76,8 @@ process.stdout.write(
   JSON.stringify({
     outcome,
     asked: thirty.asked,
-    left: kernel.state.suspended!.size + kernel.state.calls.size + kernel.state.timers.size,
-    parked: kernel.state.dead.size,
+    left: kernel.view.state.suspended!.size + kernel.view.state.calls.size + kernel.view.state.timers.size,
+    parked: kernel.view.state.dead.size,
   }),
 );
 await node.stop();

@@ -4,7 +4,7 @@
  */
 import { nodeOfAddress, serviceOfAddress } from "#maceken/base/address.js";
 import type { Outcome } from "#maceken/base/rejection.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { InputFilter } from "#maceken/kernel/start/deadly-inputs.js";
 import type { NextTurn } from "#maceken/kernel/waiting/turn-queue.js";
 import { frameType } from "#maceken/protocol/frame.js";
@@ -21,9 +21,9 @@ class Gate implements InputFilter {
   /** If given, other lanes go to the end of the round. */
   lane: string | undefined;
   taken: NextTurn | undefined;
-  readonly #kernel: Kernel;
+  readonly #kernel: KernelCore;
 
-  constructor(kernel: Kernel) {
+  constructor(kernel: KernelCore) {
     this.#kernel = kernel;
     Object.defineProperty(kernel, "filter", { get: () => this, set() {} });
   }
@@ -47,8 +47,8 @@ class Gate implements InputFilter {
 class GatedWorld extends KernelWorld {
   override start(node: SimulatedNode): void {
     // The gate is there before the first step.
-    let kernel: Kernel | undefined;
-    const set = (made: Kernel | undefined): void => void ((kernel = made) && new Gate(made));
+    let kernel: KernelCore | undefined;
+    const set = (made: KernelCore | undefined): void => void ((kernel = made) && new Gate(made));
     Object.defineProperty(node, "kernel", { configurable: true, get: () => kernel, set });
     super.start(node);
   }
@@ -94,7 +94,7 @@ export class DrivenKernels {
     return this.#world.nodes.get(name)!;
   }
 
-  kernel(name: string): Kernel {
+  kernel(name: string): KernelCore {
     return this.#node(name).kernel!;
   }
 
@@ -114,7 +114,7 @@ export class DrivenKernels {
 
   get order(): string {
     return orderIn(this.#program, (address) =>
-      findService(this.kernel(nodeOfAddress(address)).state, serviceOfAddress(address)),
+      findService(this.kernel(nodeOfAddress(address)).view.state, serviceOfAddress(address)),
     );
   }
 

@@ -7,7 +7,7 @@ import type { Outcome } from "#maceken/base/rejection.js";
 import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
 import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
-import type { Kernel } from "#maceken/kernel/kernel.js";
+import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { LoggedDisk } from "./logged-disk.ts";
@@ -43,7 +43,7 @@ export interface Arrival {
 export class SimulatedNode {
   readonly name: string;
   readonly options: SimulatedNodeOptions;
-  kernel: Kernel | undefined;
+  kernel: KernelCore | undefined;
   /** Records that are durable, and those that were appended since. */
   readonly durable: Append[] = [];
   readonly unsynced: Append[] = [];

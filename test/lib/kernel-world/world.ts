@@ -9,8 +9,8 @@ import { MaceKenError } from "#maceken/base/error.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
-import type { TimeOfStep } from "#maceken/kernel/time/kernel-clock.js";
-import { Kernel } from "#maceken/kernel/kernel.js";
+import type { TimeOfStep } from "#maceken/kernel/contract/kernel-input.js";
+import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { Connections, splitFrames } from "./connections.ts";
 import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
@@ -102,7 +102,7 @@ export class KernelWorld {
   start(node: SimulatedNode): void {
     assert(node.kernel === undefined, "a node runs once at a time");
     const { app, dials, limits, drains = false, takesBack = false, acceptsAny = false } = node.options;
-    const kernel = new Kernel({
+    const kernel = new KernelCore({
       name: node.name,
       app,
       peering: {
@@ -134,7 +134,7 @@ export class KernelWorld {
   }
 
   /** In the same order as in production: read the log, check the app against it, and only then write. */
-  #startLogged(node: SimulatedNode, kernel: Kernel): void {
+  #startLogged(node: SimulatedNode, kernel: KernelCore): void {
     const logged = node.options.logged!;
     const ended = this.#dies(node, () => {
       const found = logged.examine({

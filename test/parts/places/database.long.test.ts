@@ -175,7 +175,7 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
     const again = await start("b", { peers: { a: null, c: null } });
     await talk(c, again);
     await until("the refusal", () => notes.some(({ code }) => code === "MK_PEER_KEY_CHANGED"));
-    assert.notEqual(nodeInternals(a).kernel.peers.reachOf("b").state, "connected");
+    assert.notEqual(nodeInternals(a).kernel.view.peers.reachOf("b").state, "connected");
   });
 
   test("nodes go on after `restore --log`", async (t) => {
@@ -185,7 +185,7 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
     const { code, stderr } = await folder.run("restore", "--log", log);
     assert.equal(code, 0, stderr);
     const [a] = await both(start);
-    await until("they are connected", () => nodeInternals(a).kernel.peers.reachOf("b").state === "connected");
+    await until("they are connected", () => nodeInternals(a).kernel.view.peers.reachOf("b").state === "connected");
   });
 
   test("a connection to a process that is lost is given up when its standby has taken over", async (t) => {

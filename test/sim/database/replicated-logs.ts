@@ -275,7 +275,7 @@ class DatabaseLogs implements ReplicatedLogs {
         if (message.includes("This process does not take over"))
           timeline.after(operatorMs, undefined, () => machine.startElsewhere(this));
       },
-      opens: () => void (version = machine.kernel?.state.version ?? version),
+      opens: () => void (version = machine.kernel?.view.state.version ?? version),
       owned: () => {
         this.#count("a log has a new owner");
         if (version < app.version) this.#count("the data are upgraded");

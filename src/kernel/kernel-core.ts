@@ -1,0 +1,686 @@
+/**
+ * The inside of the kernel (kernel.ts), which only this room uses. It decides which input becomes the next turn, what goes
+ * into its record, and what may leave when. The invariants K1 to K10 (ARCHITECTURE.md) meet in this file; turn/, protocol/
+ * and the folders here do the parts. Reads no clock, draws no randomness, performs no I/O. kernel.ts and kernel-view.ts
+ * document the members that other rooms see.
+ */
+import { assert, unreachable } from "../base/assert.ts";
+import type { Outcome } from "../base/rejection.ts";
+import { Heap } from "../heap/heap.ts";
+import type { Channel } from "../protocol/channel.ts";
+import { OutboxWatch } from "../protocol/outbox-watch.ts";
+import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
+import { TurnExecutor, type TurnResult } from "../turn/executor.ts";
+import type { RestartWork } from "../turn/birth-and-restart.ts";
+import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
+import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
+import { AnswerStorage } from "./requests/answer-storage.ts";
+import { ChannelRestarts } from "./peers/channel-restarts.ts";
+import { ChannelTable } from "./records/channel-table.ts";
+import { ClockKeeper } from "./waiting/clock-keeper.ts";
+import { expireKeys, ClientRequests, heldBackOutcome, oldestKeyAt } from "./requests/client-requests.ts";
+import { type Attempt, runOf } from "./contract/crash-note.ts";
+import { DeadlyInputs, nothingRuns, type InputFilter } from "./start/deadly-inputs.ts";
+import { KernelClock } from "./time/kernel-clock.ts";
+import type { TimeOfStep } from "./contract/kernel-input.ts";
+import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
+import type { ExternalRequest, KernelInput } from "./contract/kernel-input.ts";
+import {
+  defaultLimits,
+  outboxLimits,
+  type KernelCounters,
+  type KernelLimits,
+  type KernelOptions,
+} from "./contract/kernel-options.ts";
+import { partRecordFormat, recordFormat } from "./records/record.ts";
+import { RunLedger, type RunEvent } from "./records/run-ledger.ts";
+import { operationTurn } from "./operations.ts";
+import { OutboxStorage } from "./peers/outbox-storage.ts";
+import {
+  deadlyNote,
+  deathNote,
+  failureNote,
+  letterNote,
+  isFullOutbox,
+  parkingOf,
+  parkingOfDeadly,
+  retryOf,
+  type Parking,
+} from "./waiting/parking.ts";
+import { EffectStarts } from "./waiting/effect-starts.ts";
+import { MemoryUse } from "./waiting/memory-use.ts";
+import type { MemoryVerdict } from "./contract/memory-gauge.ts";
+import { Peers } from "./peers/peers.ts";
+import { TurnQueue, type NextTurn } from "./waiting/turn-queue.ts";
+import { TurnCommit } from "./records/turn-commit.ts";
+import { UnsyncedTurns } from "./records/unsynced-turns.ts";
+import type { KernelView } from "./kernel-view.ts";
+import { noteSharedObjects } from "../heap/module-writes.ts";
+
+const housekeepingMs = 60_000;
+const expiredPerTurn = 10_000;
+
+/** An output of a turn to the outside, other than a message to a peer. */
+type Output =
+  | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
+  | { readonly kind: "outside" | "abandon"; readonly key: string };
+
+/** The inside of a kernel that another room has passed. */
+export function coreOf(kernel: { readonly view: KernelView }): KernelCore {
+  assert(kernel instanceof KernelCore, "the kernel has one implementation");
+  return kernel;
+}
+
+export class KernelCore implements KernelView {
+  readonly options: KernelOptions;
+  readonly limits: KernelLimits;
+  readonly heap: Heap;
+  readonly clock = new KernelClock();
+  readonly channels: ChannelTable;
+  readonly outboxes: OutboxWatch;
+  readonly storage: OutboxStorage;
+  readonly #answers: AnswerStorage;
+  readonly counters: KernelCounters = {
+    turns: 0,
+    records: 0,
+    failures: 0,
+    parked: 0,
+    retransmitted: 0,
+    duplicates: 0,
+    received: 0,
+    sent: 0,
+    untrackedWrites: 0,
+  };
+  readonly executor: TurnExecutor;
+  readonly queue: TurnQueue;
+  readonly memory: MemoryUse;
+  readonly ledger = new RunLedger();
+  /** Decides which inputs may run after a start, and lets nothing run once the node is stopped; undefined otherwise. */
+  filter: InputFilter | undefined;
+  executed = 0;
+  durable = 0;
+  lastId = 0;
+  #effects: KernelEffect[] = [];
+  readonly recorder: TurnCommit;
+  readonly #requests: ClientRequests;
+  readonly #unsynced: UnsyncedTurns<Output>;
+  readonly #clockKeeper = new ClockKeeper(this);
+  readonly #effectStarts = new EffectStarts(this, (effect) => void this.#effects.push(effect));
+  readonly peers: Peers;
+  readonly restarts: ChannelRestarts;
+  #alarmAt: number | undefined;
+  #nextHousekeeping = 0;
+  hasMessagesToSpill = false;
+  #running = false;
+
+  constructor(options: KernelOptions) {
+    this.options = options;
+    this.limits = { ...defaultLimits, ...options.limits };
+    this.heap = new Heap(labelsOfRoot, (note) => this.note({ level: "warn", ...note }));
+    if (options.givesHints === true) this.heap.watchReplacedCollections();
+    this.memory = new MemoryUse(this.heap, this.counters, options.memory);
+    const { outboxQuotaBytes } = this.limits;
+    this.outboxes = new OutboxWatch(outboxLimits(this.limits, options.durable));
+    this.channels = new ChannelTable(this.outboxes);
+    this.storage = new OutboxStorage(
+      this.outboxes,
+      (effect) => void this.#effects.push(effect),
+      () => this.clock.now,
+    );
+    if ((options.audit ?? "off") !== "off") this.heap.openAudit(options.audit === "full");
+    this.executor = new TurnExecutor(this.heap, options.app, {
+      nodeName: options.name,
+      part: options.part,
+      random: () => options.random(),
+      maxDeferred: this.limits.maxDeferred,
+      maxSuspended: this.limits.maxSuspended,
+      maxDeadLetters: this.limits.maxDeadLetters,
+      maxDeadLetterBytes: this.limits.maxDeadLetterBytes,
+      isListed: (node) => options.peering.listed.has(node),
+      drains: options.drains === true,
+      maxMessageBytesTo: (node) =>
+        Math.min(this.limits.maxMessageBytes, this.channels.get(node)?.peerMaxMessageBytes ?? Infinity),
+      watch: options.watch,
+      tracer: options.tracer,
+      outboxRoomBytes: (node, isFromOutside) => {
+        const outbox = this.channels.get(node)?.outbox;
+        if (outbox === undefined) return outboxQuotaBytes;
+        return isFromOutside && this.outboxes.crowded.has(outbox) ? 0 : outboxQuotaBytes - outbox.weightBytes;
+      },
+    });
+    this.#answers = new AnswerStorage(options.durable ? this.limits : { ...this.limits, answerMemoryBytes: Infinity }, {
+      state: () => this.state,
+      now: () => this.clock.now,
+      emit: (effect) => void this.#effects.push(effect),
+      answer: (request, outcome) => this.#whenDurable({ kind: "answer", request, outcome }),
+      addSystem: (input) => this.queue.addSystem(input),
+    });
+    this.#requests = new ClientRequests(this.limits, this.#answers, options.app);
+    this.#unsynced = new UnsyncedTurns(
+      this.limits.unsyncedBytes,
+      (channel) => this.peers.touch(channel),
+      (output) => this.#release(output),
+    );
+    this.peers = new Peers(this, (effect) => void this.#effects.push(effect));
+    this.restarts = new ChannelRestarts(this);
+    const format = options.part === undefined ? recordFormat : partRecordFormat;
+    this.recorder = new TurnCommit(
+      this.channels,
+      this.clock,
+      (channel) => this.#unsynced.addChannel(channel),
+      format,
+      this.heap,
+    );
+    this.queue = new TurnQueue({
+      requests: this.#requests,
+      part: options.part,
+      watch: options.watch,
+      memory: this.memory,
+      isPutOff: (method) => this.executor.isPutOff(method),
+      maxAsideBytes: this.limits.inboxMemoryBytes,
+      state: () => this.state,
+      now: () => this.clock.now,
+      note: (note) => this.note(note),
+      answer: (request, outcome) => this.#whenDurable({ kind: "answer", request, outcome }),
+    });
+  }
+
+  get view(): KernelView {
+    return this;
+  }
+
+  get state(): NodeState {
+    return this.heap.root as NodeState;
+  }
+
+  get hasState(): boolean {
+    return this.heap.isPlanted;
+  }
+
+  get incarnation(): string {
+    return this.state.incarnation;
+  }
+
+  /** The time and numbers in the last record, from which the records after a snapshot continue. */
+  get recorded(): { readonly now: number; readonly skew: number; readonly lastId: number } {
+    return this.recorder.recorded;
+  }
+
+  // ---- start/stop
+
+  birth(time: TimeOfStep): KernelEffect[] {
+    this.clock.begin(time);
+    const root = new NodeState(this.options.app.version, this.options.newIncarnation());
+    if (this.clock.stored !== undefined) root.clock = this.clock.stored;
+    if (this.options.keepsOutline !== false) root.outline = new Map();
+    this.executed = 1;
+    this.recorder.begin();
+    const result = this.executor.birth(root, this.recorder.writer, this.#turnClock());
+    this.#record(result, undefined);
+    declareTables(this.heap, this.state);
+    this.executor.watchFromHere();
+    return this.#begin(true);
+  }
+
+  /**
+   * Called after kernel-loader.ts has loaded the snapshot and records: resumes what was pending, then runs the restart turn.
+   * Throws if something is wrong with the program.
+   */
+  resume(
+    time: TimeOfStep,
+    recorded: { readonly now: number; readonly skew: number },
+    work: RestartWork,
+  ): KernelEffect[] {
+    const keepTime = this.#clockKeeper.resume(time, recorded);
+    this.recorder.resume({ ...recorded, lastId: this.lastId });
+    this.durable = this.executed;
+    declareTables(this.heap, this.state);
+    this.queue.restore();
+    this.executor.watchFromHere();
+    const wasStopped = this.ledger.ended;
+    const began = { kind: "began", counts: this.#countDeath() } as const;
+    this.executed++;
+    // Like turns, effects wait for the record that says that this run has begun: otherwise one that ends it at once would
+    // never be counted.
+    this.#effectStarts.restore(this.executed);
+    this.recorder.begin();
+    const adoptIncarnation = (): void => {
+      keepTime();
+      work.adoptIncarnation();
+    };
+    const result = this.executor.restart(this.recorder.writer, this.#turnClock(), { ...work, adoptIncarnation });
+    this.#record(result, undefined, began);
+    // An upgrade may have added one.
+    declareTables(this.heap, this.state);
+    this.executor.watchFromHere();
+    this.restarts.resume();
+    return this.#begin(wasStopped);
+  }
+
+  /** Returns whether something has ended the last process: then the ledger shows it as the last attempt. */
+  #countDeath(): boolean {
+    const { ledger, options } = this;
+    const found = ledger.ended ? undefined : options.crashNote?.found;
+    if (found === undefined) return false;
+    this.note(deathNote(found, ledger.deaths.get(found.input) ?? 0, this.limits.deathsBeforeParked));
+    if (ledger.attempt?.input !== found.input) this.noteRun({ kind: "attempt", attempt: found });
+    return true;
+  }
+
+  /** `wasStopped`: nothing can have ended the process before. */
+  #begin(wasStopped: boolean): KernelEffect[] {
+    this.#running = true;
+    if (this.options.durable) this.filter = new DeadlyInputs(this, wasStopped ? undefined : this.options.crashNote);
+    this.#auditWhole();
+    this.#answers.begin();
+    if (this.durable > 0) this.peers.dialAll();
+    return this.#endStep();
+  }
+
+  stop(): void {
+    this.#requests.isStopping = true;
+  }
+
+  end(time: TimeOfStep): KernelEffect[] {
+    if (!this.#running || !this.options.durable) return [];
+    this.clock.advance(time);
+    this.filter = nothingRuns;
+    this.noteRun({ kind: "ended" });
+    return this.#endStep();
+  }
+
+  continueAfterEnd(time: TimeOfStep): KernelEffect[] {
+    this.clock.advance(time);
+    this.noteRun({ kind: "began", counts: false });
+    this.filter = new DeadlyInputs(this, undefined);
+    return this.#endStep();
+  }
+
+  // ---- for tools that only load a log
+
+  releaseHeap(): Heap {
+    assert(!this.#running, "a kernel that runs keeps its heap");
+    return this.heap;
+  }
+
+  readOutbox(peer: string, readBlock: (block: number) => Uint8Array): Uint8Array[] {
+    assert(!this.#running, "a kernel that runs reads blocks through its driver");
+    const outbox = this.channels.get(peer)?.outbox;
+    const payloads: Uint8Array[] = [];
+    while (outbox !== undefined && payloads.length < outbox.length) {
+      const payload = outbox.payloadOf(outbox.acknowledged + payloads.length + 1);
+      if (payload !== undefined) payloads.push(payload.slice());
+      for (const { block } of outbox.takeWanted()) outbox.load(block, readBlock(block));
+    }
+    return payloads;
+  }
+
+  // ---- step
+
+  step(input: KernelInput, time: TimeOfStep): KernelEffect[] {
+    assert(this.#running, "a kernel is born or resumed before it steps");
+    this.clock.advance(time);
+    if (this.clock.isToBeSet) this.#clockKeeper.follow();
+    if (input.kind === "durable") this.#becomeDurable(input.turn);
+    else if (input.kind === "frames") this.peers.frames(input.connection, input.frames);
+    else if (input.kind === "request") this.addRequest(input);
+    else this.#takeOther(input);
+    return this.#endStep();
+  }
+
+  #takeOther(input: Exclude<KernelInput, { kind: "durable" | "frames" | "request" }>): void {
+    switch (input.kind) {
+      case "opened":
+        this.peers.opened(input.connection, input.peer, input.key);
+        break;
+      case "congested":
+        this.peers.congested(input.connection);
+        break;
+      case "drained":
+        this.peers.drained(input.connection);
+        break;
+      case "closed":
+        this.peers.closed(input.connection);
+        break;
+      case "dialFailed":
+        this.peers.dialFailed(input.peer, input.reason);
+        break;
+      case "moved":
+        this.peers.moved(input.peer);
+        break;
+      case "blockWritten":
+        this.storage.wrote(input.block, input.isKept);
+        break;
+      case "blockRead":
+        this.#haveRead(input.block, input.bytes);
+        break;
+      case "answersWritten":
+        this.#answers.wrote(input.file, input.isKept);
+        break;
+      case "answersRead":
+        this.#answers.haveRead(input.file, input.bytes);
+        break;
+      case "memory":
+        this.#setMemory(input.verdict);
+        break;
+      case "spillMessages":
+        this.hasMessagesToSpill = this.storage.spillMessages(this.channels.outboxes());
+        break;
+      case "effectDone":
+        if (!this.state.effects.has(input.key)) break;
+        if (this.memory.verdict.isPaused || this.#waitsForDisk())
+          this.queue.keepEffectOutcome(input.key, input.outcome);
+        else this.queue.addEffectOutcome(input.key, input.outcome);
+        break;
+      case "operate":
+        this.queue.addSystem(operationTurn(this, input.operation), input.request);
+        break;
+      case "tick":
+        this.#alarmAt = undefined;
+        this.peers.tick();
+        // Every commit logs the objects that the audit has found, so the turn itself does nothing.
+        if (this.heap.logged.stale.size > 0)
+          this.queue.addSystem({ kind: "system", what: "untracked writes are stored", run: () => {} });
+        break;
+      default:
+        unreachable(input, "unknown input");
+    }
+  }
+
+  #setMemory(verdict: MemoryVerdict): void {
+    if (verdict === this.memory.verdict) return;
+    this.memory.verdict = verdict;
+    this.queue.wakeChannels();
+  }
+
+  #haveRead(block: number, bytes: Uint8Array): void {
+    const peer = this.storage.haveRead(block, bytes)?.peer;
+    const channel = peer === undefined ? undefined : this.channels.get(peer);
+    if (channel === undefined) return;
+    this.peers.touch(channel);
+    this.restarts.loaded(channel);
+  }
+
+  get heldBack(): string | undefined {
+    return this.isMakingRoom
+      ? "the answers that are kept for idempotency keys are being moved out of memory"
+      : this.#requests.refusal(this.memory.verdict.shortage);
+  }
+
+  get isMakingRoom(): boolean {
+    return this.#answers.isSorting;
+  }
+
+  get waitingRequests(): number {
+    return this.#requests.queue.length;
+  }
+
+  joinRequestsOf(earlier: { readonly view: KernelView }, stillWaits: (request: number) => boolean): void {
+    this.#requests.joinFrom(coreOf(earlier).#requests, stillWaits);
+  }
+
+  addRequest(input: ExternalRequest): void {
+    // Requests that wait take memory too.
+    if (this.memory.verdict.isPaused) this.#setMemory(this.memory.check());
+    const why = this.heldBack;
+    if (why === undefined) this.queue.addRequest(input);
+    else this.#effects.push({ kind: "answer", request: input.request, outcome: heldBackOutcome(input, why) });
+  }
+
+  #endStep(): KernelEffect[] {
+    if (this.clock.now >= this.#nextHousekeeping) this.#housekeeping();
+    this.queue.advance();
+    this.#effectStarts.advance();
+    this.#runTurns();
+    const { writer } = this.recorder;
+    if (writer.length > 0) {
+      this.#unsynced.appended(this.executed, writer.length);
+      if (this.options.durable) this.#effects.push({ kind: "append", bytes: writer.view(), turn: this.executed });
+      writer.reset();
+      if (!this.options.durable) this.#becomeDurable(this.executed);
+    }
+    // A part that has work says so. In most steps none has.
+    let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
+    if (this.outboxes.hasWork) this.storage.flush();
+    if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
+    if (this.#effectStarts.hasReady || (this.queue.hasReady && !this.#waitsForDisk()))
+      this.#effects.push({ kind: "again" });
+    this.#setAlarm(tickAt);
+    const effects = this.#effects;
+    this.#effects = [];
+    return effects;
+  }
+
+  // ---- turns
+
+  /** No turn may run now. The kernel continues when more turns are durable. */
+  #waitsForDisk(): boolean {
+    return this.#unsynced.isFull || this.filter?.isWaiting === true;
+  }
+
+  #runTurns(): void {
+    if (this.#unsynced.isFull) return;
+    this.#runSome();
+    this.filter?.pauses();
+  }
+
+  #runSome(): void {
+    for (let count = 0; count < this.limits.turnsPerStep; count++) {
+      const next = this.filter === undefined ? this.queue.next() : this.filter.next();
+      if (next === undefined) return;
+      this.#runTurn(next);
+      this.filter?.ran();
+      this.queue.done(next);
+      if (this.memory.isCheckDue()) this.#setMemory(this.memory.check());
+      if (this.options.watch?.isStepLong === true) return;
+    }
+  }
+
+  #turnClock() {
+    return { now: this.clock.now, turnNumber: this.executed, lastId: this.lastId };
+  }
+
+  #runTurn(next: NextTurn): void {
+    const { input, channel } = next;
+    // A record must say that an input was consumed, even if its turn changed nothing. Only a request from outside
+    // without a key may leave no trace.
+    const mustRecord =
+      input.kind !== "request" ||
+      channel !== undefined ||
+      (input.request.origin.kind === "external" && input.request.origin.key !== null);
+    const parked = input.kind === "effect" && input.isDeadly === true ? this.#givesUp(input.key) : undefined;
+    this.recorder.begin(input);
+    this.executed++;
+    this.counters.turns++;
+    const tried = this.executor.run(input, this.recorder.writer, this.#turnClock(), { mustRecord });
+    const result = tried.kind === "failed" ? this.#retryOrPark(next, tried.error, tried.outputs) : tried;
+    if (result === undefined) return this.#auditWhole();
+    this.queue.consumed(next, result.kind === "committed");
+    this.#record(result, channel, parked);
+    this.#auditWhole();
+    if (next.operation !== undefined)
+      this.#whenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
+  }
+
+  /** The turn has failed. Undefined if its input is tried again later. */
+  #retryOrPark(next: NextTurn, error: unknown, outputs: TurnOutputs): TurnResult | undefined {
+    const retry = retryOf(next.lane, this.limits, this.state, error);
+    if (!isFullOutbox(error)) {
+      this.counters.failures++;
+      this.note(retry?.note ?? failureNote(next, this.state, error));
+    }
+    this.#noteOutputs(outputs);
+    if (retry !== undefined) {
+      this.recorder.abandon();
+      this.executed--;
+      this.queue.retry(next, this.clock.now + retry.delayMs, retry.counts);
+      return undefined;
+    }
+    const holds = !isFullOutbox(error) && this.executor.holdsFailure(next.input);
+    const parking = parkingOf(next.lane, error, holds, hasRoomForLetter(this.state, this.limits));
+    const { letter } = parking.options;
+    if (letter !== undefined) {
+      this.counters.parked++;
+      this.note(letterNote(next, this.state, letter.holds === true));
+    }
+    return this.#park(next, parking);
+  }
+
+  /** Consumes an input whose tries are used up, so that an input that always fails never blocks a channel. */
+  #park({ input }: NextTurn, { outcome, options }: Parking): TurnResult {
+    const result = this.executor.park(input, outcome, this.recorder.writer, this.#turnClock(), options);
+    assert(result.kind !== "failed", "parking runs no user code");
+    return result;
+  }
+
+  #givesUp(effectKey: string): RunEvent {
+    return { kind: "parked", attempt: runOf(this.state.effects.get(effectKey)!) };
+  }
+
+  /** Called by deadly-inputs.ts: consumes an input that has ended the process too often, without running it. */
+  parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void {
+    this.recorder.begin(next.input);
+    this.executed++;
+    this.counters.parked++;
+    const result = this.#park(next, parkingOfDeadly(attempt, deaths));
+    this.note(deadlyNote(attempt, deaths));
+    this.queue.consumed(next, true);
+    this.#record(result, next.channel, { kind: "parked", attempt });
+  }
+
+  /** Writes a record that contains only this event. */
+  noteRun(event: RunEvent): void {
+    this.recorder.begin();
+    this.executed++;
+    this.counters.records++;
+    this.#finishRecord(this.lastId, [], undefined, event);
+  }
+
+  #finishRecord(
+    lastId: number,
+    messages: readonly OutgoingMessage[],
+    consumed: Channel | undefined,
+    event: RunEvent | undefined,
+  ): void {
+    const before = event === undefined ? 0 : this.recorder.recorded.now;
+    this.recorder.commit(this.executed, lastId, messages, consumed, event);
+    if (event !== undefined) this.ledger.note(event, this.clock.now, before);
+  }
+
+  /** Completes the turn. A committed turn gets its record; one that only read gives its number back. */
+  #record(result: TurnResult, consumed: Channel | undefined, event?: RunEvent): void {
+    assert(result.kind !== "failed", "a failed turn was undone");
+    const { outputs } = result;
+    if (result.kind === "committed") {
+      this.lastId = result.lastId;
+      this.#finishRecord(result.lastId, outputs.messages, consumed, event);
+      this.counters.records++;
+      this.counters.sent += outputs.messages.length;
+      for (let i = 0; i < outputs.messages.length; i++) this.peers.warnUnknown(outputs.messages[i]!.node);
+      if (outputs.hasOthers) this.queue.addOutputs(outputs);
+    } else {
+      this.recorder.abandon();
+      this.executed--;
+    }
+    if (outputs.answers.length > 0 || outputs.hasOthers) this.#giveOut(outputs);
+  }
+
+  #giveOut(outputs: TurnOutputs): void {
+    for (const answer of outputs.answers) {
+      if (answer.isLong) this.#answers.kept(answer.key!);
+      for (const request of this.#requests.recipients(answer))
+        this.#whenDurable({ kind: "answer", request, outcome: answer.outcome });
+    }
+    for (const key of outputs.effectKeys) this.#whenDurable({ kind: "outside", key });
+    for (const key of outputs.abandonedKeys) this.#whenDurable({ kind: "abandon", key });
+    this.#noteOutputs(outputs);
+  }
+
+  // ---- durability
+
+  /** The output leaves when the turn that was executed last is durable. */
+  #whenDurable(output: Output): void {
+    if (this.executed === this.durable) this.#release(output);
+    else this.#unsynced.addOutput(this.executed, output);
+  }
+
+  #release(output: Output): void {
+    if (output.kind === "outside") this.#effectStarts.add(output.key);
+    else this.#effects.push(output as KernelEffect);
+  }
+
+  #becomeDurable(turn: number): void {
+    assert(turn >= this.durable && turn <= this.executed, "only executed turns become durable, in order (K7)");
+    // A greeting contains the node's incarnation, which the birth turn has chosen. No peer may learn it before that
+    // turn is durable (K2).
+    if (this.durable === 0) this.peers.dialAll();
+    this.durable = turn;
+    this.#unsynced.becameDurable(turn);
+    if (this.peers.hasWork) this.peers.becameDurable();
+  }
+
+  // ---- housekeeping
+
+  audit(maxObjects: number): boolean {
+    const { heap } = this;
+    if (this.options.audit !== "rolling") return false;
+    const audit = heap.audit!;
+    audit.slice(maxObjects);
+    for (const write of audit.takeFound()) {
+      const { code, message, remedy, details } = heap.untrackedWriteError(write);
+      this.counters.untrackedWrites++;
+      this.note({ level: "error", code, message, fields: { remedy, ...(details as object) } });
+    }
+    if (audit.isDone) noteSharedObjects(heap);
+    return !audit.isDone;
+  }
+
+  forgetFormerNames(): void {
+    this.heap.shapes.hasFormerNames = false;
+  }
+
+  /** With the audit "full", a write that the barrier has missed ends the node. */
+  #auditWhole(): void {
+    if (this.options.audit === "full") this.#demandAllTracked();
+  }
+
+  #demandAllTracked(): void {
+    const audit = this.heap.audit!;
+    audit.everything();
+    for (const write of audit.takeFound()) throw this.heap.untrackedWriteError(write);
+  }
+
+  #housekeeping(): void {
+    this.#nextHousekeeping = this.clock.now + housekeepingMs;
+    const keepMs = this.limits.idempotencyKeepMs;
+    const before = this.clock.certainlyBefore(keepMs);
+    if (oldestKeyAt(this.state) > before) return;
+    this.queue.addSystem({
+      kind: "system",
+      what: "keys expire",
+      run: () => {
+        const gone = expireKeys(this.state, before + keepMs, keepMs, expiredPerTurn);
+        // There may be more: after a start, the keys of a whole day may be due.
+        if (gone === expiredPerTurn) this.#nextHousekeeping = this.clock.now;
+      },
+    });
+  }
+
+  #setAlarm(tickAt: number): void {
+    let at = this.#waitsForDisk() ? tickAt : Math.min(tickAt, this.queue.nextDueAt);
+    // An idle node with nothing to expire is left to sleep.
+    if (this.state.keys.size + this.state.sessions.size > 0) at = Math.min(at, this.#nextHousekeeping);
+    if (at === Infinity) return;
+    if (this.#alarmAt !== undefined && this.#alarmAt <= at) return;
+    this.#alarmAt = at;
+    this.#effects.push({ kind: "alarm", afterMs: Math.max(0, at - this.clock.now) });
+  }
+
+  #noteOutputs(outputs: TurnOutputs): void {
+    for (const { fields, ...note } of outputs.notes) this.note(fields === undefined ? note : { ...note, fields });
+  }
+
+  note(note: Note): void {
+    this.#effects.push({ kind: "note", note });
+  }
+}

@@ -1,0 +1,74 @@
+/** What other rooms may read of a kernel, between its steps. The view follows the kernel: it is no copy. */
+import type { ImagedHeap } from "../heap/images/image-writer.ts";
+import type { Channel } from "../protocol/channel.ts";
+import type { Outbox } from "../protocol/outbox.ts";
+import type { NodeState } from "../turn/state/node-state.ts";
+import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
+import type { Reach } from "./peers/peers.ts";
+import type { RunLedger } from "./records/run-ledger.ts";
+import type { MemoryUse } from "./waiting/memory-use.ts";
+
+export type { Reach };
+
+export interface KernelView {
+  readonly options: KernelOptions;
+  readonly limits: KernelLimits;
+  /** False in a standby, as long as it only reads the log. */
+  readonly hasState: boolean;
+  /** The write barrier refuses changes outside of turns. */
+  readonly state: NodeState;
+  readonly incarnation: string;
+  /** The number of the last executed turn, and of the last durable one (K7). */
+  readonly executed: number;
+  readonly durable: number;
+  /** The last number given to a call, timer or message of the node to itself. */
+  readonly lastId: number;
+  readonly clock: { readonly now: number };
+  readonly counters: Readonly<KernelCounters>;
+  readonly ledger: LedgerView;
+
+  /** Requests from outside whose turns have not run. */
+  readonly waitingRequests: number;
+  /** Why requests from outside are refused at the moment; undefined when they are accepted. */
+  readonly heldBack: string | undefined;
+  /** The node is moving answers out of memory that an earlier version has kept there, and is not ready before that. */
+  readonly isMakingRoom: boolean;
+  readonly queue: { readonly timerCount: number };
+
+  readonly channels: {
+    readonly size: number;
+    get(peer: string): ChannelView | undefined;
+    /** By its number in records. */
+    at(index: number): ChannelView | undefined;
+    all(): Iterable<ChannelView>;
+    outboxes(): Iterable<OutboxView>;
+  };
+  /** Requests from outside cannot add to the `crowded` ones. */
+  readonly outboxes: { readonly crowded: ReadonlySet<OutboxView> };
+  /** After the input "spillMessages": more messages that wait for peers should leave memory before a snapshot. */
+  readonly hasMessagesToSpill: boolean;
+  readonly peers: {
+    /** The versions of the app that the other parts have said they run. */
+    readonly partVersions: ReadonlyMap<string, number>;
+    reachOf(peer: string): Reach;
+    isPaused(peer: string): boolean;
+  };
+
+  readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
+  readonly heap: ImagedHeap & { readonly growthBytes: number; readonly patchGapBytes: number };
+}
+
+export type LedgerView = Readonly<Pick<RunLedger, "ended" | "uncleanStops" | "beganAt" | "attempt">> & {
+  readonly deaths: ReadonlyMap<string, number>;
+};
+
+export type OutboxView = Readonly<
+  Pick<
+    Outbox,
+    "peer" | "sent" | "acknowledged" | "length" | "payloadBytes" | "weightBytes" | "blocks" | "memoryLength" | "peek"
+  >
+>;
+
+export type ChannelView = Readonly<
+  Pick<Channel, "peer" | "incarnation" | "key" | "sent" | "acknowledged" | "received" | "executed" | "consumed">
+> & { readonly outbox: OutboxView; readonly inbox: { readonly length: number } };
