@@ -19,7 +19,7 @@ import { asRecovered, type Content, EncodedValues } from "./classes/encoded-valu
 import { noteCount } from "./classes/unusual-objects.ts";
 import { type AuditedHeap, HeapAudit, type UntrackedWrite } from "./images/heap-audit.ts";
 import type { SnapshottedHeap } from "./images/heap-snapshot.ts";
-import { Refused } from "./images/image-writer.ts";
+import { type ImagedHeap, Refused } from "./images/image-writer.ts";
 import { LoggedObjects } from "./images/logged-objects.ts";
 import { PatchWriter } from "./images/patch-writer.ts";
 import { refuseDetached } from "./images/storable-shape.ts";
@@ -39,6 +39,9 @@ export type RootLabels = (root: object) => Iterable<[label: string, value: unkno
  * so do tests: then `owns` has to look.
  */
 let heaps = 0;
+
+/** What is needed to measure a heap and its objects between turns. */
+export type HeapView = ImagedHeap & Pick<Heap, "growthBytes" | "patchGapBytes">;
 
 export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   readonly shapes = new ShapeTable(this);

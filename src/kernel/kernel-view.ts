@@ -1,5 +1,5 @@
 /** What other rooms may read of a kernel, between its steps. The view follows the kernel: it is no copy. */
-import type { ImagedHeap } from "../heap/images/image-writer.ts";
+import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
@@ -55,7 +55,7 @@ export interface KernelView {
   };
 
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
-  readonly heap: ImagedHeap & { readonly growthBytes: number; readonly patchGapBytes: number };
+  readonly heap: HeapView;
 }
 
 export type LedgerView = Readonly<Pick<RunLedger, "ended" | "uncleanStops" | "beganAt" | "attempt">> & {
