@@ -86,6 +86,22 @@ export interface BodyLimits {
   readonly memory: BodyMemory;
 }
 
+/** The limit of a body's size is decided only here, for the length that a request announces and for what arrives. */
+export function isTooLarge(bodyBytes: number, maxBytes: number): boolean {
+  return bodyBytes > maxBytes;
+}
+
+/** Reserves memory for the next piece of a body, of which `readBytes` have come. Returns why the body is refused, if it is. */
+export function admitPiece(
+  pieceBytes: number,
+  readBytes: number,
+  maxBytes: number,
+  memory: BodyMemory | ConnectionShare,
+): "tooLarge" | "noMemory" | undefined {
+  if (isTooLarge(readBytes + pieceBytes, maxBytes)) return "tooLarge";
+  return memory.take(pieceBytes) ? undefined : "noMemory";
+}
+
 /**
  * Calls either `done` with the whole body or `refuse`, once; neither if the client disconnects before the end. The
  * caller gives the memory of the whole body back.
@@ -110,8 +126,8 @@ export function readBody(
   };
   request.on("data", (piece: Buffer) => {
     if (refused) return;
-    if (length + piece.length > maxBytes) return stop("tooLarge");
-    if (!share.take(piece.length)) return stop("noMemory");
+    const refusal = admitPiece(piece.length, length, maxBytes, share);
+    if (refusal !== undefined) return stop(refusal);
     length += piece.length;
     if (first === undefined) first = piece;
     else (pieces ??= [first]).push(piece);

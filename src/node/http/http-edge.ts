@@ -18,7 +18,7 @@ import { effectsHeader, effectsIn } from "../effects/asking-effects.ts";
 import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
 import { nothingAt, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
-import { BodyMemory } from "./http-body.ts";
+import { isTooLarge, BodyMemory } from "./http-body.ts";
 import { identify, webRequest, type Identified } from "./authenticate.ts";
 import {
   ParsedBody,
@@ -329,7 +329,7 @@ export class HttpEdge implements HttpHandler {
       // The headers are gone when the body has been read.
       const isRepeated = key.key !== undefined || key.session !== undefined;
       const repetition = key.key === undefined ? undefined : repetitionOf(exchange.headers, head.caller);
-      if (Number(exchange.headers["content-length"]) > this.limits.maxBodyBytes)
+      if (isTooLarge(Number(exchange.headers["content-length"]), this.limits.maxBodyBytes))
         return this.#refuseBody(exchange, "tooLarge", format, isRepeated);
       const missing = exchange.awaitsContinue === true ? this.#options.missing?.(head.target) : undefined;
       if (missing !== undefined) return this.#refuse(exchange, missing, format, isRepeated);

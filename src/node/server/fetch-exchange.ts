@@ -1,7 +1,7 @@
 /** A request that came as the Web's Request, and whose answer is a Response: from Hono, Next and others that use them. */
 import type { IncomingHttpHeaders } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
-import type { BodyLimits } from "../http/http-body.ts";
+import { admitPiece, type BodyLimits } from "../http/http-body.ts";
 import {
   ParsedBody,
   type AnswerStream,
@@ -70,8 +70,7 @@ export class FetchExchange implements HttpExchange {
       if (read === undefined) return "unreadable";
       if (read.done) return Buffer.concat(pieces, length);
       const piece = read.value as Uint8Array;
-      const refusal =
-        length + piece.length > maxBytes ? "tooLarge" : memory.take(piece.length) ? undefined : "noMemory";
+      const refusal = admitPiece(piece.length, length, maxBytes, memory);
       if (refusal !== undefined) {
         reader.cancel().catch(() => {});
         return refusal;

@@ -8,7 +8,7 @@ import { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { clearInterval, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
-import type { BodyLimits, ConnectionShare } from "../http/http-body.ts";
+import { admitPiece, type BodyLimits, type ConnectionShare } from "../http/http-body.ts";
 import type {
   AnswerStream,
   HttpAnswer,
@@ -241,8 +241,8 @@ class PlainConnection implements HttpExchange {
     const { body } = this.#request!;
     // A Buffer that is kept until the answer costs a fifth of a turn.
     this.#request = undefined;
-    if (body.length > maxBytes) return refuse("tooLarge");
-    if (!this.#share.take(body.length)) return refuse("noMemory");
+    const refusal = admitPiece(body.length, 0, maxBytes, this.#share);
+    if (refusal !== undefined) return refuse(refusal);
     this.#bodyBytes = body.length;
     done(body);
   }
