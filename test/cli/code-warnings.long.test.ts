@@ -25,7 +25,9 @@ test("warnings about code, entries of resume and changed arguments", async () =>
   folder.write("shop.ts", shop("3 d"));
   const node = folder.start(["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"]);
   void call(await node.url(), "/shop/bill").catch(() => {});
-  await until("the call sleeps", async () => /shop\.ts:8|line 8/.test((await folder.run("calls", "ls", "data")).stdout));
+  await until("the call sleeps", async () =>
+    /shop\.ts:8|line 8/.test((await folder.run("calls", "ls", "data")).stdout),
+  );
   await node.kill("SIGKILL");
   const dryRun = async (members: string, ...flags: string[]) => {
     folder.write("shop.ts", shop("5 d", members));
