@@ -299,7 +299,6 @@ export class KernelCore implements KernelView {
   // ---- for tools that only load a log
 
   releaseHeap(): Heap {
-    assert(!this.#running, "a kernel that runs keeps its heap");
     return this.heap;
   }
 

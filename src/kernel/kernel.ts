@@ -41,7 +41,7 @@ export interface Kernel {
   /** Continues after `end`, because no other process has begun. */
   continueAfterEnd(time: TimeOfStep): KernelEffect[];
 
-  /** Hands a loaded state over to a tool that runs turns itself. The kernel must not have started, and never will. */
+  /** Hands the state over to a tool that runs turns itself. The kernel must take no step afterwards. */
   releaseHeap(): Heap;
   /** All messages that wait for a peer, in a kernel that has not started. `readBlock` returns the bytes of a block. */
   readOutbox(peer: string, readBlock: (block: number) => Uint8Array): Uint8Array[];

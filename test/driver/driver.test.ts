@@ -31,9 +31,7 @@ function wanting(
   let later: (() => void)[] = [];
   const node = {
     kernel: {
-      options: {},
-      executed: 0,
-      durable: 0,
+      view: { options: {}, executed: 0, durable: 0 },
       step(input: KernelInput) {
         inputs.push(input);
         return [];

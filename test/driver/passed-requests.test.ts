@@ -28,7 +28,7 @@ class Part {
       changed() {},
       wantsFlush() {},
     };
-    const kernel = { options: { app }, limits: { maxWaitingRequests: 10 }, durable: turn, executed: turn };
+    const kernel = { view: { options: { app }, limits: { maxWaitingRequests: 10 }, durable: turn, executed: turn } };
     const scheduler = { nowMs: () => 0, after() {}, cancel() {} };
     this.passed = new PassedRequests({ node: "n", index, count: 2 }, { ...ports, kernel, scheduler } as never);
   }

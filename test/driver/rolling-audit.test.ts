@@ -8,7 +8,7 @@ test("a turn that ran during a walk has another walk, also when none follows it"
   let next = () => {};
   let slices = 0;
   /** A walk takes two slices. */
-  const kernel = { executed: 5, counters: { untrackedWrites: 0 }, audit: () => ++slices % 2 === 1 };
+  const kernel = { view: { executed: 5, counters: { untrackedWrites: 0 } }, audit: () => ++slices % 2 === 1 };
   const scheduler = {
     nowMs: () => (nowMs += 0.6),
     after: (_: number, action: () => void) => (next = action),
@@ -25,9 +25,9 @@ test("a turn that ran during a walk has another walk, also when none follows it"
     return slices;
   };
   assert.equal(look(), 1);
-  kernel.executed = 6;
+  kernel.view.executed = 6;
   assert.deepEqual([look(), look(), look()], [2, 3, 4]);
   assert.deepEqual([look(), look()], [4, 4], "nothing has run since that walk began");
-  kernel.executed = 7;
+  kernel.view.executed = 7;
   assert.equal(look(), 5);
 });

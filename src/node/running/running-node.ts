@@ -173,10 +173,13 @@ export class RunningNode {
     ));
   }
 
-  #controlTarget(): ControlTarget {
+  #controlTarget(): Required<ControlTarget> {
     const { lockedLog } = this.#parts;
     return {
       kernel: this.kernel.view,
+      driver: this.driver,
+      parts: this.parts,
+      http: this.http,
       effects: this.effects,
       operate: this.operate,
       snapshot: this.snapshot,
@@ -311,7 +314,11 @@ export class RunningNode {
     driver.leave();
     kernel.stop();
     await this.http.close(1_000);
-    await waitUntil(() => kernel.view.waitingRequests === 0 || driver.failure !== undefined, 5_000, 2);
+    const hasRunAll = (): boolean => kernel.view.waitingRequests === 0 || driver.failure !== undefined;
+    const waitingAtFirst = kernel.view.waitingRequests;
+    await waitUntil(hasRunAll, 5_000, 2);
+    // A node that has worked off a quarter of its requests is only busy, and gets as long again.
+    if (kernel.view.waitingRequests < 0.75 * waitingAtFirst) await waitUntil(hasRunAll, 5_000, 2);
     // Other parts answer within this time, unless a call is suspended.
     await waitUntil(() => (driver.passed?.size ?? 0) === 0, 1_000, 2);
     driver.end();
