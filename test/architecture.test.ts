@@ -9,6 +9,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, test } from "node:test";
 import { repository, writeFiles } from "./lib/consumer-project.ts";
+import { doors } from "./lib/doors.ts";
 import {
   allowed,
   allowedPackages,
@@ -145,8 +146,7 @@ describe("rooms and imports", () => {
   });
 
   test("other rooms use only the doors of a room, and each door is used", () => {
-    const doors = rowsOf("Doors").map(([room, names]) => [room, names === "all" ? names : names.split(", ")]);
-    holds(doorRule(Object.fromEntries(doors)));
+    holds(doorRule(doors));
     const rule = doorRule({ base: "all", log: ["turn-log"] });
     const used = {
       "src/driver/a.ts": 'import "../log/writing/turn-log.ts"; import "../base/any.ts"; import "./b.ts";',
