@@ -15,7 +15,23 @@ export interface NodeInParts {
   readonly places: readonly string[];
 }
 
-/** Undefined for anything else, also for a single part. Errors: those of reading the directory or the database. */
+/** A node as a list of one or more parts, each with its own log. */
+export interface NodeLogs {
+  readonly parts: readonly PartLog[];
+  /** The URL of the database with the logs; undefined if each `place` is a directory. */
+  readonly log: string | undefined;
+  /** Undefined for a node in one piece, and for a part that was named by itself. */
+  readonly whole: NodeInParts | undefined;
+}
+
+export interface PartLog {
+  /** Undefined if this is the only log of the command. IDs and errors then name no part. */
+  readonly index: number | undefined;
+  /** The data directory, or the name of the log in its database. */
+  readonly place: string;
+}
+
+/** Returns undefined for any other node, also for a single part. Errors: those of reading the directory or the database. */
 export async function partsAt(place: string, log: string | undefined): Promise<NodeInParts | undefined> {
   if (log === undefined) {
     const found = readParts(place);
@@ -29,8 +45,8 @@ export async function partsAt(place: string, log: string | undefined): Promise<N
 }
 
 /** The same error, which also says in which part it happened. */
-export function inPart<E>(index: number, error: E): E | MaceKenError {
-  if (!(error instanceof MaceKenError)) return error;
+export function inPart<E>(index: number | undefined, error: E): E | MaceKenError {
+  if (index === undefined || !(error instanceof MaceKenError)) return error;
   const { code, message, remedy, details } = error;
   return new MaceKenError(code as ErrorCode, `part ${index}: ${message}`, { remedy, details, cause: error.cause });
 }

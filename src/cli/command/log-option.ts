@@ -1,8 +1,10 @@
 /**
  * Gives each command that takes a data directory the option --log: the node's name then stands in place of DIR, and the
- * command reads a copy of the log, or asks the node if it runs on this machine. Also chooses `runParts` for a node in parts.
+ * command reads a copy of the log, or asks the node if it runs on this machine. `withNode` finds the logs that a
+ * command line means.
  */
-import type { CommandSpec, OptionSpec } from "./command.ts";
+import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
+import type { NodeLogs } from "./each-part.ts";
 import type { LogPlace } from "../../node/stopped-node.ts";
 
 /** By directory: the logs in databases of which it has only a copy. */
@@ -14,26 +16,56 @@ export const logOption: OptionSpec = {
   help: "the node's log is in this database: give the node's name in place of DIR",
 };
 
-/** Commands that write to the directory have the option already, and see to it themselves. */
+/** A command that declares --log itself gets the name of one log as DIR. Every other command calls `withNode`. */
 export function withLogOption(command: CommandSpec): CommandSpec {
   if (!command.arguments.some(({ name }) => name === "DIR")) return command;
-  const isOwn = command.options["log"] !== undefined;
+  const { runParts } = command;
+  if (command.options["log"] === undefined)
+    return {
+      ...command,
+      options: { ...command.options, log: logOption },
+      run: (input) =>
+        runParts === undefined
+          ? command.run(input)
+          : withNode(
+              input,
+              ({ whole, parts }) =>
+                whole === undefined
+                  ? command.run({ ...input, arguments: { ...input.arguments, DIR: parts[0]!.place } })
+                  : runParts(input, whole),
+              command.name === "status",
+            ),
+    };
   return {
     ...command,
-    options: isOwn ? command.options : { ...command.options, log: logOption },
     async run(input) {
       const { log } = input.values;
       const place = input.arguments["DIR"];
-      if (place === undefined) return command.run(input);
-      const { nameOfLog, partsAt } = await import("./each-part.ts");
-      const parts = command.runParts && (await partsAt(place, log));
-      if (parts !== undefined) return command.runParts!(input, parts);
-      if (log === undefined) return command.run(input);
-      const runOn = (DIR: string): Promise<number> => command.run({ ...input, arguments: { ...input.arguments, DIR } });
-      const node = await nameOfLog(place, log);
-      return isOwn ? runOn(node) : withDirectory(node, log, runOn, command.name === "status");
+      if (place === undefined || log === undefined) return command.run(input);
+      const { nameOfLog } = await import("./each-part.ts");
+      return command.run({ ...input, arguments: { ...input.arguments, DIR: await nameOfLog(place, log) } });
     },
   };
+}
+
+/**
+ * Calls `action` with the node that DIR and --log name, as a list of one or more parts. A single log is copied from its
+ * database once, for the whole command. The logs of several parts are left there, and `withDirectory` copies each when
+ * it is needed. `orStandby`: see `readCopy`.
+ */
+export async function withNode<T>(
+  input: CommandInput,
+  action: (node: NodeLogs) => Promise<T>,
+  orStandby = false,
+): Promise<T> {
+  const { nameOfLog, partsAt } = await import("./each-part.ts");
+  const { log } = input.values;
+  const given = input.arguments["DIR"]!;
+  const whole = await partsAt(given, log);
+  if (whole !== undefined) return action({ whole, log, parts: whole.places.map((place, index) => ({ index, place })) });
+  const inDirectory = (place: string): Promise<T> =>
+    action({ whole, log: undefined, parts: [{ index: undefined, place }] });
+  return withDirectory(log === undefined ? given : await nameOfLog(given, log), log, inDirectory, orStandby);
 }
 
 /**
