@@ -157,7 +157,8 @@ describe("rooms and imports", () => {
     finds(rule, { "src/log/a.ts": 'import "./writing/turn-log.ts";' }, /no other room uses the door turn-log of log/);
   });
 
-  test("only the simulator's tap looks inside the kernel", () => {
+  test("the kernel has at most ten doors, and only the simulator's tap looks inside it", () => {
+    assert.ok(Array.isArray(doors["kernel"]) && doors["kernel"].length <= 10);
     const importers = readdirSync(join(repository, "src"), { recursive: true, encoding: "utf8" })
       .map((path) => path.replaceAll("\\", "/"))
       .filter((path) => path.endsWith(".ts") && !path.startsWith("kernel/"))

@@ -3,7 +3,7 @@
  * node wrote; only its last group is written anew, if it has later turns as well. Files of answers are fetched later, when it is known which the
  * state needs.
  */
-import { turnsIn } from "../kernel/records/record.ts";
+import { turnsIn } from "../kernel/kernel-loader.ts";
 import { readManifest, writeManifest } from "../log/disk/data-directory.ts";
 import { closeFile, pathIn, type Disk, type DiskFile } from "../log/disk/disk.ts";
 import { answersName, segmentName } from "../log/disk/file-names.ts";

@@ -41,7 +41,7 @@ export function pageCalls(requests: Requests, options: BrowserOptions, shown: (t
       const args = copiedArguments(service, method, given);
       const { login, url } = requests;
       const kept = currentKept;
-      // The node recognises a page's key by its four long numbers (kernel/requests/page-keys.ts).
+      // The node recognises a page's key by its four long numbers (turn/state/request-keys.ts).
       const numbers = crypto.getRandomValues(new Uint32Array(4)).map((number) => number | (1 << 31));
       const at = Date.now();
       const call: StoredCall = { sharers: 0, key: numbers.join("-"), service, method, args, at, number: made++, url };

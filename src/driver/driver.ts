@@ -9,13 +9,18 @@ import { enterAtOnce, enterEmptyContext, leaveUnknownContext, runIn } from "../b
 import { MaceKenError } from "../base/error.ts";
 import type { NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { heldBackOutcome } from "../kernel/requests/client-requests.ts";
+import {
+  type ExternalRequest,
+  heldBackOutcome,
+  type KernelInput,
+  type Operation,
+} from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
-import type { ExternalRequest, KernelInput, Operation } from "../kernel/contract/kernel-input.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
 import { defaultSnapshotPolicy, isSnapshotDue, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { Callers } from "./callers.ts";
+import type { OutsideRequest } from "./passed-frames.ts";
 import { mostRequestNumber, PassedRequests } from "./passed-requests.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
@@ -34,6 +39,14 @@ const shortReadBytes = 12 * 1024;
 export interface Failure {
   readonly error: unknown;
 }
+
+/** What a part may read of the requests that it forwards, and of its contact with the other parts. */
+export type ForwardingView = Readonly<
+  Pick<
+    PassedRequests,
+    "size" | "awaitsAnswer" | "changes" | "isLeaving" | "otherPartOf" | "awayMs" | "contactWith" | "ticketSecretOf"
+  >
+>;
 
 export class Driver {
   readonly #ports: DriverPorts;
@@ -55,7 +68,7 @@ export class Driver {
   #failed = false;
   readonly #callers: Callers<Answered>;
   /** Undefined before `begin`, and in a node in one piece. */
-  passed: PassedRequests | undefined;
+  #passed: PassedRequests | undefined;
   #alarm: Scheduled | undefined;
   #again = false;
   #roundQueued = false;
@@ -93,7 +106,7 @@ export class Driver {
     const { kernel } = node;
     this.#node = node;
     this.#begun = true;
-    this.passed = kernel.view.options.part && this.#passing(kernel.view.options.part);
+    this.#passed = kernel.view.options.part && this.#passing(kernel.view.options.part);
     this.#begunTurn = kernel.view.executed;
     this.#onBegun = begun;
     this.#orFail(() => this.#perform(effects));
@@ -123,7 +136,7 @@ export class Driver {
       write: (connection, bytes) => void transport.write(connection, bytes),
       close: (connection) => {
         transport.close(connection);
-        this.passed!.closed(connection);
+        this.#passed!.closed(connection);
         this.step({ kind: "closed", connection });
       },
       take: (request) => {
@@ -157,8 +170,8 @@ export class Driver {
     const why = this.heldBack;
     if (why !== undefined) return answered(heldBackOutcome(request, why));
     if (this.#failed) return answered(hasStopped());
-    const part = this.passed?.otherPartOf(request.service);
-    if (part !== undefined) return this.passed!.pass(part, this.#callers.add(answered), request);
+    const part = this.#passed?.otherPartOf(request.service);
+    if (part !== undefined) return this.#passed!.pass(part, this.#callers.add(answered), request);
     // Written out, because it takes less time than `...request`.
     const { service, method, args, via, key, session, caller, accepts, mustRead, trace, context, effects } = request;
     const input: ExternalRequest = {
@@ -198,15 +211,9 @@ export class Driver {
     this.step({ kind: "operate", request: this.#callers.add(answered), operation }, true);
   }
 
-  /** Runs an operator's command in another part of the node (PartPorts). */
-  askPart(index: number, command: string, answered: Answered): void {
-    if (this.#failed) return answered(hasStopped());
-    this.passed!.pass(index, this.#callers.add(answered), command);
-  }
-
   /** Called by this process, and by one that has taken over the node: for clients that still wait here. */
   answer(request: number, outcome: Outcome<unknown>): void {
-    if (request < 0) return this.passed?.answer(request, outcome);
+    if (request < 0) return this.#passed?.answer(request, outcome);
     const answer = this.#callers.take(request);
     if (answer === undefined) this.#ports.answerElsewhere?.(request, outcome);
     else answer(outcome);
@@ -252,7 +259,7 @@ export class Driver {
 
   #kernelStep(input: KernelInput): KernelEffect[] {
     const { clock, watch } = this.#ports;
-    if (input.kind === "closed") this.passed?.closed(input.connection);
+    if (input.kind === "closed") this.#passed?.closed(input.connection);
     const time = clock.now();
     watch.stepBegins(clock.readMs);
     return this.#node.kernel.step(input, time);
@@ -307,10 +314,10 @@ export class Driver {
     switch (effect.kind) {
       case "admit":
         transport.admit(effect.connection, effect.maxFrameBytes);
-        if (effect.part !== undefined) this.passed!.opened(effect.connection, effect.part);
+        if (effect.part !== undefined) this.#passed!.opened(effect.connection, effect.part);
         break;
       case "passed":
-        this.passed!.hear(effect.connection, effect.frame);
+        this.#passed!.hear(effect.connection, effect.frame);
         break;
       case "writeBlock":
         this.#inputs.push({
@@ -343,7 +350,7 @@ export class Driver {
         break;
       case "close":
         transport.close(effect.connection);
-        this.passed?.closed(effect.connection);
+        this.#passed?.closed(effect.connection);
         break;
       case "dial":
         this.#dial(effect.peer, effect.delayMs);
@@ -424,6 +431,34 @@ export class Driver {
     });
   }
 
+  // ---- forwarding between parts
+
+  /** Undefined before `begin`, and in a node in one piece. */
+  get forwarding(): ForwardingView | undefined {
+    return this.#passed;
+  }
+
+  /** Runs an operator's command in another part of the node (PartPorts). */
+  askPart(index: number, command: string, answered: Answered): void {
+    if (this.#failed) return answered(hasStopped());
+    this.#passed!.pass(index, this.#callers.add(answered), command);
+  }
+
+  /** Call it at regular times: runs the failure detector for the other parts, and sends each a heartbeat. */
+  checkParts(): void {
+    this.#passed?.checkContacts();
+  }
+
+  /** Removes and returns the forwarded requests that the process which takes over can send in place of this one. */
+  takeForwarded(): [number, OutsideRequest][] {
+    return this.#passed?.takeSendable() ?? [];
+  }
+
+  /** Another process has taken over. Callers go on waiting, because their answers come through that process. */
+  stopForwarding(): void {
+    this.#passed?.stop(true);
+  }
+
   // ---- the log
 
   #queueFlush(): void {
@@ -440,7 +475,7 @@ export class Driver {
       this.#roundQueued = false;
       if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
       // Before the log, whose sync may block.
-      if (!this.#failed) this.passed?.flush();
+      if (!this.#failed) this.#passed?.flush();
       this.#flush(true);
     });
   }
@@ -456,12 +491,12 @@ export class Driver {
 
   /** Frames of a peer. After a long read, more frames are probably on their way, and their turns share the group. */
   frames(connection: number, frames: readonly Uint8Array[]): void {
-    if (this.passed !== undefined) frames = this.#withoutPassed(connection, frames);
+    if (this.#passed !== undefined) frames = this.#withoutPassed(connection, frames);
     if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
   }
 
   #withoutPassed(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
-    this.#orFail(() => runIn(undefined, () => (frames = this.passed!.others(connection, frames))));
+    this.#orFail(() => runIn(undefined, () => (frames = this.#passed!.others(connection, frames))));
     return frames;
   }
 
@@ -470,7 +505,7 @@ export class Driver {
     // Then the log waits for the turns of those who get their answers now.
     const waits = log !== null && !log.isSyncing && log.pendingBytes > 0;
     this.step({ kind: "durable", turn }, waits);
-    this.passed?.becameDurable();
+    this.#passed?.becameDurable();
     this.#considerBegun();
     if (this.#markTimer === undefined) this.#armMark();
     this.#considerSnapshot();
@@ -544,15 +579,20 @@ export class Driver {
   /** Before a stop: runs the requests that have come. Other parts of the node keep further ones for the next process. */
   leave(): void {
     if (!this.#begun || this.#failed || this.#isSuspended) return;
-    this.passed?.leave();
+    this.#passed?.leave();
     this.#drain();
     this.#queueRound();
   }
 
+  /** Takes back `leave`: the other parts forward requests to this process again. */
+  stay(): void {
+    this.#passed?.stay();
+  }
+
   #left(): void {
-    if (this.passed === undefined || this.#failed) return;
+    if (this.#passed === undefined || this.#failed) return;
     const { durable, executed, waitingRequests } = this.#node.kernel.view;
-    if (durable >= executed && waitingRequests === 0 && this.#ports.ownership?.isOurs !== false) this.passed.left();
+    if (durable >= executed && waitingRequests === 0 && this.#ports.ownership?.isOurs !== false) this.#passed.left();
   }
 
   /** Writes the last record. No turn runs after it, but outputs that it releases still leave. */
@@ -575,7 +615,7 @@ export class Driver {
     this.#node = { ...this.#node, log };
     this.#isSuspended = false;
     this.#orFail(() => this.#perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
-    this.passed?.stay();
+    this.#passed?.stay();
     this.#drain();
     this.#flush(true);
   }
@@ -598,7 +638,7 @@ export class Driver {
   /** `keepsCallers`: they go on waiting, for `answer` or another call of this. */
   stop(keepsCallers = false): void {
     if (!this.#isSuspended) this.#left();
-    this.passed?.stop(keepsCallers);
+    this.#passed?.stop(keepsCallers);
     this.#failed = true;
     const { scheduler } = this.#ports;
     scheduler.cancel(this.#alarm);

@@ -4,7 +4,7 @@
  * heap-pressure.ts judges the running heap, and start-size.ts the next start. The guard frees nothing itself.
  */
 import type { Note } from "../kernel/contract/kernel-effect.ts";
-import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../kernel/contract/memory-gauge.ts";
+import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../kernel/contract/kernel-options.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import type { Driver } from "./driver.ts";
 import { type EngineHeap, type HeapLimits, HeapPressure } from "./heap-pressure.ts";

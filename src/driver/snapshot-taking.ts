@@ -4,12 +4,11 @@
  * durable (K1). This file decides how fast; driver.ts decides when.
  */
 import { MaceKenError } from "../base/error.ts";
-import type { Kernel } from "../kernel/kernel.ts";
+import type { Kernel, KernelSnapshot } from "../kernel/kernel.ts";
 import { isBehind, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { SnapshotWriter } from "../log/writing/snapshot-writer.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { Scheduler } from "./ports.ts";
-import { KernelSnapshot } from "../kernel/kernel-snapshot.ts";
 
 /** How long slices are written before a pause, and the length of the pause. */
 const workMs = 1;
@@ -77,7 +76,7 @@ export class SnapshotTaking {
   #begin(): void {
     const { kernel, log } = this.#ports;
     // Between steps, all executed turns have been appended, so the snapshot begins at a turn that the log knows.
-    this.#snapshot = new KernelSnapshot(kernel, { awaitsPatches: true });
+    this.#snapshot = kernel.beginSnapshot({ awaitsPatches: true });
     this.#writer = log.beginSnapshot(kernel.view.executed);
     this.#bytesWritten = log.counters.bytesWritten;
     this.#write();

@@ -40,8 +40,16 @@ export type RootLabels = (root: object) => Iterable<[label: string, value: unkno
  */
 let heaps = 0;
 
-/** What is needed to measure a heap and its objects between turns. */
-export type HeapView = ImagedHeap & Pick<Heap, "growthBytes" | "patchGapBytes">;
+/** What may be read of a heap between turns. */
+export interface HeapView extends Readonly<Pick<Heap, "growthBytes" | "patchGapBytes">> {
+  readonly shapes: { readonly hasFormerNames: boolean };
+}
+
+/** The heap behind a view, for an ImageMeter, which does not change it. */
+export function heapToMeasure(view: HeapView): ImagedHeap {
+  assert(view instanceof Heap, "a heap is its own view");
+  return view;
+}
 
 export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   readonly shapes = new ShapeTable(this);

@@ -11,26 +11,28 @@ import type { Channel } from "../protocol/channel.ts";
 import { OutboxWatch } from "../protocol/outbox-watch.ts";
 import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
 import { TurnExecutor, type TurnResult } from "../turn/executor.ts";
+import { type Parking, parkingOf } from "../turn/parked-inputs.ts";
 import type { RestartWork } from "../turn/birth-and-restart.ts";
 import { declareTables, labelsOfRoot, NodeState } from "../turn/state/node-state.ts";
 import type { OutgoingMessage, TurnOutputs } from "../turn/running/turn-outputs.ts";
 import { AnswerStorage } from "./requests/answer-storage.ts";
-import { ChannelRestarts } from "./peers/channel-restarts.ts";
+import { ChannelRestarts, incarnationTowards } from "./peers/channel-restarts.ts";
 import { ChannelTable } from "./records/channel-table.ts";
 import { ClockKeeper } from "./waiting/clock-keeper.ts";
-import { expireKeys, ClientRequests, heldBackOutcome, oldestKeyAt } from "./requests/client-requests.ts";
+import { ClientRequests } from "./requests/client-requests.ts";
+import { expireKeys, oldestKeyAt } from "../turn/state/request-keys.ts";
 import { type Attempt, runOf } from "./contract/crash-note.ts";
 import { DeadlyInputs, nothingRuns, type InputFilter } from "./start/deadly-inputs.ts";
 import { KernelClock } from "./time/kernel-clock.ts";
-import type { TimeOfStep } from "./contract/kernel-input.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
-import type { ExternalRequest, KernelInput } from "./contract/kernel-input.ts";
+import { type ExternalRequest, heldBackOutcome, type KernelInput, type TimeOfStep } from "./contract/kernel-input.ts";
 import {
   defaultLimits,
   outboxLimits,
   type KernelCounters,
   type KernelLimits,
   type KernelOptions,
+  type MemoryVerdict,
 } from "./contract/kernel-options.ts";
 import { partRecordFormat, recordFormat } from "./records/record.ts";
 import { RunLedger, type RunEvent } from "./records/run-ledger.ts";
@@ -42,18 +44,16 @@ import {
   failureNote,
   letterNote,
   isFullOutbox,
-  parkingOf,
   parkingOfDeadly,
   retryOf,
-  type Parking,
 } from "./waiting/parking.ts";
 import { EffectStarts } from "./waiting/effect-starts.ts";
 import { MemoryUse } from "./waiting/memory-use.ts";
-import type { MemoryVerdict } from "./contract/memory-gauge.ts";
 import { Peers } from "./peers/peers.ts";
 import { TurnQueue, type NextTurn } from "./waiting/turn-queue.ts";
 import { TurnCommit } from "./records/turn-commit.ts";
 import { UnsyncedTurns } from "./records/unsynced-turns.ts";
+import { KernelSnapshot, type SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
 import { noteSharedObjects } from "../heap/module-writes.ts";
 
@@ -199,6 +199,10 @@ export class KernelCore implements KernelView {
 
   get incarnation(): string {
     return this.state.incarnation;
+  }
+
+  incarnationTowards(peer: string): string {
+    return incarnationTowards(this.state, peer);
   }
 
   /** The time and numbers in the last record, from which the records after a snapshot continue. */
@@ -632,6 +636,10 @@ export class KernelCore implements KernelView {
     }
     if (audit.isDone) noteSharedObjects(heap);
     return !audit.isDone;
+  }
+
+  beginSnapshot(options?: SnapshotOptions): KernelSnapshot {
+    return new KernelSnapshot(this, options);
   }
 
   forgetFormerNames(): void {

@@ -13,14 +13,29 @@ import { applyFates, frameInWords, moveInWords } from "../turn/failures/outdated
 import { findOutdatedArguments } from "../turn/failures/outdated-arguments.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../turn/state/code-outline.ts";
 import { callOf } from "../turn/state/payload.ts";
-import { checkApp, countEqual, demandPart } from "./start/check-app.ts";
+import { checkApp, countEqual, demandPart, demandVersion } from "./start/check-app.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
-import type { KernelEffect } from "./contract/kernel-effect.ts";
+import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { TimeOfStep } from "./contract/kernel-input.ts";
 import { judgeHarm } from "./start/upgrade-harm.ts";
-import { changedConstantNotes, upgradeNotes, type UpgradeFacts, warningNote } from "./start/upgrade-facts.ts";
-import { demandRecordFormat, readChannel, readRecord, type RecordHead, RecordNames } from "./records/record.ts";
+import {
+  changedConstantNotes,
+  upgradeNotes,
+  type UpgradeFacts,
+  type UpgradeWarning,
+  warningNote,
+} from "./start/upgrade-facts.ts";
+import {
+  demandRecordFormat,
+  readChannel,
+  readHeadBeginning,
+  readRecord,
+  type RecordHead,
+  RecordNames,
+} from "./records/record.ts";
+
+export type { RecordHead, UpgradeFacts, UpgradeWarning };
 
 /** Observes the turns of the log while they are loaded, for tools that describe them to people. */
 export interface LogWatch extends LoaderWatch {
@@ -37,11 +52,32 @@ export function readSnapshotBeginning(reader: Reader): Record<"turn" | "lastId" 
   return { turn: reader.uint(), lastId: reader.uint(), now: reader.uint(), skew: reader.f64() };
 }
 
+/** The turns of several records, with the time since the turn before and where the record ends. Reads nothing else of them. */
+export function* turnsIn(records: Uint8Array): Generator<{ turn: number; elapsedMs: number; end: number }, void> {
+  const reader = new Reader(records);
+  while (!reader.done) {
+    const end = reader.at + 4 + reader.u32();
+    const patchBytes = reader.u32();
+    const { turn, elapsedMs } = readHeadBeginning(new Reader(records, reader.at + patchBytes, end));
+    yield { turn, elapsedMs, end };
+    reader.at = end;
+  }
+}
+
+/** The heads of several records. The first record must begin a run of the process, or follow a snapshot. */
+export function* headsIn(records: Uint8Array): Generator<RecordHead, void> {
+  const reader = new Reader(records);
+  const names = new RecordNames();
+  while (!reader.done) yield readRecord(reader, names).head;
+}
+
 const reportEveryBytes = 256 * 1024;
 
 export class KernelLoader {
   /** Known from `finish` on, also when it throws. */
   upgrade: UpgradeFacts | undefined;
+  /** The notes among the effects of `finish` that report `upgrade.warnings`. */
+  warningNotes: readonly Note[] = [];
   readonly #kernel: KernelCore;
   readonly #heap: HeapLoader;
   #watch: LogWatch | undefined;
@@ -191,6 +227,12 @@ export class KernelLoader {
     }
   }
 
+  /** Throws MK_VERSION_LOWER if a later version of the app has written what is loaded so far. */
+  checkVersion(): void {
+    const { app, takesBack } = this.#kernel.options;
+    demandVersion(this.state, app, takesBack === true);
+  }
+
   /** Does ahead what it can of the work of `finish`, so that this is quick. More records may follow. */
   prepare(): void {
     this.#heap.prepare();
@@ -279,7 +321,8 @@ export class KernelLoader {
         checkHarm: () => {
           const warnings = judgeHarm(kernel.state, risks.find(), work);
           this.upgrade = { ...this.upgrade!, warnings };
-          for (const warning of warnings) kernel.note(warningNote(warning));
+          this.warningNotes = warnings.map(warningNote);
+          for (const note of this.warningNotes) kernel.note(note);
           if (kernel.options.keepsOutline !== false) noteOutline(kernel.state, app);
         },
         bringUpToDate() {

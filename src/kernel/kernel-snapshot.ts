@@ -6,24 +6,23 @@ import { assert } from "../base/assert.ts";
 import { Writer } from "../codec/writer.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { HeapSnapshot } from "../heap/images/heap-snapshot.ts";
-import type { Kernel } from "./kernel.ts";
-import { coreOf, type KernelCore } from "./kernel-core.ts";
+import type { KernelCore } from "./kernel-core.ts";
 import { writeChannel } from "./records/record.ts";
 
 /** Writing a slice of this size takes a quarter of a millisecond, with the audit on. */
 const sliceBytes = 16 * 1024;
 
-/**
- * A snapshot that is being taken. It may be installed only when every turn that it shows is durable: those up to the one that was executed last when the
- * last slice was made.
- */
-interface SnapshotOptions {
+export interface SnapshotOptions {
   /** Which channels the snapshot has. Default: all. */
   readonly hasChannelTo?: (peer: string) => boolean;
   /** The caller runs a turn whenever `needsPatch` is true at the end. */
   readonly awaitsPatches?: boolean;
 }
 
+/**
+ * A snapshot that is being taken. It may be installed only when every turn that it shows is durable: those up to the one that was executed last when the
+ * last slice was made.
+ */
 export class KernelSnapshot {
   readonly #kernel: KernelCore;
   readonly #heap: HeapSnapshot;
@@ -37,8 +36,7 @@ export class KernelSnapshot {
   readonly #channels: Iterator<Channel>;
   #channel: IteratorResult<Channel> | undefined;
 
-  constructor(given: Kernel, { hasChannelTo, awaitsPatches = false }: SnapshotOptions = {}) {
-    const kernel = coreOf(given);
+  constructor(kernel: KernelCore, { hasChannelTo, awaitsPatches = false }: SnapshotOptions = {}) {
     const all = kernel.channels.all();
     const channels = hasChannelTo === undefined ? all : [...all].filter(({ peer }) => hasChannelTo(peer));
     this.#kernel = kernel;

@@ -11,13 +11,15 @@ import type { MemoryUse } from "./waiting/memory-use.ts";
 export type { Reach };
 
 export interface KernelView {
-  readonly options: KernelOptions;
+  readonly options: Readonly<KernelOptions>;
   readonly limits: KernelLimits;
   /** False in a standby, as long as it only reads the log. */
   readonly hasState: boolean;
-  /** The write barrier refuses changes outside of turns. */
-  readonly state: NodeState;
+  /** The types protect only its own fields. Below them, the write barrier refuses changes outside of turns. */
+  readonly state: Readonly<NodeState>;
   readonly incarnation: string;
+  /** The incarnation by which this peer knows the node. */
+  incarnationTowards(peer: string): string;
   /** The number of the last executed turn, and of the last durable one (K7). */
   readonly executed: number;
   readonly durable: number;

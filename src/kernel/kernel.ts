@@ -7,7 +7,10 @@ import type { KernelEffect } from "./contract/kernel-effect.ts";
 import type { ExternalRequest, KernelInput, TimeOfStep } from "./contract/kernel-input.ts";
 import type { KernelOptions } from "./contract/kernel-options.ts";
 import { KernelCore } from "./kernel-core.ts";
+import type { KernelSnapshot, SnapshotOptions } from "./kernel-snapshot.ts";
 import type { KernelView } from "./kernel-view.ts";
+
+export type { KernelSnapshot };
 
 export interface Kernel {
   readonly view: KernelView;
@@ -28,6 +31,8 @@ export interface Kernel {
    * reports them. Returns false when a walk through the heap is done.
    */
   audit(maxObjects: number): boolean;
+  /** Begins a snapshot, which the caller takes in slices between steps. */
+  beginSnapshot(options?: SnapshotOptions): KernelSnapshot;
   /** A snapshot has replaced the log's older files, and with them the former names of classes. */
   forgetFormerNames(): void;
 

@@ -18,7 +18,6 @@ import { everything } from "../fixtures/everything-app.ts";
 import { exactText } from "../lib/exact.ts";
 import { appOf, Clock, FaultyCounter, Gate, Relay, script, Scripted, Store } from "../lib/services.ts";
 import { messageFrame, requestPayload, written } from "../lib/written.ts";
-import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 export const directory = "/node";
 
@@ -224,7 +223,7 @@ export class MemoryNode {
   }
 
   snapshot(): void {
-    const snapshot = new KernelSnapshot(this.kernel);
+    const snapshot = this.kernel.beginSnapshot();
     const writer = this.#log.beginSnapshot(this.kernel.executed);
     while (!snapshot.done) writer.write(snapshot.slice(2_000));
     snapshot.end();

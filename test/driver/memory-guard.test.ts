@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryGuard } from "#maceken/driver/memory-guard.js";
-import { enoughMemory } from "#maceken/kernel/contract/memory-gauge.js";
+import { enoughMemory } from "#maceken/kernel/contract/kernel-options.js";
 import { memoryLimits } from "#maceken/node/process/memory-limits.js";
 
 const mebibyte = 1024 * 1024;

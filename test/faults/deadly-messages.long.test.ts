@@ -8,7 +8,7 @@ import { mock, test } from "node:test";
 import { app, ref, Service, type Messages, type Outcome } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { longRunMs } from "#maceken/kernel/records/run-ledger.js";
+import { longRunMs } from "#maceken/kernel/contract/crash-note.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { generator } from "../lib/random.ts";

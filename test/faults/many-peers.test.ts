@@ -7,7 +7,6 @@ import { describe, it } from "node:test";
 import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { hubApp, HubNode, nameOf, usedBytes } from "../lib/hub.ts";
 import { TestWorld } from "../lib/test-world.ts";
-import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 import type { Counter } from "../lib/services.ts";
 
 describe("ten thousand peers", () => {
@@ -49,7 +48,7 @@ describe("ten thousand peers", () => {
       "what comes again after the rest is a duplicate; only the talker's second counts",
     );
 
-    const snapshot = new KernelSnapshot(node.kernel);
+    const snapshot = node.kernel.beginSnapshot();
     let longest = 0;
     let total = 0;
     while (!snapshot.done) {

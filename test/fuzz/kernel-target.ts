@@ -18,7 +18,6 @@ import { Conversation } from "./conversation.ts";
 import { verdictOn } from "./frame-oracle.ts";
 import { disordered, mutated, randomBytes } from "./mutations.ts";
 import type { FuzzTarget, Tally } from "./target.ts";
-import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
 const slots = 16;
 const recoverEvery = 10_000;
@@ -301,7 +300,7 @@ export class KernelTarget implements FuzzTarget {
         .filter(({ recordIndex }) => recordIndex >= 0)
         .map(({ peer, incarnation, key, sent, executed }) => [peer, incarnation, key, sent, executed]);
     assert.deepEqual(kept(again), kept(this.#kernel));
-    const snapshot = new KernelSnapshot(this.#kernel);
+    const snapshot = this.#kernel.beginSnapshot();
     this.#snapshot = [];
     while (!snapshot.done) this.#snapshot.push(snapshot.slice().slice());
     snapshot.end();

@@ -1,7 +1,8 @@
 /** Goal: only short runs in a row count as a crash loop, and what a node remembers of deadly inputs is bounded. Method: the ledger alone. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { longRunMs, RunLedger } from "#maceken/kernel/records/run-ledger.js";
+import { longRunMs } from "#maceken/kernel/contract/crash-note.js";
+import { RunLedger } from "#maceken/kernel/records/run-ledger.js";
 
 it("an input that ended a process and never comes again is forgotten behind a thousand others", () => {
   const ledger = new RunLedger();

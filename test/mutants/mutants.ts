@@ -180,7 +180,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "deferred-newest-first",
-    file: "kernel/waiting/deferred-requests.js",
+    file: "turn/running/deferred-requests.js",
     invariant: "K4",
     find: "id < oldest",
     replace: "id > oldest",
@@ -236,7 +236,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "session-forgets-too-much",
-    file: "kernel/requests/client-requests.js",
+    file: "turn/state/request-keys.js",
     invariant: "K10",
     find: "number <= acknowledged; number++",
     replace: "number <= acknowledged + 1; number++",
@@ -244,7 +244,7 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "live-keys-expire",
-    file: "kernel/requests/client-requests.js",
+    file: "turn/state/request-keys.js",
     invariant: "K10",
     find: "entry.at + keepMs > now",
     replace: "entry.at > now",

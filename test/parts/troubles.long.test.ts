@@ -273,7 +273,7 @@ test("the requests that wait for one part do not crowd out those for another", a
   await ask(1);
   for (let i = 0; i < 8; i++) ask(2).catch(() => {});
   await assert.rejects(ask(2), { code: "MK_HELD_BACK", message: /8 requests wait for carts\.2/ });
-  assert.deepEqual([await ask(1), driver.passed!.size], [[], 8]);
+  assert.deepEqual([await ask(1), driver.forwarding!.size], [[], 8]);
 });
 
 test("a part that freezes while it connects is not reported as a stranger", async (t) => {

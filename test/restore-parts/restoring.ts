@@ -48,7 +48,7 @@ export class Site {
     // On a busy machine, parts may take longer to meet than requests wait.
     const { driver } = nodeInternals(node);
     const others = Array.from({ length: (options.parts ?? 1) - 1 }, (_, index) => index + 1);
-    await until("the parts meet", () => others.every((index) => driver.passed?.awayMs(index) === undefined));
+    await until("the parts meet", () => others.every((index) => driver.forwarding?.awayMs(index) === undefined));
     return node;
   }
 

@@ -18,7 +18,7 @@ import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import { Heap } from "../../heap/heap.ts";
 import { unmark } from "../../heap/objects/mark.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
-import { parkingOf } from "../../kernel/waiting/parking.ts";
+import { parkingOf } from "../../turn/parked-inputs.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import {
   declareTables,

@@ -6,7 +6,7 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { outcomeInWords, valuesInWords, receivedInWords } from "../../sim/world/value-words.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
-import { DeferredRequests } from "../../kernel/waiting/deferred-requests.ts";
+import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
 import { handlerOf, messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { LoadedNode } from "./loaded-node.ts";

@@ -8,8 +8,6 @@ import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, nameOfPart } from "../../base/part.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { KernelLoader } from "../../kernel/kernel-loader.ts";
-import { KernelSnapshot } from "../../kernel/kernel-snapshot.ts";
-import { incarnationTowards } from "../../kernel/peers/channel-restarts.ts";
 import { StoppedKernel } from "../../kernel/stopped-kernel.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -136,7 +134,7 @@ export class LogDivider {
   #endOf(kernel: Kernel, channel: ChannelView, { directory, manifest }: OldLog): ChannelEnd {
     const { peer, incarnation, sent, executed, acknowledged } = channel;
     return {
-      self: incarnationTowards(kernel.view.state, peer),
+      self: kernel.view.incarnationTowards(peer),
       known: incarnation,
       sent,
       executed,
@@ -181,9 +179,10 @@ export class LogDivider {
           kind: "system",
           what: "become a part",
           run() {
-            divide(activeTurn("a restore"), part);
+            const turn = activeTurn("a restore");
+            divide(turn, part);
             // Peers know only part 0. The others count the same turns, so the keys of their effects need another beginning.
-            if (part > 0 || !keepsPeers) touch(state).incarnation = laterThan(newIncarnation(), [incarnation]);
+            if (part > 0 || !keepsPeers) touch(turn.state).incarnation = laterThan(newIncarnation(), [incarnation]);
           },
         });
         written[part] = withLogErrors(() => this.#store(kernel, log, part, join(below, `part-${part}`)));
@@ -197,7 +196,7 @@ export class LogDivider {
     const { node, before: count, keepsPeers } = this.#plan;
     const isOtherNode = (peer: string): boolean =>
       count === 1 || indexOfPart({ node, index: 0, count }, peer) === undefined;
-    const snapshot = new KernelSnapshot(kernel, { hasChannelTo: (peer) => part === 0 && isOtherNode(peer) });
+    const snapshot = kernel.beginSnapshot({ hasChannelTo: (peer) => part === 0 && isOtherNode(peer) });
     function* chunks(): Iterable<Uint8Array> {
       while (!snapshot.done) yield snapshot.slice(chunkBytes);
     }

@@ -2,8 +2,7 @@
  * Which messages other nodes have sent lately, as far as the log still shows them, and which of these a new version would
  * refuse. What is still on its way is in the data of the other nodes; it is likely to be of the same kinds.
  */
-import type { LogWatch } from "../../kernel/kernel-loader.ts";
-import type { RecordHead } from "../../kernel/records/record.ts";
+import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { entryOf } from "../../turn/running/dispatch.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";

@@ -8,7 +8,7 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../../heap/loading/retired-classes.ts";
-import type { UpgradeWarning } from "../../kernel/start/upgrade-facts.ts";
+import type { UpgradeWarning } from "../../kernel/kernel-loader.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { outdatedHeldFrames } from "../../turn/failures/held-calls.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";

@@ -7,13 +7,10 @@ import { resolve } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart, type NodePart } from "../../base/part.ts";
-import { Reader } from "../../codec/reader.ts";
 import { Kernel } from "../../kernel/kernel.ts";
 import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
-import { readRecord, RecordNames } from "../../kernel/records/record.ts";
-import { KernelLoader } from "../../kernel/kernel-loader.ts";
-import { type UpgradeFacts, type UpgradeWarning, warningNote } from "../../kernel/start/upgrade-facts.ts";
+import { headsIn, KernelLoader, type UpgradeFacts, type UpgradeWarning } from "../../kernel/kernel-loader.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { namedServices } from "../../turn/birth-and-restart.ts";
@@ -152,7 +149,7 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
   const firstTurn = record && findTurn(inWords(turn + 1, { turn: turn + 1, record }), turn + 1);
   const turnBefore = isWayBack && turnNumber !== undefined ? findTurn(inWords(turnNumber), turnNumber) : undefined;
   const names = namedServices(kernel.view.state, app);
-  const warned = new Set(facts.warnings.map((warning) => warningNote(warning).message));
+  const warned = new Set(loader.warningNotes.map(({ message }) => message));
   return {
     node: manifest.name,
     turn,
@@ -191,9 +188,8 @@ export function tryUpgrade(path: string, app: AppDefinition, takesBack: boolean,
 /** How many messages the records send to each peer. */
 function messagesIn(records: Uint8Array, kernel: Kernel): UpgradeTrial["messages"] {
   const counts = new Map<string, number>();
-  const names = new RecordNames();
-  for (const reader = new Reader(records); !reader.done; )
-    for (const { index } of readRecord(reader, names).head.sent) {
+  for (const { sent } of headsIn(records))
+    for (const { index } of sent) {
       const peer = kernel.view.channels.at(index)?.peer ?? `channel ${index}`;
       counts.set(peer, (counts.get(peer) ?? 0) + 1);
     }

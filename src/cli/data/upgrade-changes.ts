@@ -2,8 +2,7 @@
  * What the first turn of another version of an app changed in the state that was there before: which services, and some of the values. Code of the
  * version before would find these changes. New fields and new objects do not count.
  */
-import type { LogWatch } from "../../kernel/kernel-loader.ts";
-import type { RecordHead } from "../../kernel/records/record.ts";
+import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { NodeState } from "../../turn/state/node-state.ts";
 import { type Change, type ChangedObjects, changeLine } from "../../observe/state/patch-words.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";

@@ -26,6 +26,9 @@ export interface CrashNote {
   close?(): void;
 }
 
+/** A run of the process that lasted this long is not part of a crash loop. */
+export const longRunMs = 60_000;
+
 /** Whether a process writes down what it runs. `uncleanStops`: how many there were in a row before it. */
 export function isWorthwhile({ isSlow = false }: CrashNote, uncleanStops: number): boolean {
   return uncleanStops > (isSlow ? 1 : 0);

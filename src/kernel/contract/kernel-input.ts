@@ -3,10 +3,10 @@
  * `end` and `continueAfterEnd`. What a turn consumes is another thing, a TurnInput.
  */
 import type { AsyncContext } from "../../base/async-context.ts";
-import type { MaceKenError } from "../../base/error.ts";
+import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { AcceptsAnswer, MustRead } from "../../turn/running/turn-input.ts";
-import type { MemoryVerdict } from "./memory-gauge.ts";
+import type { MemoryVerdict } from "./kernel-options.ts";
 
 export type KernelInput =
   /**
@@ -72,6 +72,19 @@ export interface ExternalRequest {
   readonly effects?: string | undefined;
   /** Called when the request's first turn gives the answer. An error undoes the turn, and becomes the answer. */
   readonly accepts?: AcceptsAnswer | undefined;
+}
+
+/**
+ * The answer to a request that is refused for now (backpressure). A request with a key may repeat one that has run, and its
+ * key has not been looked up, so the answer cannot say that it did not run.
+ */
+export function heldBackOutcome(
+  { key, session }: Pick<ExternalRequest, "key" | "session">,
+  why: string,
+  advice?: { readonly remedy: string },
+): Outcome<never> {
+  const certainlyDidNotRun = key === undefined && session === undefined;
+  return { ok: false, error: new MaceKenError("MK_HELD_BACK", why, { certainlyDidNotRun, ...advice }) };
 }
 
 /** How a request with a key is handled, if its sender has said that it may have been sent before. */

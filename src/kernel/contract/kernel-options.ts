@@ -6,7 +6,6 @@ import type { NodePart } from "../../base/part.ts";
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { CrashNote } from "./crash-note.ts";
-import type { MemoryGauge } from "./memory-gauge.ts";
 import type { TurnTracer, TurnWatch } from "../../turn/running/turn-ports.ts";
 
 export interface KernelOptions {
@@ -50,6 +49,27 @@ export interface KernelOptions {
   readonly crashNote?: CrashNote | undefined;
   /** Without one, the kernel assumes that there is enough memory. */
   readonly memory?: MemoryGauge | undefined;
+}
+
+export interface MemoryVerdict {
+  /** Why requests are refused, and those of peers stay in their inboxes; undefined when they are accepted. */
+  readonly shortage: string | undefined;
+  /** Only system turns run, such as operators' commands, and no effect starts. */
+  readonly isPaused: boolean;
+}
+
+export const enoughMemory: MemoryVerdict = { shortage: undefined, isPaused: false };
+
+/** The port through which a kernel learns whether there is enough memory for more work. */
+export interface MemoryGauge {
+  /** `check` is called whenever turns have added about this much. */
+  readonly checkEveryBytes: number;
+  /** Called between turns. A verdict that changes at another time comes as the input "memory". */
+  check(): MemoryVerdict;
+  /** Called from time to time while the log is loaded. */
+  loading(): void;
+  /** Called at a start, at the moment at which the loader needs the most memory. */
+  loaded(): void;
 }
 
 /** A set of names that need not all be in memory: in a system of ten thousand nodes, each may know all the others. */

@@ -173,25 +173,13 @@ interface HeadBeginning extends Pick<RecordHead, "format" | "turn" | "elapsedMs"
   readonly flags: number;
 }
 
-function readHeadBeginning(reader: Reader): HeadBeginning {
+export function readHeadBeginning(reader: Reader): HeadBeginning {
   const flags = reader.uint();
   // An unknown flag means that the record has a part that this version cannot read.
   const format = (flags & flag.format) !== 0 ? reader.uint() : undefined;
   if (format !== undefined) demandRecordFormat(format);
   else if ((flags & ~allFlags) !== 0) demandRecordFormat(newestFormat + 1);
   return { flags, format, turn: reader.uint(), elapsedMs: reader.uint() };
-}
-
-/** The turns of several records, with the time since the turn before and where the record ends. Reads nothing else of them. */
-export function* turnsIn(records: Uint8Array): Generator<{ turn: number; elapsedMs: number; end: number }, void> {
-  const reader = new Reader(records);
-  while (!reader.done) {
-    const end = reader.at + 4 + reader.u32();
-    const patchBytes = reader.u32();
-    const { turn, elapsedMs } = readHeadBeginning(new Reader(records, reader.at + patchBytes, end));
-    yield { turn, elapsedMs, end };
-    reader.at = end;
-  }
 }
 
 /** Reads a head, which is the last part of its record. Payloads are views of the reader's bytes. */

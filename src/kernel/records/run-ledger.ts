@@ -6,7 +6,7 @@
  */
 import type { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
-import type { Attempt } from "../contract/crash-note.ts";
+import { type Attempt, longRunMs } from "../contract/crash-note.ts";
 
 /** An event of the process that a record may contain besides its turn. */
 export type RunEvent =
@@ -24,8 +24,6 @@ export type RunEvent =
   /** This turn parked an input, or gave up an effect, that had ended its process too often. */
   | { readonly kind: "parked"; readonly attempt: Attempt };
 
-/** A run of the process that lasted this long is not part of a crash loop. */
-export const longRunMs = 60_000;
 /**
  * How many inputs are remembered because they have ended a process or may have. Inputs that never come again must not
  * stay for ever.

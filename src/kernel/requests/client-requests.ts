@@ -4,27 +4,30 @@
  * request gets the same answer again, also after a crash.
  */
 import { MaceKenError } from "../../base/error.ts";
-import { hash53 } from "../../base/hash.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { Queue } from "../../base/queue.ts";
-import { writeArguments } from "../../codec/message-writer.ts";
-import { Writer } from "../../codec/writer.ts";
-import { touch } from "../../heap/changes/barrier.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { decodeAnswer, forgetKey } from "../../turn/state/kept-answers.ts";
-import { SessionState, type NodeState, withTrace } from "../../turn/state/node-state.ts";
+import { decodeAnswer } from "../../turn/state/kept-answers.ts";
+import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
+import {
+  acknowledgeSession,
+  fingerprintOf,
+  idempotencyKey,
+  isPageKey,
+  sessionKey,
+} from "../../turn/state/request-keys.ts";
 import type { TurnInput } from "../../turn/running/turn-input.ts";
 import type { RequestAnswer } from "../../turn/running/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
-import type { Caller, ExternalRequest } from "../contract/kernel-input.ts";
-import { isPageKey, PageKeys } from "./page-keys.ts";
+import type { ExternalRequest } from "../contract/kernel-input.ts";
+import { PageKeys } from "./page-keys.ts";
 
 export interface RequestLimits {
   readonly maxWaitingRequests: number;
   readonly idempotencyKeepMs: number;
 }
 
-export type AnswerPlaces = Pick<AnswerStorage, "refusal" | "read">;
+type AnswerPlaces = Pick<AnswerStorage, "refusal" | "read">;
 
 /** What to do with a request before it becomes a turn. */
 export type Admission =
@@ -38,8 +41,6 @@ export type Admission =
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
 const sessionWindow = 100_000;
-
-const scratch = new Writer(1024);
 
 export class ClientRequests {
   readonly queue = new Queue<ExternalRequest>();
@@ -175,134 +176,10 @@ function refuse(
 }
 
 /**
- * The answer to a request that this process does not take now. With a key it may be the repetition of one that has run:
- * nobody has looked.
- */
-export function heldBackOutcome(
-  { key, session }: Pick<ExternalRequest, "key" | "session">,
-  why: string,
-  advice?: { readonly remedy: string },
-): Outcome<never> {
-  const certainlyDidNotRun = key === undefined && session === undefined;
-  return { ok: false, error: new MaceKenError("MK_HELD_BACK", why, { certainlyDidNotRun, ...advice }) };
-}
-
-/**
  * The durable key of a request. Each authenticated caller has one name space for keys, and all others share one: the same
  * key with another method is a different request, and is refused.
  */
 export function keyOf({ session, key, caller }: ExternalRequest): string | null {
   if (session !== undefined) return sessionKey(session.id, session.number);
   return key === undefined ? null : idempotencyKey(key, caller);
-}
-
-function idempotencyKey(given: string, caller?: Caller): string {
-  return caller === undefined ? `k ${given}` : `u ${JSON.stringify(caller.id)} ${given}`;
-}
-
-/**
- * Earlier versions stored each Idempotency-Key as it was written, so the same key in quotes was another one. Returns
- * what tells whether a spelling is remembered, or undefined if no stored key begins with a quote: then every spelling of
- * a key means the same. Call it once, after recovery.
- */
-export function quotedKeys(state: NodeState): ((given: string) => boolean) | undefined {
-  const quoted = idempotencyKey('"');
-  for (const key of state.keys.keys())
-    if (key.startsWith(quoted)) return (given) => state.keys.has(idempotencyKey(given));
-  return undefined;
-}
-
-export function sessionKey(id: string, number: number): string {
-  return `s ${id} ${number}`;
-}
-
-/** A short digest, for places that have to tell keys apart but do not need the keys themselves. */
-export function digestOfKey(key: string): string {
-  scratch.reset();
-  scratch.string(key);
-  return hash53(scratch.view()).toString(36);
-}
-
-/** Identifies the contents of a request, and its caller: nobody else gets the answers of a client's session. */
-export function fingerprintOf(request: Pick<ExternalRequest, "service" | "method" | "args" | "caller">): string {
-  return `${request.service}.${request.method} ${inDigits(hashOf(request))}`;
-}
-
-function hashOf({ args, caller }: Pick<ExternalRequest, "args" | "caller">): number {
-  scratch.reset();
-  writeArguments(scratch, args, "arguments", true);
-  if (caller !== undefined) scratch.string(caller.id);
-  return hash53(scratch.view());
-}
-
-/** 53 bits as ten characters from "0" to "o". The engine's own conversion of numbers this large takes a microsecond. */
-function inDigits(hash: number): string {
-  const high = Math.floor(hash / 0x100000000);
-  const low = hash >>> 0;
-  const digit = (bits: number): number => 48 + (bits & 63);
-  return String.fromCharCode(
-    digit(high >>> 18),
-    digit(high >>> 12),
-    digit(high >>> 6),
-    digit(high),
-    digit(low >>> 30),
-    digit(low >>> 24),
-    digit(low >>> 18),
-    digit(low >>> 12),
-    digit(low >>> 6),
-    digit(low),
-  );
-}
-
-/**
- * How many times, within the period for which sessions are kept, a session in use moves to the end of its table. So the
- * oldest sessions come first.
- */
-const renewalsWhileKept = 24;
-
-/** Runs inside a turn: forgets a session's answers up to the number that the client has acknowledged. */
-function acknowledgeSession(
-  state: NodeState,
-  session: NonNullable<ExternalRequest["session"]>,
-  now: number,
-  keepMs: number,
-): void {
-  const { id, acknowledged } = session;
-  let known = state.sessions.get(id);
-  if (known === undefined || now - known.at > keepMs / renewalsWhileKept) {
-    const renewed = new SessionState(now);
-    renewed.acknowledged = known?.acknowledged ?? acknowledged;
-    state.sessions.delete(id);
-    state.sessions.set(id, renewed);
-    known = renewed;
-  }
-  if (acknowledged <= known.acknowledged) return;
-  for (let number = known.acknowledged + 1; number <= acknowledged; number++) forgetKey(state, sessionKey(id, number));
-  touch(known).acknowledged = acknowledged;
-}
-
-/** The time of the oldest key or session; Infinity when there are none. */
-export function oldestKeyAt({ keys, sessions }: NodeState): number {
-  return Math.min(keys.values().next().value?.at ?? Infinity, sessions.values().next().value?.at ?? Infinity);
-}
-
-/**
- * Runs inside a system turn. Removes keys and unused sessions that are older than `keepMs`, at most `most` of them; a
- * session may be kept for one renewal period longer. Both tables have the oldest entries first. Returns how many
- * entries were removed.
- */
-export function expireKeys(state: NodeState, now: number, keepMs: number, most: number): number {
-  let gone = 0;
-  for (const [key, entry] of state.keys) {
-    if (gone >= most || entry.at + keepMs > now) break;
-    if (entry.outcome === null) continue;
-    forgetKey(state, key);
-    gone++;
-  }
-  for (const [id, session] of state.sessions) {
-    if (gone >= most || session.at + keepMs + keepMs / renewalsWhileKept > now) break;
-    state.sessions.delete(id);
-    gone++;
-  }
-  return gone;
 }

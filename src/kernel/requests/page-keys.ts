@@ -4,15 +4,7 @@
  * in their users' name spaces, where every version of the node finds them.
  */
 import type { NodeState } from "../../turn/state/node-state.ts";
-
-const fourNumbers = /^\d{1,10}-\d{1,10}-\d{1,10}-\d{1,10}$/;
-/** Four random numbers of 32 bits are almost never shorter. A key that a program has chosen, such as a date, is. */
-const minPageKeyLength = 35;
-
-/** Whether the key has the form that pages draw at random. Two users cannot have such a key by chance. */
-export function isPageKey(key: string): boolean {
-  return key.length >= minPageKeyLength && fourNumbers.test(key);
-}
+import { isPageKey } from "../../turn/state/request-keys.ts";
 
 export class PageKeys {
   /** For each key of a page, the key under which it was last stored. That may have been undone or have expired since. */

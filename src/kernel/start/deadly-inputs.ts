@@ -9,11 +9,11 @@
  */
 import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { isWorthwhile, type Attempt, type CrashNote } from "../contract/crash-note.ts";
-import { longRunMs, type RunEvent, type RunLedger } from "../records/run-ledger.ts";
+import { type Attempt, type CrashNote, isWorthwhile, longRunMs } from "../contract/crash-note.ts";
+import type { RunEvent, RunLedger } from "../records/run-ledger.ts";
 import type { NextTurn, TurnQueue } from "../waiting/turn-queue.ts";
 import { AssertionFailure } from "../../base/assert.ts";
-import { digestOfKey, fingerprintOf } from "../requests/client-requests.ts";
+import { digestOfKey, fingerprintOf } from "../../turn/state/request-keys.ts";
 
 /** Stands before the queue after a start. */
 export interface InputFilter {

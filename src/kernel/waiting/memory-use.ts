@@ -2,7 +2,7 @@
  * What a kernel knows about memory: how much its turns have added to the log for a start to load, and whether work has to
  * wait. The kernel measures nothing itself. It asks its gauge after a certain amount of work (driver/memory-guard.ts).
  */
-import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../contract/memory-gauge.ts";
+import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../contract/kernel-options.ts";
 import type { Heap } from "../../heap/heap.ts";
 
 /** A start keeps each message of the log in memory until a later record says that the peer has it. */

@@ -5,7 +5,7 @@
 import { callsIn, firstLine, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { hasRoomForLetter } from "../../turn/state/dead-letters.ts";
-import { failureOutcome, type ParkOptions } from "../../turn/executor.ts";
+import type { Parking } from "../../turn/parked-inputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";
@@ -13,12 +13,6 @@ import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { Attempt, Ending } from "../contract/crash-note.ts";
 import type { Lane } from "./lanes.ts";
 import type { NextTurn } from "./turn-queue.ts";
-
-/** How to consume an input that does not run any more. */
-export interface Parking {
-  readonly outcome: Outcome<unknown>;
-  readonly options: ParkOptions;
-}
 
 /** How long an input waits that can neither run nor become a dead letter. */
 const whileFullMs = 10_000;
@@ -89,35 +83,6 @@ export function letterNote({ input }: NextTurn, state: NodeState, holds: boolean
 /** The handler would send to a peer whose outbox is full. The full outbox was already reported. */
 export function isFullOutbox(error: unknown): boolean {
   return error instanceof MaceKenError && error.code === "MK_OUTBOX_FULL";
-}
-
-/**
- * For an input whose handler threw at every try. A request from outside is not tried again, because the caller still
- * has it. `holds`: the caller waits for an operator (turn/failures/held-calls.ts), if there is room for the letter.
- */
-export function parkingOf(
-  { retries, attempts: before }: Pick<Lane, "retries" | "attempts">,
-  error: unknown,
-  holds: boolean,
-  hasRoom: boolean,
-): Parking {
-  if (!retries && !holds) return { outcome: failureOutcome(error), options: { mustRecord: false } };
-  const message = messageOf(error);
-  if (!retries && !hasRoom) {
-    const told = `the handler failed, and there are too many dead letters for one more: ${message}`;
-    return { outcome: { ok: false, error: new MaceKenError("MK_HELD_BACK", told) }, options: { mustRecord: false } };
-  }
-  const attempts = before + 1;
-  const told = holds
-    ? new MaceKenError("MK_HELD_BACK", `the handler failed, and the call waits for an operator: ${message}`, {
-        remedy: "Send the same request with the same key later: it gets the answer when the handler is repaired.",
-        certainlyDidNotRun: false,
-      })
-    : new MaceKenError("MK_PARKED", `the handler failed ${attempts} times: ${message}`);
-  return {
-    outcome: { ok: false, error: told },
-    options: { mustRecord: true, letter: { error: stackOf(error) ?? message, attempts, holds } },
-  };
 }
 
 /**

@@ -7,8 +7,7 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { stackOf } from "../../base/error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../base/timers-node.ts";
-import { type Attempt, type CrashNote, type Ending, runOf } from "../../kernel/contract/crash-note.ts";
-import { longRunMs } from "../../kernel/records/run-ledger.ts";
+import { type Attempt, type CrashNote, type Ending, longRunMs, runOf } from "../../kernel/contract/crash-note.ts";
 
 interface EffectRun {
   readonly key: string;

@@ -10,7 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { nameOfKey } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller, ExternalRequest, Repetition } from "../../kernel/contract/kernel-input.ts";
-import { isPageKey } from "../../kernel/requests/page-keys.ts";
+import { isPageKey } from "../../turn/state/request-keys.ts";
 import type { AnswerCounts, LiveFigures } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/words/rare-notes.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";

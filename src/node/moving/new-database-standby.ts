@@ -13,8 +13,7 @@ import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
 import type { DatabasePorts } from "../../database/ports.ts";
 import type { FollowerMemory } from "../../driver/follower-memory.ts";
 import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
-import { demandVersion } from "../../kernel/start/check-app.ts";
-import { heldBackOutcome } from "../../kernel/requests/client-requests.ts";
+import { heldBackOutcome } from "../../kernel/contract/kernel-input.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -205,7 +204,7 @@ export class Standby implements Predecessor {
         if (sweeping === undefined) caughtUp();
       }
       // Another standby may have upgraded the data.
-      demandVersion(follower.loader.state, kernel.view.options.app, kernel.view.options.takesBack === true);
+      follower.loader.checkVersion();
       const isOther = this.#changesVersion(kernel, follower);
       if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOther, onNote);
       if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {

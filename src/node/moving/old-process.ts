@@ -157,7 +157,7 @@ export class HandOver {
     driver.leave();
     // Other parts answer within this time, unless a call is suspended. Its answer comes through the new process.
     const passedUntilMs = performance.now() + longestPassedMs;
-    const waitsForParts = (): boolean => driver.passed?.awaitsAnswer === true && performance.now() < passedUntilMs;
+    const waitsForParts = (): boolean => driver.forwarding?.awaitsAnswer === true && performance.now() < passedUntilMs;
     // What has begun to arrive is usually there after some rounds of the event loop.
     for (let round = 0; round < arrivalRounds || kernel.view.waitingRequests > 0 || waitsForParts(); round++) {
       if (performance.now() > untilMs) break;
@@ -165,7 +165,7 @@ export class HandOver {
     }
     if (kernel.view.waitingRequests > 0) {
       this.#phase = "serving";
-      driver.passed?.stay();
+      driver.stay();
       http?.resume();
       if (!this.#channel.isOpen) return this.#isAlone();
       return this.#channel.send({
@@ -226,7 +226,7 @@ export class HandOver {
 
   #handRequests(): void {
     const { driver } = this.#node;
-    for (const [number, request] of driver.passed?.takeSendable() ?? []) {
+    for (const [number, request] of driver.takeForwarded()) {
       try {
         this.#channel.send(requestMessage(number, request));
       } catch (error) {

@@ -8,7 +8,7 @@ import { pending } from "../../async/durable-promise.ts";
 import { firstLine } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { canRetry } from "../../kernel/operations.ts";
+import { canRetry } from "../../turn/failures/letter-operations.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
 import type { DriverFigures } from "../../observe/state/metrics.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";

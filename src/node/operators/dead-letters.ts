@@ -6,7 +6,7 @@
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { canRetry } from "../../kernel/operations.ts";
+import { canRetry } from "../../turn/failures/letter-operations.ts";
 import { sayAll } from "../../observe/words/print-view.ts";
 import { payloadInWords } from "../../observe/state/payload-words.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/words/view.ts";

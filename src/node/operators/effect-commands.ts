@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { canRetry } from "../../kernel/operations.ts";
+import { canRetry } from "../../turn/failures/letter-operations.ts";
 import { effectsOf, type FoundEffect } from "../../observe/state/effects.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 

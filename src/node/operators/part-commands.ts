@@ -32,7 +32,7 @@ export interface PartShare {
 
 export interface PartTarget {
   readonly kernel: KernelView;
-  readonly driver?: Pick<Driver, "passed">;
+  readonly driver?: Pick<Driver, "forwarding">;
   readonly parts?: Pick<OtherParts, "ask" | "missing" | "isSilent"> | undefined;
   readonly http?: { ownMetrics(): Promise<string>; ownAnswer(question: unknown): Promise<string> };
 }
@@ -89,7 +89,7 @@ async function passOn(
   } catch (error) {
     const { code, message } = error as MaceKenError;
     if (code === "MK_CLIENT_STOPPED") throw new MaceKenError("MK_NODE_SILENT", message, { remedy: whereItIs });
-    if (code !== "MK_HELD_BACK" || part === index || driver!.passed?.awayMs(part) === undefined) throw error;
+    if (code !== "MK_HELD_BACK" || part === index || driver!.forwarding?.awayMs(part) === undefined) throw error;
     throw failure("MK_NODE_NOT_RUNNING", "cannot be reached", whereItIs);
   } finally {
     isSettled = true;

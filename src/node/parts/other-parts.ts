@@ -66,14 +66,14 @@ export class OtherParts implements PartPorts, LiveParts {
   startWatch(): () => void {
     const own = this.#own();
     const { driver, kernel, storage, directory, options, isSupervised } = own;
-    const passed = driver.passed!;
+    const forwarding = driver.forwarding!;
     const watch = new PartWatch({
       part: this.part,
       output: this.process.output,
       host: hostname(),
       isSupervised,
       findOwners: storage.log === undefined ? ownersInDirectory(directory) : ownersInDatabase(storage.log, this.part),
-      contactWith: (index) => passed.contactWith(index),
+      contactWith: (index) => forwarding.contactWith(index),
       reachOf: (index) => kernel.view.peers.reachOf(nameOfPart(this.part.node, index)),
       versions: () => versionsOfParts(kernel.view, this.part),
       heldMessages: () => heldMessagesOf(kernel.view),
@@ -82,8 +82,8 @@ export class OtherParts implements PartPorts, LiveParts {
     });
     this.#watch = watch;
     const timer = setInterval(() => {
-      if (!own.isReady || passed.isLeaving || driver.failure !== undefined) return;
-      passed.checkContacts();
+      if (!own.isReady || forwarding.isLeaving || driver.failure !== undefined) return;
+      driver.checkParts();
       void watch.check();
     }, checkEveryMs).unref();
     return () => clearInterval(timer);
@@ -101,8 +101,10 @@ export class OtherParts implements PartPorts, LiveParts {
 
   /** Whether the connection with a part is open, but its heartbeats have stopped. */
   isSilent(index: number): boolean {
-    const { passed } = this.#own().driver;
-    return passed !== undefined && passed.awayMs(index) === undefined && passed.contactWith(index).isSuspected;
+    const { forwarding } = this.#own().driver;
+    return (
+      forwarding !== undefined && forwarding.awayMs(index) === undefined && forwarding.contactWith(index).isSuspected
+    );
   }
 
   readonly causeOfAbsence = (index: number): string | undefined => {
@@ -115,9 +117,9 @@ export class OtherParts implements PartPorts, LiveParts {
     const own = this.#own();
     if (index === this.part.index) return (await own.commands())(request);
     const { driver } = own;
-    const awayMs = (): number | undefined => driver.passed?.awayMs(index);
+    const awayMs = (): number | undefined => driver.forwarding?.awayMs(index);
     await waitUntil(() => (awayMs() ?? Infinity) > patienceMs, patienceMs, 10);
-    if (driver.passed === undefined || awayMs() !== undefined)
+    if (driver.forwarding === undefined || awayMs() !== undefined)
       throw new MaceKenError("MK_HELD_BACK", `${nameOfPart(this.part.node, index)} cannot be reached`);
     const outcome = await new Promise<Outcome<unknown>>((resolve) =>
       driver.askPart(index, JSON.stringify(request), resolve),
@@ -140,14 +142,14 @@ export class OtherParts implements PartPorts, LiveParts {
   }
 
   changes(): number {
-    return this.#own().driver.passed?.changes ?? 0;
+    return this.#own().driver.forwarding?.changes ?? 0;
   }
 
   lackOf(service: string): string | undefined {
-    const { passed } = this.#own().driver;
-    const index = passed?.otherPartOf(service);
+    const { forwarding } = this.#own().driver;
+    const index = forwarding?.otherPartOf(service);
     if (index === undefined) return undefined;
-    const isAway = (passed!.awayMs(index) ?? 0) > patienceMs;
+    const isAway = (forwarding!.awayMs(index) ?? 0) > patienceMs;
     const cause = this.causeOfAbsence(index) ?? (isAway ? "is away" : undefined);
     return cause && `${nameOfPart(this.part.node, index)} ${cause}`;
   }
@@ -156,7 +158,7 @@ export class OtherParts implements PartPorts, LiveParts {
     (this.#ticketSecret ??= ticketSecret(join(this.#own().directory, identityName)));
 
   ticketSecretOf(index: number): string {
-    return index === this.index ? this.ticketSecret() : (this.#own().driver.passed?.ticketSecretOf(index) ?? "");
+    return index === this.index ? this.ticketSecret() : (this.#own().driver.forwarding?.ticketSecretOf(index) ?? "");
   }
 
   readonly acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, defaultHttpLimits.maxDepth);

@@ -8,8 +8,8 @@ import { enterEmptyContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Driver } from "../../driver/driver.ts";
-import { heldBackOutcome, quotedKeys } from "../../kernel/requests/client-requests.ts";
-import type { Operation } from "../../kernel/contract/kernel-input.ts";
+import { quotedKeys } from "../../turn/state/request-keys.ts";
+import { heldBackOutcome, type Operation } from "../../kernel/contract/kernel-input.ts";
 import type { ControlTarget } from "../operators/control-commands.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
@@ -275,7 +275,7 @@ export class RunningNode {
   /** The node is in another process, and this one only passes requests on. */
   moved(): void {
     this.#phase = "moved";
-    this.driver.passed?.stop(true);
+    this.driver.stopForwarding();
     this.#parts.transport.stop();
     this.effects.stop();
   }
@@ -320,7 +320,7 @@ export class RunningNode {
     // A node that has worked off a quarter of its requests is only busy, and gets as long again.
     if (kernel.view.waitingRequests < 0.75 * waitingAtFirst) await waitUntil(hasRunAll, 5_000, 2);
     // Other parts answer within this time, unless a call is suspended.
-    await waitUntil(() => (driver.passed?.size ?? 0) === 0, 1_000, 2);
+    await waitUntil(() => (driver.forwarding?.size ?? 0) === 0, 1_000, 2);
     driver.end();
     // Then their outputs have been released.
     await waitUntil(() => kernel.view.durable >= kernel.view.executed, 2_000, 2);

@@ -5,11 +5,9 @@
  */
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { operation } from "../../heap/changes/keyed-changes.ts";
-import type { LogWatch } from "../../kernel/kernel-loader.ts";
+import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { span } from "../../base/span.ts";
 import type { Attempt } from "../../kernel/contract/crash-note.ts";
-import type { RunEvent } from "../../kernel/records/run-ledger.ts";
-import type { RecordHead } from "../../kernel/records/record.ts";
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import {
   type DeadLetter,
@@ -315,7 +313,7 @@ class SystemWords {
 }
 
 /** The input of a turn, with the start, stop or attempt that its record reports. `consumed` is the input itself. */
-function runText(event: RunEvent | undefined, consumed: string): string {
+function runText(event: RecordHead["run"], consumed: string): string {
   switch (event?.kind) {
     case undefined:
       return consumed;
@@ -348,7 +346,7 @@ function methodOf({ fingerprint }: KeyState): string {
   return fingerprint.slice(0, fingerprint.lastIndexOf(" "));
 }
 
-/** Idempotency keys of clients and request numbers of sessions share one table (kernel/requests/client-requests.ts). */
+/** Idempotency keys of clients and request numbers of sessions share one table (turn/state/request-keys.ts). */
 function keyName(key: unknown): string {
   const text = String(key);
   const [, user, given] = /^u ("(?:[^"\\]|\\.)*") (.*)$/s.exec(text) ?? [];

@@ -6,6 +6,7 @@
 import { visibleLine } from "../../base/visible-text.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
+import { heapToMeasure } from "../../heap/heap.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { fieldText } from "../words/field-text.ts";
@@ -230,7 +231,7 @@ function measureParts(
   parts: ReadonlyMap<object, Sized>,
   mostObjects: number,
 ): boolean {
-  const meter = new ImageMeter(heap);
+  const meter = new ImageMeter(heapToMeasure(heap));
   const seen = new Set<object>();
   const stack: Frame[] = [];
   let isWhole = true;

@@ -11,7 +11,7 @@ import { Writer } from "../../codec/writer.ts";
 import { HeapLoader } from "../../heap/heap-loader.ts";
 import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import { Heap } from "../../heap/heap.ts";
-import { expireKeys, ClientRequests, type AnswerPlaces } from "../../kernel/requests/client-requests.ts";
+import { acknowledgeSession, expireKeys, fingerprintOf, sessionKey } from "../../turn/state/request-keys.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { declareTables, labelsOfRoot, NodeState, ReplyState } from "../../turn/state/node-state.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -92,9 +92,6 @@ function answersOf(answers: RecordedTurn["outputs"]["answers"]): unknown {
   return answers.map(({ key, outcome }) => [key, outcome.ok, outcome.ok ? outcome.value : messageOf(outcome.error)]);
 }
 
-/** The same as in the simulation itself (simulated-process.ts). */
-const answersInMemory: AnswerPlaces = { refusal: () => undefined, read() {} };
-
 class ReferenceNode {
   readonly #name: string;
   readonly #app: AppDefinition;
@@ -102,7 +99,6 @@ class ReferenceNode {
   readonly #calls: EncodedCalls;
   #heap: Heap;
   #executor: TurnExecutor;
-  #external: ClientRequests;
   #randoms: readonly number[] = [];
   #nextRandom = 0;
 
@@ -111,7 +107,6 @@ class ReferenceNode {
     this.#name = name;
     this.#app = app;
     this.#calls = calls;
-    this.#external = new ClientRequests(defaultLimits, answersInMemory, app);
     [this.#heap, this.#executor] = this.#empty();
   }
 
@@ -189,7 +184,6 @@ class ReferenceNode {
     while (!snapshot.done) chunks.push(snapshot.slice(1, Infinity).slice());
     snapshot.end();
     [this.#heap, this.#executor] = this.#empty();
-    this.#external = new ClientRequests(defaultLimits, answersInMemory, this.#app);
     const loader = new HeapLoader(this.#heap);
     for (const chunk of chunks) loader.snapshotChunk(new Reader(chunk));
     const waiting: ReplyState[] = [];
@@ -201,32 +195,31 @@ class ReferenceNode {
     this.#executor.watchFromHere();
   }
 
+  /** Decides without the kernel whether the call may run, so that a call which the kernel has run twice is noticed (K10). */
+  #callInput({ client, number, acknowledged, request }: Extract<Consumed, { kind: "call" }>): TurnInput {
+    const { state } = this;
+    const call = this.#calls.get(client)![number - 1]!;
+    const service = this.#app.nameOf(call.service);
+    const key = sessionKey(client, number);
+    const hasRun = state.keys.has(key) || number <= (state.sessions.get(client)?.acknowledged ?? acknowledged);
+    if (service === undefined || hasRun)
+      throw new MaceKenError("MK_KEY_REUSED", `call ${number} of ${client} ran, and would not have without failures`);
+    const { method } = call;
+    const args = valuesOf(call.args);
+    return {
+      kind: "request",
+      request: { service, method, args, origin: { kind: "external", request, key }, sender: { kind: "client" } },
+      fingerprint: fingerprintOf({ service: call.service, method, args }),
+      prepare: (now) => acknowledgeSession(state, { id: client, acknowledged }, now, defaultLimits.idempotencyKeepMs),
+    };
+  }
+
   #inputOf(consumed: Exclude<Consumed, { kind: "birth" | "restart" }>, now: number): TurnInput {
     switch (consumed.kind) {
       case "message":
         return messageInput(consumed.from, readPayload(consumed.payload), undefined, undefined, this.#part);
-      case "call": {
-        const { client, number, acknowledged, request } = consumed;
-        const { service, method, args } = this.#calls.get(client)![number - 1]!;
-        const admission = this.#external.admit(
-          {
-            kind: "request",
-            request,
-            service,
-            method,
-            args: valuesOf(args),
-            via: "client",
-            session: { id: client, number, acknowledged },
-          },
-          this.state,
-        );
-        if (admission.kind !== "run")
-          throw new MaceKenError(
-            "MK_KEY_REUSED",
-            `call ${number} of ${client} ran, and would not have without failures`,
-          );
-        return admission.input;
-      }
+      case "call":
+        return this.#callInput(consumed);
       case "local":
       case "timer":
         return { kind: consumed.kind, id: consumed.id };

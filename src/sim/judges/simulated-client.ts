@@ -5,7 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { sessionKey } from "../../kernel/requests/client-requests.ts";
+import { sessionKey } from "../../turn/state/request-keys.ts";
 import { between, chance } from "../time/choices.ts";
 import { graphDifference } from "./graph-difference.ts";
 import { bytesOf, copyOfOutcome, valuesOf } from "../world/message-copies.ts";

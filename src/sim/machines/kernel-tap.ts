@@ -4,9 +4,8 @@
  * the traps (turn-traps.ts) when a turn runs.
  */
 import { assert } from "../../base/assert.ts";
-import type { TimeOfStep } from "../../kernel/contract/kernel-input.ts";
+import type { ExternalRequest, KernelInput, TimeOfStep } from "../../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../../kernel/contract/kernel-effect.ts";
-import type { ExternalRequest, KernelInput } from "../../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { coreOf, type KernelCore } from "../../kernel/kernel-core.ts";
 import type { TurnResult, ParkOptions } from "../../turn/executor.ts";

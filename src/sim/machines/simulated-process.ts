@@ -209,11 +209,15 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   /** Resolves when everything is durable and another process may begin. */
   async stop(): Promise<void> {
     const { kernel, driver, scheduler } = this;
-    const { passed } = driver!;
+    const { forwarding } = driver!;
     driver!.leave();
     kernel.stop();
     const leavesAtMs = scheduler.nowMs() + leaveMs;
-    while (passed !== undefined && passed.size + kernel.view.waitingRequests > 0 && scheduler.nowMs() < leavesAtMs)
+    while (
+      forwarding !== undefined &&
+      forwarding.size + kernel.view.waitingRequests > 0 &&
+      scheduler.nowMs() < leavesAtMs
+    )
       await new Promise<void>((resolve) => scheduler.pause(2, resolve));
     driver!.end();
     const untilMs = scheduler.nowMs() + stopMs;

@@ -24,7 +24,6 @@ import {
   type SimulatedNodeOptions,
 } from "./simulated-node.ts";
 import { simulatedKey } from "#maceken/sim/machines/simulated-network.js";
-import { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 import { incarnationAt } from "#maceken/protocol/incarnation.js";
 
 /** The source of every decision in a run: an integer below `options`. */
@@ -221,7 +220,7 @@ export class KernelWorld {
     assert(node.taking === undefined, "one snapshot at a time");
     const { logged } = node.options;
     this.#dies(node, () => {
-      const snapshot = new KernelSnapshot(node.kernel!);
+      const snapshot = node.kernel!.beginSnapshot();
       node.taking = { snapshot, chunks: [], sliceAt: 0, lastTurn: 0 };
       logged?.beginSnapshot(snapshot);
       this.#slice(node);

@@ -7,12 +7,12 @@
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { entryOf } from "../../turn/running/dispatch.ts";
-import { isLockedOut } from "../../turn/running/exclusive.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
-import { findService } from "../../turn/state/service-table.ts";
-import type { TurnInput } from "../../turn/running/turn-input.ts";
-import type { TurnWatch } from "../../turn/running/turn-ports.ts";
+import { entryOf } from "./dispatch.ts";
+import { isLockedOut } from "./exclusive.ts";
+import type { NodeState } from "../state/node-state.ts";
+import { findService } from "../state/service-table.ts";
+import type { TurnInput } from "./turn-input.ts";
+import type { TurnWatch } from "./turn-ports.ts";
 
 interface Target {
   readonly service: string;

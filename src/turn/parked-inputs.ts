@@ -1,0 +1,42 @@
+/**
+ * How an input is consumed when its handler has failed at every try: the outcome for its caller, and its dead letter.
+ * The kernel (kernel/waiting/parking.ts) and the model checker decide when to give up; both pass the result to the executor.
+ */
+import { MaceKenError, messageOf, stackOf } from "../base/error.ts";
+import type { Outcome } from "../base/rejection.ts";
+import { failureOutcome, type ParkOptions } from "./executor.ts";
+
+/** How to consume an input that does not run any more. */
+export interface Parking {
+  readonly outcome: Outcome<unknown>;
+  readonly options: ParkOptions;
+}
+
+/**
+ * For an input whose handler threw at every try. A request from outside is not tried again, because the caller still
+ * has it. `holds`: the caller waits for an operator (failures/held-calls.ts), if there is room for the letter.
+ */
+export function parkingOf(
+  { retries, attempts: before }: { readonly retries: boolean; readonly attempts: number },
+  error: unknown,
+  holds: boolean,
+  hasRoom: boolean,
+): Parking {
+  if (!retries && !holds) return { outcome: failureOutcome(error), options: { mustRecord: false } };
+  const message = messageOf(error);
+  if (!retries && !hasRoom) {
+    const told = `the handler failed, and there are too many dead letters for one more: ${message}`;
+    return { outcome: { ok: false, error: new MaceKenError("MK_HELD_BACK", told) }, options: { mustRecord: false } };
+  }
+  const attempts = before + 1;
+  const told = holds
+    ? new MaceKenError("MK_HELD_BACK", `the handler failed, and the call waits for an operator: ${message}`, {
+        remedy: "Send the same request with the same key later: it gets the answer when the handler is repaired.",
+        certainlyDidNotRun: false,
+      })
+    : new MaceKenError("MK_PARKED", `the handler failed ${attempts} times: ${message}`);
+  return {
+    outcome: { ok: false, error: told },
+    options: { mustRecord: true, letter: { error: stackOf(error) ?? message, attempts, holds } },
+  };
+}

@@ -1,0 +1,139 @@
+/**
+ * The stored form of idempotency keys and client sessions (K10): their names in the table of keys, the fingerprint of a
+ * request, and their expiry. kernel/requests/client-requests.ts decides with them whether a request runs.
+ */
+import { hash53 } from "../../base/hash.ts";
+import { writeArguments } from "../../codec/message-writer.ts";
+import { Writer } from "../../codec/writer.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { forgetKey } from "./kept-answers.ts";
+import { type NodeState, SessionState } from "./node-state.ts";
+
+interface RequestContents {
+  readonly service: string;
+  readonly method: string;
+  readonly args: readonly unknown[];
+  readonly caller?: { readonly id: string } | undefined;
+}
+
+const scratch = new Writer(1024);
+
+const fourNumbers = /^\d{1,10}-\d{1,10}-\d{1,10}-\d{1,10}$/;
+/** Four random numbers of 32 bits are almost never shorter. A key that a program has chosen, such as a date, is. */
+const minPageKeyLength = 35;
+
+/** Whether the key has the form that pages draw at random. Two users cannot have such a key by chance. */
+export function isPageKey(key: string): boolean {
+  return key.length >= minPageKeyLength && fourNumbers.test(key);
+}
+
+export function idempotencyKey(given: string, caller?: { readonly id: string }): string {
+  return caller === undefined ? `k ${given}` : `u ${JSON.stringify(caller.id)} ${given}`;
+}
+
+/**
+ * Earlier versions stored each Idempotency-Key as it was written, so the same key in quotes was another one. Returns
+ * what tells whether a spelling is remembered, or undefined if no stored key begins with a quote: then every spelling of
+ * a key means the same. Call it once, after recovery.
+ */
+export function quotedKeys(state: NodeState): ((given: string) => boolean) | undefined {
+  const quoted = idempotencyKey('"');
+  for (const key of state.keys.keys())
+    if (key.startsWith(quoted)) return (given) => state.keys.has(idempotencyKey(given));
+  return undefined;
+}
+
+export function sessionKey(id: string, number: number): string {
+  return `s ${id} ${number}`;
+}
+
+/** A short digest, for places that have to tell keys apart but do not need the keys themselves. */
+export function digestOfKey(key: string): string {
+  scratch.reset();
+  scratch.string(key);
+  return hash53(scratch.view()).toString(36);
+}
+
+/** Identifies the contents of a request, and its caller: nobody else gets the answers of a client's session. */
+export function fingerprintOf(request: RequestContents): string {
+  return `${request.service}.${request.method} ${inDigits(hashOf(request))}`;
+}
+
+function hashOf({ args, caller }: RequestContents): number {
+  scratch.reset();
+  writeArguments(scratch, args, "arguments", true);
+  if (caller !== undefined) scratch.string(caller.id);
+  return hash53(scratch.view());
+}
+
+/** 53 bits as ten characters from "0" to "o". The engine's own conversion of numbers this large takes a microsecond. */
+function inDigits(hash: number): string {
+  const high = Math.floor(hash / 0x100000000);
+  const low = hash >>> 0;
+  const digit = (bits: number): number => 48 + (bits & 63);
+  return String.fromCharCode(
+    digit(high >>> 18),
+    digit(high >>> 12),
+    digit(high >>> 6),
+    digit(high),
+    digit(low >>> 30),
+    digit(low >>> 24),
+    digit(low >>> 18),
+    digit(low >>> 12),
+    digit(low >>> 6),
+    digit(low),
+  );
+}
+
+/**
+ * How many times, within the period for which sessions are kept, a session in use moves to the end of its table. So the
+ * oldest sessions come first.
+ */
+const renewalsWhileKept = 24;
+
+/** Runs inside a turn: forgets a session's answers up to the number that the client has acknowledged. */
+export function acknowledgeSession(
+  state: NodeState,
+  session: { readonly id: string; readonly acknowledged: number },
+  now: number,
+  keepMs: number,
+): void {
+  const { id, acknowledged } = session;
+  let known = state.sessions.get(id);
+  if (known === undefined || now - known.at > keepMs / renewalsWhileKept) {
+    const renewed = new SessionState(now);
+    renewed.acknowledged = known?.acknowledged ?? acknowledged;
+    state.sessions.delete(id);
+    state.sessions.set(id, renewed);
+    known = renewed;
+  }
+  if (acknowledged <= known.acknowledged) return;
+  for (let number = known.acknowledged + 1; number <= acknowledged; number++) forgetKey(state, sessionKey(id, number));
+  touch(known).acknowledged = acknowledged;
+}
+
+/** The time of the oldest key or session; Infinity when there are none. */
+export function oldestKeyAt({ keys, sessions }: NodeState): number {
+  return Math.min(keys.values().next().value?.at ?? Infinity, sessions.values().next().value?.at ?? Infinity);
+}
+
+/**
+ * Runs inside a system turn. Removes keys and unused sessions that are older than `keepMs`, at most `most` of them; a
+ * session may be kept for one renewal period longer. Both tables have the oldest entries first. Returns how many
+ * entries were removed.
+ */
+export function expireKeys(state: NodeState, now: number, keepMs: number, most: number): number {
+  let gone = 0;
+  for (const [key, entry] of state.keys) {
+    if (gone >= most || entry.at + keepMs > now) break;
+    if (entry.outcome === null) continue;
+    forgetKey(state, key);
+    gone++;
+  }
+  for (const [id, session] of state.sessions) {
+    if (gone >= most || session.at + keepMs + keepMs / renewalsWhileKept > now) break;
+    state.sessions.delete(id);
+    gone++;
+  }
+  return gone;
+}
