@@ -1,30 +1,109 @@
 /**
- * The steps of a backup. The copy is made next to its target under another name and renamed when it is durable, so an
- * interrupted backup is never mistaken for a complete one.
+ * Copies the logs of a node, in one part or many, into a backup. The copy is made next to its target under another name and
+ * renamed when it is durable, so an interrupted backup is never mistaken for a complete one.
+ *
+ * All parts that run on this machine take their snapshots before the first log is copied. Each copy then has the turns around
+ * one common instant, and a restore finds a consistent cut through them (parts-cut.ts).
  */
-import { existsSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { existsSync, rmSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { clearUnfinished, copyDirectory, type Copied } from "../../log/reading/copy-directory.ts";
 import { lockDirectory, type DirectoryLock } from "../../log/disk/directory-lock-node.ts";
 import { ensureDirectory } from "../../log/disk/data-directory.ts";
 import type { Disk } from "../../log/disk/disk.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { listPastFiles } from "../../log/disk/file-names.ts";
 import { withLogErrors } from "../../log/disk/log-error.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { callControl } from "../../node/operators/control-socket.ts";
+import { partDirectory } from "../../node/places/parts-directory.ts";
+import { demandDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import type { CommandSpec } from "../command/command.ts";
+import type { NodeLogs } from "../command/each-part.ts";
 import { usage } from "../command/parse.ts";
-import { demandDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { mapParts } from "./map-parts.ts";
+import { findCut } from "./parts-cut.ts";
+import { isOfParts, writePartsFile } from "./parts-files.ts";
 
-export interface Original {
+export interface Backup {
+  readonly parts: readonly CopiedPart[];
+  /** Whether the copies have a consistent cut. A single log always has one. */
+  readonly fits: boolean;
+}
+
+export interface CopiedPart extends Copied {
+  readonly name: string;
+  readonly running: boolean;
+  /** Whether the original keeps older turns that the copy does not have. */
+  readonly history: boolean;
+}
+
+/** A part may take another snapshot just before it is copied. Its copy then begins too late for a cut, and the backup is retried. */
+const maxAttempts = 3;
+
+/** Errors: MK_USAGE, MK_DIRECTORY_NOT_EMPTY, and those of reading and writing a log. */
+export async function backUp(command: CommandSpec, node: NodeLogs, target: string): Promise<Backup> {
+  const disk = new NodeDisk();
+  const { whole, log } = node;
+  // If both the node and the target are wrong, the order of these checks decides the exit code, which scripts rely on.
+  if (whole !== undefined) assertNew(target);
+  if (log === undefined) await mapParts(node, async (directory) => openOriginal(command, disk, directory));
+  assertNew(target);
+  let snapshots = await takeSnapshots(node);
+  return withPartial(disk, target, async (partial) => {
+    if (whole === undefined) return { parts: await copyParts(command, disk, node, snapshots, partial), fits: true };
+    const directories = node.parts.map((_, index) => partDirectory(partial, index));
+    for (let attempt = 1; ; attempt++) {
+      clearPartialParts(disk, partial);
+      const copies = await copyParts(command, disk, node, snapshots, partial);
+      const { fits, turns } = findCut(whole.name, directories);
+      const mayChange = log !== undefined || copies.some(({ running }) => running);
+      if (fits || !mayChange || attempt === maxAttempts) {
+        writePartsFile(disk, partial, whole.name, copies.length);
+        return { parts: copies.map((copy, index) => ({ ...copy, turn: turns[index]! })), fits };
+      }
+      snapshots = await takeSnapshots(node);
+    }
+  });
+}
+
+/** A part that is not running stays locked until all parts are copied, so that it cannot start in between. */
+async function copyParts(
+  command: CommandSpec,
+  disk: Disk,
+  node: NodeLogs,
+  snapshots: Snapshots,
+  partial: string,
+): Promise<CopiedPart[]> {
+  const locks: (DirectoryLock | undefined)[] = [];
+  try {
+    return await mapParts(node, async (directory, index) => {
+      const original = openOriginal(command, disk, directory);
+      const lock = await lockUnlessRunning(original.directory);
+      // A copy from a database is removed as soon as this part is done.
+      if (node.log === undefined) locks.push(lock);
+      else await lock?.release();
+      const to = index === undefined ? partial : partDirectory(partial, index);
+      ensureDirectory(disk, to);
+      const running = lock === undefined;
+      const copied = await copyLog(disk, original, to, running);
+      const history = hasHistory(disk, original.directory, snapshots.get(original.directory));
+      return { name: original.manifest.name, ...copied, running, history };
+    });
+  } finally {
+    for (const lock of locks) await lock?.release();
+  }
+}
+
+interface Original {
   readonly directory: string;
   readonly manifest: Manifest;
 }
 
 /** Errors: MK_USAGE, and those of `demandDirectory`. */
-export function demandOriginal(command: CommandSpec, disk: Disk, path: string): Original {
+function openOriginal(command: CommandSpec, disk: Disk, path: string): Original {
   const { directory, manifest } = demandDirectory(disk, path);
   if (manifest.backup !== undefined)
     throw usage(command, `${directory} is itself a backup: copy it like any other directory`);
@@ -34,14 +113,14 @@ export function demandOriginal(command: CommandSpec, disk: Disk, path: string): 
 }
 
 /** Errors: MK_DIRECTORY_NOT_EMPTY. */
-export function demandNew(target: string): void {
+function assertNew(target: string): void {
   if (existsSync(target))
     throw new MaceKenError("MK_DIRECTORY_NOT_EMPTY", `${target} already exists`, {
       remedy: "Name a directory that does not exist yet: a backup never overwrites anything.",
     });
 }
 
-export async function lockUnlessRunning(directory: string): Promise<DirectoryLock | undefined> {
+async function lockUnlessRunning(directory: string): Promise<DirectoryLock | undefined> {
   try {
     return await lockDirectory(directory);
   } catch (error) {
@@ -50,21 +129,39 @@ export async function lockUnlessRunning(directory: string): Promise<DirectoryLoc
   }
 }
 
+/** The answers of the running parts, by their directories. */
+type Snapshots = ReadonlyMap<string, SnapshotAnswer | undefined>;
+
+/** Asks all parts that run on this machine at once. */
+async function takeSnapshots(node: NodeLogs): Promise<Snapshots> {
+  const directories = await localDirectories(node);
+  const answers = await Promise.all(directories.map(takeSnapshot));
+  return new Map(directories.map((directory, index) => [directory, answers[index]]));
+}
+
+/** The directories of the parts that may be running on this machine. */
+async function localDirectories({ log, parts }: NodeLogs): Promise<string[]> {
+  const places = parts.map(({ place }) => place);
+  if (log === undefined) return places.map((place) => resolve(place));
+  const { ownersOfLogs } = await import("../../database/read-copy.ts");
+  return [...(await ownersOfLogs(log, places)).values()].flatMap(({ directory }) => directory ?? []);
+}
+
 /**
- * Makes the node take a snapshot. It contains everything that peers have acknowledged (records may lack the latest
+ * Returns undefined if no node runs in the directory. The snapshot contains everything that peers have acknowledged (records may lack the latest
  * acknowledgements), and it keeps the log that follows short. Without it, the backup is just as valid but larger, and a
  * restore gives up more messages.
  */
-export async function takeSnapshot(directory: string): Promise<SnapshotAnswer | undefined> {
+async function takeSnapshot(directory: string): Promise<SnapshotAnswer | undefined> {
   for (;;) {
     const answer = (await callControl(directory, { command: "snapshot" })) as SnapshotAnswer | undefined;
     if (answer?.done !== false) return answer;
   }
 }
 
-export interface SnapshotAnswer {
+interface SnapshotAnswer {
   readonly done: boolean;
-  /** Earlier versions do not say. */
+  /** Earlier versions do not send this field. */
   readonly keepsHistory?: boolean;
 }
 
@@ -72,16 +169,12 @@ export interface SnapshotAnswer {
  * Whether the node keeps turns that a snapshot has replaced. `answer`: that of the snapshot for this backup, if it took one. The files do not
  * always show it, because a segment becomes history only when it is closed and an archive has read it.
  */
-export function hasHistory(disk: Disk, directory: string, answer: SnapshotAnswer | undefined): boolean {
+function hasHistory(disk: Disk, directory: string, answer: SnapshotAnswer | undefined): boolean {
   return answer?.keepsHistory === true || withLogErrors(() => listPastFiles(disk, directory)).length > 0;
 }
 
-/** Operators take a backup to get deleted data out of the log, and must learn that this was not enough. */
-export const historyNotice =
-  "The node's history still has older turns, with any data that were deleted since. To purge them, restart the node with --history-quota 0 and back it up again.";
-
 /** The directory that `fill` gets becomes `target` afterwards. It may have files that an interrupted backup has left. */
-export async function withPartial<T>(disk: Disk, target: string, fill: (partial: string) => Promise<T>): Promise<T> {
+async function withPartial<T>(disk: Disk, target: string, fill: (partial: string) => Promise<T>): Promise<T> {
   const partial = `${target}.partial`;
   ensureDirectory(disk, partial);
   // Fails if another backup to the same place is running.
@@ -98,16 +191,11 @@ export async function withPartial<T>(disk: Disk, target: string, fill: (partial:
   }
 }
 
-export function copyLog(
-  disk: Disk,
-  { directory: from, manifest }: Original,
-  to: string,
-  isRunning: boolean,
-): Promise<Copied> {
+function copyLog(disk: Disk, { directory: from, manifest }: Original, to: string, isRunning: boolean): Promise<Copied> {
   // A part that a restore has made gets its key at its first start.
   const also = manifest.meta.length > 0 || existsSync(join(from, identityName)) ? [identityName] : [];
   const copy = (): Copied => {
-    demandOnlyOurs(disk, to, [identityName]);
+    clearPartialLog(disk, to, [identityName]);
     const made = (turn: number): Manifest => ({ ...manifest, backup: { turn, wallMs: Date.now() } });
     return copyDirectory(disk, { from, to, salt: manifest.salt, also, manifest: made });
   };
@@ -117,7 +205,7 @@ export function copyLog(
 /**
  * Removes the files that an interrupted backup has left, and refuses a directory that contains files from elsewhere.
  */
-function demandOnlyOurs(disk: Disk, partial: string, also: readonly string[]): void {
+function clearPartialLog(disk: Disk, partial: string, also: readonly string[]): void {
   withLogErrors(() => clearUnfinished(disk, partial, also));
   const left = withLogErrors(() => disk.list(partial)).filter((name) => !name.startsWith("maceken."));
   if (left.length > 0)
@@ -125,4 +213,16 @@ function demandOnlyOurs(disk: Disk, partial: string, also: readonly string[]): v
       "MK_DIRECTORY_NOT_EMPTY",
       `${basename(partial)} contains ${left[0]!}, which does not come from a backup`,
     );
+}
+
+/** Removes the parts that an interrupted backup has left. Errors: MK_DIRECTORY_NOT_EMPTY if there is anything else. */
+function clearPartialParts(disk: Disk, partial: string): void {
+  const found = withLogErrors(() => disk.list(partial));
+  const foreign = found.find((name) => !isOfParts(name));
+  if (foreign !== undefined)
+    throw new MaceKenError(
+      "MK_DIRECTORY_NOT_EMPTY",
+      `${basename(partial)} contains ${foreign}, which does not come from a backup of this node`,
+    );
+  for (const name of found) rmSync(join(partial, name), { recursive: true });
 }

@@ -1,20 +1,12 @@
 /** `maceken backup`: makes a complete copy of a node's data, even while the node is running. The backup contains the node's private key. */
 import { resolve } from "node:path";
-import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import type { NodeLogs } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
+import { withNode } from "../command/log-option.ts";
 import { print, printJson } from "../command/output.ts";
-import {
-  copyLog,
-  demandNew,
-  demandOriginal,
-  hasHistory,
-  historyNotice,
-  lockUnlessRunning,
-  takeSnapshot,
-  withPartial,
-} from "./backup-copy.ts";
+import { type Backup, backUp, type CopiedPart } from "./backup-copy.ts";
 
 export const command: CommandSpec = {
   name: "backup",
@@ -33,33 +25,47 @@ export const command: CommandSpec = {
   ],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken backup ./bank-data /backups/bank-monday",
-  run,
-  runParts: async (input, node) => (await import("./backup-parts.ts")).backUpParts(command, input, node),
+  run: (input) => withNode(input, (node) => run(input, node)),
 };
 
-async function run(input: CommandInput): Promise<number> {
-  const disk = new NodeDisk();
+async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const target = resolve(input.arguments["BACKUP"]!);
-  const original = demandOriginal(command, disk, input.arguments["DIR"]!);
-  const { directory, manifest } = original;
-  demandNew(target);
-  const lock = await lockUnlessRunning(directory);
-  try {
-    const snapshot = lock === undefined ? await takeSnapshot(directory) : undefined;
-    const { turn, bytes } = await withPartial(disk, target, (to) => copyLog(disk, original, to, lock === undefined));
-    const history = hasHistory(disk, directory, snapshot);
-    if (input.flags["json"] === true)
-      await printJson({ name: manifest.name, turn, bytes, backup: target, running: lock === undefined, history });
-    else {
-      const lines = [
-        `${manifest.name} up to turn ${turn}, ${readableBytes(bytes)}, in ${target}`,
-        "The backup includes the node's private key: keep it as private as the data directory.",
-      ];
-      if (history) lines.push(historyNotice);
-      await print(`${lines.join("\n")}\n`);
-    }
-  } finally {
-    await lock?.release();
-  }
+  const { parts, fits } = await backUp(command, node, target);
+  const total: Total = {
+    name: node.whole?.name ?? parts[0]!.name,
+    turn: parts.reduce((sum, part) => sum + part.turn, 0),
+    bytes: parts.reduce((sum, part) => sum + part.bytes, 0),
+    backup: target,
+    running: parts.some((part) => part.running),
+    history: parts.some((part) => part.history),
+  };
+  if (input.flags["json"] === true) await printJson({ ...total, ...(node.whole && { fits, parts }) });
+  else await print(formatBackup(total, { parts, fits }));
   return exitCode.ok;
+}
+
+/** The figures of all parts together, and the path of the backup. */
+interface Total extends CopiedPart {
+  readonly backup: string;
+}
+
+function formatBackup({ name, turn, bytes, backup, history }: Total, { parts, fits }: Backup): string {
+  const extent =
+    parts.length === 1
+      ? `up to turn ${turn}`
+      : `in ${parts.length} parts, up to their turns ${parts.map((part) => part.turn).join(", ")}`;
+  const lines = [
+    `${name} ${extent}, ${readableBytes(bytes)}, in ${backup}`,
+    "The backup includes the node's private key: keep it as private as the data directory.",
+  ];
+  // Operators take a backup to get deleted data out of the log, and must learn that this was not enough.
+  if (history)
+    lines.push(
+      "The node's history still has older turns, with any data that were deleted since. To purge them, restart the node with --history-quota 0 and back it up again.",
+    );
+  if (!fits)
+    lines.push(
+      "WARNING: the parts do not fit together. `maceken restore BACKUP --dry-run` counts the messages between them that would be lost or repeated.",
+    );
+  return `${lines.join("\n")}\n`;
 }

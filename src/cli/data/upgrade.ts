@@ -1,10 +1,10 @@
 /** `maceken upgrade --dry-run`: shows how another version of an app would change a node's data, without changing them. */
 import { resolve } from "node:path";
-import type { NodePart } from "../../base/part.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import type { NodeInParts } from "../command/each-part.ts";
+import { inPart, type NodeLogs } from "../command/each-part.ts";
+import { withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
@@ -15,6 +15,8 @@ import { readableBytes } from "../../observe/words/readable-bytes.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
+import { mapParts } from "./map-parts.ts";
+import { mergeTrials } from "./merge-trials.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 export const command: CommandSpec = {
@@ -40,21 +42,22 @@ export const command: CommandSpec = {
     json: { type: "boolean", help: "print JSON" },
   },
   example: "maceken upgrade --dry-run ./bank-data bank.ts",
-  run,
-  runParts: run,
+  run: (input) => withNode(input, (node) => run(input, node)),
 };
 
-async function run(input: CommandInput, node?: NodeInParts): Promise<number> {
+async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   if (input.flags["dry-run"] !== true)
     throw usage(command, "add --dry-run to try the new version; to upgrade, start it with `maceken run`");
-  const directory = input.arguments["DIR"]!;
+  const directory = node.whole === undefined ? node.parts[0]!.place : input.arguments["DIR"]!;
   const { tryUpgrade } = await import("./try-upgrade.ts");
   const { loaded: app, warnings: ofCode } = await withCodeWarnings(() => loadApp(input.arguments["APP"]!));
   await (await import("../../node/running/retired-modules.ts")).loadRetired(app);
-  const tryIn = (path: string, part?: NodePart): Promise<UpgradeTrial> =>
-    whileRunning(path, () => tryUpgrade(path, app, input.flags["take-back"] === true, part));
-  const parts = node && (await (await import("./upgrade-parts.ts")).tryParts(node, tryIn));
-  const tried = parts?.whole ?? (await tryIn(directory));
+  const parts = await mapParts(node, async (path, index) => {
+    const part = node.whole && { node: node.whole.name, index: index!, count: node.parts.length };
+    const own = await whileRunning(path, () => tryUpgrade(path, app, input.flags["take-back"] === true, part));
+    return { ...own, error: inPart(index, own.error) };
+  });
+  const tried = mergeTrials(parts);
   const trial = { ...tried, warnings: [...tried.warnings, ...resumeWarnings(tried.resume), ...ofCode] };
   const { error } = trial;
   if (input.flags["json"] === true) {
@@ -63,22 +66,22 @@ async function run(input: CommandInput, node?: NodeInParts): Promise<number> {
       ...one,
       error: one.error && errorAsJson(one.error),
     });
-    const shown = node?.log === undefined ? resolve(directory) : directory;
-    await printJson({ directory: shown, ...asJson(trial), ...(parts && { parts: parts.each.map(asJson) }) });
+    const shown = node.log === undefined ? resolve(directory) : directory;
+    await printJson({ directory: shown, ...asJson(trial), ...(node.whole && { parts: parts.map(asJson) }) });
   } else {
-    await print(report(trial, directory, parts?.each.length));
+    await print(report(trial, directory, parts.length));
     if (error !== null) printError(error, false);
   }
   if (error !== null) return exitCodeOf(error);
   return input.flags["strict"] === true && trial.warnings.length > 0 ? exitCode.appFailed : exitCode.ok;
 }
 
-function report(trial: UpgradeTrial, directory: string, parts: number | undefined): string {
+function report(trial: UpgradeTrial, directory: string, partCount: number): string {
   const { node, turn, fromVersion, toVersion, objects, services, changedBefore, recordBytes, peers, error } = trial;
   const isWayBack = fromVersion > toVersion;
   const versions =
     fromVersion === toVersion ? `version ${toVersion}, as the data` : `version ${fromVersion} -> ${toVersion}`;
-  const extent = parts === undefined ? `turn ${turn}` : `${parts} parts`;
+  const extent = partCount === 1 ? `turn ${turn}` : `${partCount} parts`;
   const lines = [`${node} in ${directory}: ${versions}, ${extent}, ${objects.toLocaleString("en")} objects`];
   const section = (title: string, rows: readonly string[]): void =>
     rows.forEach((row, i) => void lines.push(`  ${(i === 0 ? title : "").padEnd(14)}${row}`));
@@ -126,7 +129,7 @@ function report(trial: UpgradeTrial, directory: string, parts: number | undefine
       trial.messages.map(({ to, count }) => `${count} to ${to}`),
     );
     if (fromVersion < toVersion) section("way back", wayBack(trial));
-    const where = parts === undefined ? `turn ${turn + 1}` : "all parts together";
+    const where = partCount === 1 ? `turn ${turn + 1}` : "all parts together";
     section("to write", [recordBytes === 0 ? "nothing is written" : `${readableBytes(recordBytes)} in ${where}`]);
   }
   section(

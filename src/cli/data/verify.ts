@@ -5,8 +5,8 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { verifyLog, type FileReport, type LogReport } from "../../log/reading/verify.ts";
 import { misplacedPart } from "../../node/places/parts-directory.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { inPart, type NodeInParts } from "../command/each-part.ts";
-import { withDirectory } from "../command/log-option.ts";
+import { inPart, type NodeLogs, type PartLog } from "../command/each-part.ts";
+import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table, errorAsJson } from "../command/output.ts";
 import { demandDirectory } from "../../observe/log/read-directory.ts";
@@ -19,8 +19,7 @@ export const command: CommandSpec = {
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
   example: "maceken verify ./bank-data",
-  run,
-  runParts,
+  run: (input) => withNode(input, (node) => run(input, node)),
 };
 
 const columns = ["FILE", "KIND", "BYTES", "USED", "GROUPS", "RECORDS", "LAST TURN", "REMARK"];
@@ -28,60 +27,61 @@ const unproved = "damage to the last group cannot be told from a write that a cr
 
 type Verified = LogReport & { readonly name: string };
 
-function verify(path: string): Verified {
+async function run(input: CommandInput, node: NodeLogs): Promise<number> {
+  const parts: Verified[] = [];
+  for (const part of node.parts) parts.push(await verifyPart(node, part));
+  const total = node.whole === undefined ? parts[0]! : sumOf(node.whole.name, parts);
+  if (input.flags["json"] === true)
+    await printJson({ ...asJson(total), ...(node.whole && { parts: parts.map(asJson) }) });
+  else {
+    await print(table(columns, total.files.map(row)));
+    if (total.problem === null) await print(formatSuccess(total, parts.length));
+    for (const { problem } of parts) if (problem !== null) printError(problem, false);
+  }
+  return total.problem === null ? exitCode.ok : exitCodeOf(total.problem);
+}
+
+/** An unreadable part becomes a problem in its report, so that the other parts are still checked. */
+async function verifyPart({ whole, log }: NodeLogs, { index, place }: PartLog): Promise<Verified> {
+  const reading = withDirectory(place, log, async (directory) => verifyDirectory(directory));
+  if (whole === undefined || index === undefined) return reading;
+  const name = nameOfPart(whole.name, index);
+  const report = await reading.catch((error: unknown): Verified => {
+    if (!(error instanceof MaceKenError)) throw error;
+    return { name, files: [], lastTurn: 0, lastGroup: 0, lastGroupProved: true, problem: error };
+  });
+  const problem = report.name === name ? report.problem : misplacedPart(place, report.name, name);
+  return { ...report, problem: inPart(index, problem) };
+}
+
+function verifyDirectory(path: string): Verified {
   const disk = new NodeDisk();
   const { directory, manifest } = demandDirectory(disk, path);
   return { name: manifest.name, ...verifyLog(disk, directory, manifest.salt, manifest.born) };
+}
+
+/** Adds up the turns and groups of all parts. The problem is that of the first part that has one. */
+function sumOf(name: string, parts: readonly Verified[]): Verified {
+  return {
+    name,
+    files: parts.flatMap(({ files }, index) => files.map((file) => ({ ...file, name: `part-${index}/${file.name}` }))),
+    lastTurn: parts.reduce((sum, { lastTurn }) => sum + lastTurn, 0),
+    lastGroup: parts.reduce((sum, { lastGroup }) => sum + lastGroup, 0),
+    lastGroupProved: parts.every(({ lastGroupProved }) => lastGroupProved),
+    problem: parts.find(({ problem }) => problem !== null)?.problem ?? null,
+  };
 }
 
 function asJson(report: Verified): object {
   return { ...report, problem: report.problem && errorAsJson(report.problem) };
 }
 
-async function run(input: CommandInput): Promise<number> {
-  const report = verify(input.arguments["DIR"]!);
-  const { name, files, lastTurn, lastGroup, lastGroupProved, problem } = report;
-  if (input.flags["json"] === true) await printJson(asJson(report));
-  else {
-    await print(table(columns, files.map(row)));
-    const proof = lastGroupProved ? "" : `; ${unproved}`;
-    if (problem === null) await print(`${name}: no damage up to turn ${lastTurn}, group ${lastGroup}${proof}\n`);
-    else printError(problem, false);
-  }
-  return problem === null ? exitCode.ok : exitCodeOf(problem);
-}
-
-/** A part that cannot be read does not keep the others from being checked. Turns and groups are those of all parts together. */
-async function runParts(input: CommandInput, { name, log, places }: NodeInParts): Promise<number> {
-  const parts: Verified[] = [];
-  for (const [index, place] of places.entries()) {
-    const report = await withDirectory(place, log, async (directory) => verify(directory)).catch((error: unknown) => {
-      if (!(error instanceof MaceKenError)) throw error;
-      const nothing = { files: [], lastTurn: 0, lastGroup: 0, lastGroupProved: true };
-      return { name: nameOfPart(name, index), ...nothing, problem: error };
-    });
-    const own = nameOfPart(name, index);
-    const problem = report.name === own ? report.problem : misplacedPart(place, report.name, own);
-    parts.push({ ...report, problem: inPart(index, problem) });
-  }
-  const problems = parts.flatMap(({ problem }) => problem ?? []);
-  const whole: Verified = {
-    name,
-    files: parts.flatMap(({ files }, index) => files.map((file) => ({ ...file, name: `part-${index}/${file.name}` }))),
-    lastTurn: parts.reduce((sum, { lastTurn }) => sum + lastTurn, 0),
-    lastGroup: parts.reduce((sum, { lastGroup }) => sum + lastGroup, 0),
-    lastGroupProved: parts.every(({ lastGroupProved }) => lastGroupProved),
-    problem: problems[0] ?? null,
-  };
-  if (input.flags["json"] === true) await printJson({ ...asJson(whole), parts: parts.map(asJson) });
-  else {
-    await print(table(columns, whole.files.map(row)));
-    const proof = whole.lastGroupProved ? "" : `; ${unproved}`;
-    if (problems.length === 0)
-      await print(`${name}: no damage in ${parts.length} parts, ${whole.lastTurn} turns together${proof}\n`);
-    for (const problem of problems) printError(problem, false);
-  }
-  return whole.problem === null ? exitCode.ok : exitCodeOf(whole.problem);
+function formatSuccess({ name, lastTurn, lastGroup, lastGroupProved }: Verified, partCount: number): string {
+  const extent =
+    partCount === 1
+      ? `up to turn ${lastTurn}, group ${lastGroup}`
+      : `in ${partCount} parts, ${lastTurn} turns together`;
+  return `${name}: no damage ${extent}${lastGroupProved ? "" : `; ${unproved}`}\n`;
 }
 
 function row(file: FileReport): (string | number)[] {

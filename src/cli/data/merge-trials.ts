@@ -1,28 +1,15 @@
-/** Tries a version on each part of a node, one after the other, and makes one result of it. */
-import type { NodePart } from "../../base/part.ts";
+/** Merges the results of trying an upgrade on each part of a node into one result for the node. */
 import { firstValue, leastValue, merged, type MergeRules } from "../../observe/state/merged.ts";
-import { inPart, type NodeInParts } from "../command/each-part.ts";
-import { withDirectory } from "../command/log-option.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
-/** Of the examples of changes. */
-const mostShown = 3;
+/** How many examples are kept for each kind of change. */
+const maxExamples = 3;
 
-/** The whole node would start only if each part would. Errors: those of reading a log. */
-export async function tryParts(
-  { name, log, places }: NodeInParts,
-  tryIn: (directory: string, part: NodePart) => Promise<UpgradeTrial>,
-): Promise<{ readonly whole: UpgradeTrial; readonly each: readonly UpgradeTrial[] }> {
-  const each: UpgradeTrial[] = [];
-  for (const [index, place] of places.entries()) {
-    const part = { node: name, index, count: places.length };
-    const trial = await withDirectory(place, log, (directory) => tryIn(directory, part)).catch((error: unknown) => {
-      throw inPart(index, error);
-    });
-    each.push({ ...trial, error: inPart(index, trial.error) });
-  }
-  const first = <T>(lists: (readonly T[])[]): T[] => lists.flat().slice(0, mostShown);
-  const whole = merged(each, {
+/** The node would start only if every part would. */
+export function mergeTrials(parts: readonly UpgradeTrial[]): UpgradeTrial {
+  if (parts.length === 1) return parts[0]!;
+  const first = <T>(lists: (readonly T[])[]): T[] => lists.flat().slice(0, maxExamples);
+  return merged(parts, {
     fromVersion: leastValue,
     toVersion: firstValue,
     upgradedBefore: firstValue,
@@ -38,7 +25,6 @@ export async function tryParts(
     warnings: joinedBy(({ message }) => message),
     notes: joinedBy(({ message }) => message, { fields: firstValue }),
   });
-  return { whole, each };
 }
 
 /** A rule for lists: entries with the same key are merged. */
