@@ -14,7 +14,7 @@ import { windowOf, type NodeSample } from "../lib/node-sample.ts";
 import type { Hops } from "../lib/pong.ts";
 import { quantile } from "../lib/statistics.ts";
 
-const mustRatio = 1.35;
+const mustRatio = 1.5;
 const sliceRoundTrips = 100;
 const earlySlices = 10;
 /** With one turn for each sync, the engine needs some seconds to compile what a turn runs. */
