@@ -1,6 +1,6 @@
 /**
- * For a promise that a program returned where none is allowed: its rejection must not end the process, in addition to
- * the error that reports the mistake.
+ * Silences a promise that a program returned where none is allowed. An error already reports that mistake, so a
+ * rejection of the promise must not also end the process.
  */
 
 /**

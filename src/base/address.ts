@@ -30,16 +30,19 @@ export function serviceOfAddress(address: Address): string {
   return address.slice(address.indexOf("/") + 1);
 }
 
-/** Where a message goes, taken apart once: a string that is made again in each turn is hashed again for each lookup. */
+/**
+ * The destination of a message, parsed once. V8 would have to hash a string that is built in each turn again for each
+ * lookup.
+ */
 export class MethodAddress {
   readonly address: Address;
   readonly node: string;
   readonly service: string;
   readonly method: string;
-  /** For people: `shop/bank.transfer`, and what errors call its arguments. */
+  /** The names that error messages use for the method (`shop/bank.transfer`) and for its arguments. */
   readonly what: string;
   readonly argumentsName: string;
-  /** Service and method as a request has them, once one was sent to another node. */
+  /** The encoded names of service and method, cached when the first request is sent to another node. */
   encoded: Uint8Array | undefined;
 
   constructor(address: Address, method: string) {

@@ -1,6 +1,7 @@
 /**
- * Contexts of AsyncLocalStorage. An AsyncResource keeps one, and enters it within nanoseconds. `AsyncLocalStorage.run` would
- * slow down all promises of the process on Node 20 and 22, and `snapshot` takes thirty times as long.
+ * Implements async-context.ts for Node's AsyncLocalStorage. An AsyncResource captures a context, and enters it within
+ * nanoseconds. `AsyncLocalStorage.run` would slow down all promises of the process on Node 20 and 22, and `snapshot`
+ * takes thirty times as long.
  */
 import { AsyncResource, executionAsyncResource } from "node:async_hooks";
 import { type AsyncContext, installContexts } from "./async-context.ts";
@@ -15,17 +16,20 @@ class NodeContext extends AsyncResource implements AsyncContext {
   }
 }
 
-/** That of the code that calls this. */
+/** Captures the context of the calling code. */
 export function presentContext(): AsyncContext {
   return new NodeContext();
 }
 
-/** Since Node 24, and earlier with an option, the values of AsyncLocalStorage are where nobody can look. */
+/** Since Node 24, and earlier with an option, the values of AsyncLocalStorage cannot be inspected. */
 const areValuesHidden =
   Number.parseInt(process.versions.node) >= 24 ||
   `${process.execArgv.join(" ")} ${process.env["NODE_OPTIONS"]}`.includes("async-context-frame");
 
-/** Most programs use no AsyncLocalStorage, or not everywhere, and to look for its values takes a tenth of a copy. */
+/**
+ * Most programs use no AsyncLocalStorage, or not everywhere, and checking for its values costs a tenth as much as
+ * capturing them.
+ */
 function presentUnlessEmpty(): AsyncContext | undefined {
   if (areValuesHidden) return presentContext();
   const resource = executionAsyncResource() as Record<symbol, unknown>;
@@ -35,8 +39,8 @@ function presentUnlessEmpty(): AsyncContext | undefined {
 }
 
 /**
- * A web framework may load this file during its first request. Beside its two numbers, a resource has nothing but what
- * AsyncLocalStorage has put there.
+ * Clears the context, because a web framework may load this file during its first request. Apart from its two async
+ * IDs, a resource has only the properties that AsyncLocalStorage has put there.
  */
 function emptied(context: NodeContext): AsyncContext {
   for (const symbol of Object.getOwnPropertySymbols(context))

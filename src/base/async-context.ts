@@ -1,7 +1,8 @@
 /**
- * The asynchronous context in which code of the program runs: what it finds in AsyncLocalStorage. Code that runs for a
- * caller in this process has the context of that caller; all other code has an empty one, and never that of whoever
- * happens to wake the node. Contexts are in memory only. Pure: async-context-node.ts knows what they are.
+ * Context propagation: decides what the program's code finds in AsyncLocalStorage. Code that runs for a caller in this
+ * process has the context of that caller. All other code has an empty context, and never that of the event that happens
+ * to wake the node. Contexts exist only in memory. This file is pure; async-context-node.ts implements contexts for
+ * Node.
  */
 export interface AsyncContext {
   run<T>(action: () => T): T;
@@ -11,18 +12,20 @@ export interface AsyncContext {
 let empty: AsyncContext = { run: (action) => action() };
 let copyPresent = (): AsyncContext | undefined => undefined;
 
-/** `copy`: of the present context; undefined if that is empty. */
+/** Installs the platform's contexts. `copy` captures the present context, and returns undefined if that is empty. */
 export function installContexts(ofNobody: AsyncContext, copy: () => AsyncContext | undefined): void {
   empty = ofNobody;
   copyPresent = copy;
 }
 
-/** That of the caller for whom code runs now. Undefined for the empty one, and as long as nobody has called `enter…`. */
+/**
+ * The context of the caller for whom code runs now. It is undefined for the empty context, and before any was entered.
+ */
 let current: AsyncContext | undefined;
-/** The call that is being made and whose turn has not run yet. */
+/** The context of the call that is being made, until its turn has run. */
 let calling: AsyncContext | undefined;
 
-/** Leaves whatever context there is. */
+/** Runs the action in this context, whichever context is active now. */
 export function enterContext<T>(context: AsyncContext | undefined, action: () => T): T {
   const before = current;
   current = context;
@@ -37,32 +40,36 @@ export function enterEmptyContext<T>(action: () => T): T {
   return enterContext(undefined, action);
 }
 
-/** The door of the node: does the same, unless it is known who calls. */
+/**
+ * Wraps each entry into the node: runs the action in the empty context, unless the node is working for a known caller.
+ */
 export function leaveUnknownContext(action: () => void): void {
   if (current === undefined) empty.run(action);
   else action();
 }
 
-/** Behind that door: the same as `enterContext`, but costs nothing where the context is the right one already. */
+/**
+ * Like `enterContext`, but does not switch if the context is already active. Use it only inside `leaveUnknownContext`.
+ */
 export function runIn<T>(context: AsyncContext | undefined, action: () => T): T {
   return enterAtOnce(context) ? action() : enterContext(context, action);
 }
 
-/** True if the context is the right one already. Otherwise use `runIn`. */
+/** Returns true if the context is already active. Otherwise the caller has to use `runIn`. */
 export function enterAtOnce(context: AsyncContext | undefined): boolean {
   if (context !== current) return false;
   if (context === calling) calling = undefined;
   return true;
 }
 
-/** A callback that runs there whoever calls it. */
+/** Returns a callback that runs in this context, no matter who calls it. */
 export function boundTo<A>(context: AsyncContext | undefined, callback: (value: A) => void): (value: A) => void {
   return context === undefined ? callback : (value) => runIn(context, () => callback(value));
 }
 
 /**
- * Calls the node, and passes the present context to it. Nearly always the turn runs at once; the context is copied only if
- * it does not, or if it `isNeededLater`, because that takes a twentieth of a turn.
+ * Calls the node, and passes the present context to it. Nearly always the turn runs at once; the context is copied only
+ * if it does not, or if it `isNeededLater`, because a copy costs a twentieth of a turn.
  */
 export function callInContext<T>(call: (context: AsyncContext) => T, isNeededLater = false): T {
   const currentBefore = current;
@@ -83,24 +90,27 @@ export function currentContext(): AsyncContext | undefined {
   return current;
 }
 
-// ---- what goes on later
+// ---- contexts of work that continues in later turns
 
 const kept = new WeakMap<object, AsyncContext>();
 let isAnyKept = false;
 
-/** A copy of the present context, which the program may have changed since it was called; undefined if it works for no caller. */
+/**
+ * Captures the present context, which the program may have changed since it was called. Returns undefined if the code
+ * runs for no caller.
+ */
 export function contextToKeep(): AsyncContext | undefined {
   return current && copyPresent();
 }
 
-/** What the running code has begun will go on in this context, for as long as the object exists. */
+/** Attaches the context to an object, such as a pending call, so that its later turns run in that context. */
 export function keepContext(begun: object, context: AsyncContext | undefined): void {
   if (context === undefined) return;
   kept.set(begun, context);
   isAnyKept = true;
 }
 
-/** Whether any object has a context. Most nodes have only turns without one, and save the search. */
+/** Whether any object has a context. In most nodes none has, so turns can skip the lookup. */
 export function areContextsKept(): boolean {
   return isAnyKept;
 }

@@ -1,6 +1,6 @@
 /**
- * The number in decimal. One with very many digits, which would take the engine seconds, is given by its beginning in
- * hexadecimal.
+ * Formats a BigInt in decimal. Converting a huge one would take V8 seconds, so only its first hexadecimal digits are
+ * shown.
  */
 export function bigintText(value: bigint): string {
   if (BigInt.asIntN(decimalBits, value) === value) return String(value);

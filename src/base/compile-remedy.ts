@@ -1,6 +1,6 @@
 /**
- * Says how to start this very program so that MaceKen compiles it. Looks at how it was started, because the way round
- * is another one under each runtime and test runner.
+ * Says how to start this very program so that MaceKen compiles it. The advice depends on how the program was started,
+ * because each runtime and test runner needs a different setup.
  */
 const loader = Symbol.for("maceken.loader");
 

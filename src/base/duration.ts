@@ -37,14 +37,14 @@ const isoForm = /^P((?:[\d.]+[WD])*)(?:T((?:[\d.]+[HMS])+))?$/i;
 /** The remedy for a text that is not a duration. */
 export const unitRemedy =
   'Write a number and its unit, such as "500ms", "30s", "29 min", "4h" or "7 days". Use a point for fractions, and days instead of months or years, whose length varies.';
-/** The same where a number may be given too. */
+/** The remedy for places that also accept a number. */
 export const durationRemedy = `${unitRemedy} In code, a number alone is milliseconds.`;
 
 /** NaN for anything that is not a duration, such as a text without a unit. */
 export function millisecondsOf(duration: Duration): number {
   if (typeof duration === "number") return duration;
   const text = String(duration);
-  // Turns come here with each timer that they set.
+  // This is the fast path, because a turn parses a duration for each timer that it sets.
   const standard = standardForm.exec(text);
   if (standard !== null) return Number(standard[1]) * unitsMs.get(standard[2]!)!;
   return termsOf(text)?.reduce((sum, { amount, unitMs }) => sum + amount * unitMs, 0) ?? Number.NaN;
@@ -61,7 +61,7 @@ export function standardDuration(text: string): Duration | undefined {
   return millisecondsOf(inLastUnit) === ms ? inLastUnit : (exactSpan(ms) as Duration);
 }
 
-/** For an option whose name ends in `Ms`, so that a text without a unit is milliseconds too. Errors: MK_USAGE. */
+/** Parses an option whose name ends in `Ms`, so that a text without a unit is milliseconds too. Errors: MK_USAGE. */
 export function optionMs(name: string, given: Duration): number {
   if (typeof given !== "string") return given;
   const ms = /^\s*\d+\s*$/.test(given) ? Number(given) : millisecondsOf(given);
@@ -76,7 +76,7 @@ interface Term {
   readonly unitMs: number;
 }
 
-/** One term, or several with ever smaller units. Undefined if the text is not a duration. */
+/** Parses one term, or several with decreasing units. Returns undefined if the text is not a duration. */
 function termsOf(given: string): Term[] | undefined {
   const trimmed = given.trim();
   const iso = isoForm.exec(trimmed);

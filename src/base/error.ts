@@ -73,13 +73,13 @@ export function messageOf(thrown: unknown): string {
 
 const messageMax = 4000;
 const stackMax = 16_000;
-/** How many errors are described: in all, and of those that one error joins. */
+/** The maximum number of errors that are described: in total, and among those that one AggregateError joins. */
 const reasonsMax = 16;
 const joinedMax = 5;
 
 /**
- * `told`: the errors that were looked at, so that circles end. `said`: the texts so far, because a message often
- * repeats what it was made from.
+ * `told` has the errors that were visited, so that cycles end. `said` has the texts so far, because a message often
+ * repeats the message of its cause.
  */
 function wordsOf(thrown: unknown, told: unknown[], said: string[] = []): string {
   if (typeof thrown === "bigint") return bigintText(thrown);
@@ -152,12 +152,12 @@ export function ownStackOf(error: object): string | undefined {
   return message.includes("\n") ? stack?.replace(message, () => withoutFalseCalls(message)) : stack;
 }
 
-/** What the stack of a cause, or of an error that another joins, begins with. */
+/** The prefix for the stack of a cause, or of an error inside an AggregateError. */
 export const causedBy = "    caused by ";
 
 /**
- * The stack of an error, if it has one, below the text of `messageOf`. Those of its causes, and of the errors that it
- * joins, follow.
+ * The stack of an error, if it has one, below the text of `messageOf`. The stacks of its causes, and of the errors that
+ * it joins, follow.
  */
 export function stackOf(thrown: unknown): string | undefined {
   const stack = isError(thrown) ? ownStackOf(thrown) : undefined;
@@ -176,7 +176,7 @@ export function callsIn(stack: string): string {
   return at < 0 ? "" : stack.slice(at);
 }
 
-/** The same as a list, for people. */
+/** Returns the calls in a stack as a list, for display. */
 export function callsOf(stack: string): string[] {
   const lines = callsIn(stack).split("\n").slice(1);
   return lines.filter((line) => /^ {4}(?:at|caused by) /.test(line)).map((line) => line.trim());
@@ -194,12 +194,12 @@ function stacksBelow(thrown: object, told: unknown[]): string {
   return text;
 }
 
-/** Of an error with its stack, or with a message of several lines. */
+/** Returns the first line of a stack or of a multi-line message. */
 export function firstLine(text: string): string {
   return text.split("\n", 1)[0]!;
 }
 
-/** A proxy may throw here. */
+/** Like `instanceof Error`, but never throws, although a proxy's trap may. */
 function isError(thrown: unknown): thrown is Error {
   try {
     return thrown instanceof Error;

@@ -1,7 +1,7 @@
 /**
- * How the log names the classes of call frames (async/call-frame.ts), and what it keeps of the awaits of their functions,
- * so that suspended calls can go on in later texts of them. The compiler writes it (compile/awaits/await-places.ts), and
- * async/moved-frames.ts reads it.
+ * How the log names the classes of call frames (async/call-frame.ts), and what it keeps of the awaits of their
+ * functions, so that suspended calls can go on in later texts of them. The compiler writes these descriptions
+ * (compile/awaits/await-places.ts), and async/moved-frames.ts reads them.
  */
 
 /**
@@ -19,9 +19,9 @@
 export type AwaitPlace = readonly [at: number, key: string, text: string, ...fields: string[]];
 
 /**
- * What versions from 0.4.0 on also keep of an await. `number` counts the awaits of its function as a reader does. `call`
- * is a hash of the call without its arguments, and `blocks` one of the loops, functions and `try` blocks around it. It is
- * the `rank`th of `count` awaits that are equal in both.
+ * What versions from 0.4.0 on also keep of an await. `number` counts the awaits of its function as a reader does.
+ * `call` is a hash of the call without its arguments, and `blocks` one of the loops, functions and `try` blocks around
+ * it. The await is the `rank`th of `count` awaits that are equal in both.
  */
 export type AwaitCall = readonly [
   at: number,
@@ -37,11 +37,11 @@ export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
   /** Places as earlier releases may have stored them, for which the spelling of keys counted. */
   readonly former?: readonly AwaitPlace[];
-  /** For people: what the fields hold that belong to unfinished expressions and statements. */
+  /** Describes, for messages, the fields that hold the values of unfinished expressions and statements. */
   readonly temporaries?: Readonly<Record<string, string>>;
 }
 
-/** The texts that the log keeps with a class of frames. Earlier releases skip the last one, which is no array. */
+/** The texts that the log keeps with a class of frames. Earlier releases skip the last one, which is not an array. */
 export function notesOfAwaits(places: readonly AwaitPlace[], details: AwaitDetails | undefined): string[] {
   return [...places, ...(details === undefined ? [] : [{ calls: details.calls }])].map((each) => JSON.stringify(each));
 }
@@ -55,7 +55,7 @@ export function awaitsInNotes(notes: readonly string[]): { places: AwaitPlace[];
   };
 }
 
-/** A field of the frames that hold variables which are not needed. Those of earlier releases do not have it. */
+/** A field of the frames that hold variables which are not needed. Frames of earlier releases do not have it. */
 export const sparesField = "~";
 
 /**
@@ -72,7 +72,7 @@ export function partsOfClassName(name: string): readonly [path: string, ownName:
 }
 
 /**
- * Whether a class in the log is that of a function's frames. Those that the program lacks are in
+ * Whether a class in the log is that of a function's frames. Classes that the program does not have are in
  * `HeapLoader.classes.missing`.
  */
 export function isFrameClass(name: string): boolean {

@@ -1,15 +1,18 @@
-/** How long something took, counted in classes that Prometheus and others can add up. Costs a few comparisons for each value. */
+/**
+ * Histograms of durations, with fixed buckets that Prometheus and others can aggregate. Adding a value costs a few
+ * comparisons.
+ */
 
-/** Upper bounds in seconds. Further values have a class of their own. */
+/** The upper bounds of the buckets, in seconds. Larger values go into an overflow bucket. */
 export const histogramBounds = [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60] as const;
 
 export class Histogram {
-  /** How many values are in each class, the last one for those beyond all bounds. */
+  /** The number of values in each bucket. The last one is the overflow bucket. */
   readonly counts: number[] = Array.from({ length: histogramBounds.length + 1 }, () => 0);
-  /** Of all values, in seconds. */
+  /** The sum of all values, in seconds. */
   sum = 0;
 
-  /** `ms`: in milliseconds, as clocks count. */
+  /** Adds a duration, which is given in milliseconds because clocks count in those. */
   add(ms: number): void {
     const seconds = ms / 1000;
     let i = 0;
@@ -19,7 +22,7 @@ export class Histogram {
   }
 }
 
-/** More are counted together. */
+/** Limits the cardinality: further names share the histogram "others". */
 const mostNames = 200;
 
 /** A histogram for each name. */
@@ -27,7 +30,7 @@ export class Histograms {
   readonly byName = new Map<string, Histogram>();
   readonly #most: number;
 
-  /** Infinity is for names of which there are few. */
+  /** Pass Infinity if the set of names is known to be small. */
   constructor(most = mostNames) {
     this.#most = most;
   }

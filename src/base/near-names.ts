@@ -5,7 +5,8 @@ export function nearestName(given: string, names: Iterable<string>): string | un
   let best: { readonly name: string; readonly distance: number } | undefined;
   let looked = 0;
   for (const name of names) {
-    if (++looked > mostNames) break;
+    looked++;
+    if (looked > mostNames) break;
     if (Math.abs(name.length - given.length) > Math.max(1, Math.floor(name.length / 3))) continue;
     const distance = editDistance(given.toLowerCase(), name.toLowerCase());
     if (best === undefined || distance < best.distance) best = { name, distance };
@@ -13,10 +14,10 @@ export function nearestName(given: string, names: Iterable<string>): string | un
   return best !== undefined && best.distance <= Math.max(1, Math.floor(best.name.length / 3)) ? best.name : undefined;
 }
 
-/** How many names are looked at: a Map may have millions of keys. */
+/** The maximum number of names that are compared, because a Map may have millions of keys. */
 const mostNames = 10_000;
 
-/** Two neighbouring letters that changed places count as one mistake. */
+/** Computes the Damerau-Levenshtein distance, in which two swapped neighbouring letters count as one edit. */
 function editDistance(a: string, b: string): number {
   let above: readonly number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);

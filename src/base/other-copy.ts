@@ -1,10 +1,11 @@
 /**
- * Several installed copies of maceken in one process, as when a package of a monorepo has its own. Their classes have the
- * same names but are different classes. What copies can do together, they do: they recognise each other's errors, and
- * share the state that their functions need (`sharedState`). The rest is refused, with the places of the copies.
+ * Several installed copies of maceken in one process, as when a package of a monorepo has its own. Their classes have
+ * the same names but are different classes. Copies cooperate where they can: they recognise each other's errors, and
+ * share the state that their functions need (`sharedState`). Any other mixing is refused with an error that names the
+ * folders of the copies.
  */
 
-/** Where all copies in this process note their folders. 0.1.0 does not. */
+/** The global key under which each copy in this process registers its folder. Version 0.1.0 does not register. */
 const copies = Symbol.for("maceken.copies");
 type Noted = { [copies]?: string[] };
 
@@ -37,7 +38,9 @@ export function isOfAnotherCopy(object: unknown, ours: { readonly name: string }
   return false;
 }
 
-/** Finds out where the copy is that an error comes from: 0.1.0 does not say it. */
+/**
+ * Registers the copy that an error comes from, by reading its stack, because version 0.1.0 does not register itself.
+ */
 export function noteCopyOf(error: unknown): void {
   const stack = String((error as Partial<Error> | null)?.stack ?? "");
   const [, file] = /\(?((?:file:\/\/)?[^\s()]*\/dist\/bundle\/[^\s()]*)/.exec(stack.replaceAll("\\", "/")) ?? [];
@@ -45,7 +48,7 @@ export function noteCopyOf(error: unknown): void {
   if (folder !== undefined && (globalThis as Noted)[copies]?.includes(folder) !== true) note(folder);
 }
 
-/** The same for an object of another copy. `use`: throws an error of that copy. */
+/** Registers the copy that an object belongs to. `use` has to throw an error of that copy. */
 export function noteCopyBy(use: () => unknown): void {
   try {
     use();
@@ -66,10 +69,10 @@ export function oneCopyRemedy(): string {
   return `Use one copy for everything. ${where} \`npm dedupe\` removes the second one if the versions allow it. In a monorepo, install it once at the top, and make it a peer dependency of shared packages.`;
 }
 
-/** Raise it when copies could no longer work with each other's state. Those with another number do not share. */
+/** Raise this number when the shared state changes incompatibly. Copies with different numbers do not share state. */
 const stateVersion = 1;
 
-/** The state of this name, which all copies in this process share. `make` is called by the first. */
+/** The state of this name, which all copies in this process share. Only the first copy calls `make`. */
 export function sharedState<T extends object>(name: string, make: () => T): T {
   const key = Symbol.for(`maceken.${name}.${stateVersion}`);
   const place = globalThis as { [key]?: T };
@@ -82,8 +85,8 @@ const ordinary = Function.prototype[Symbol.hasInstance];
 const brand = Symbol.for("maceken.class");
 
 /**
- * Lets `instanceof` recognise the errors of other copies. Those before 0.3.0 have no brand, but the getter `name` of the
- * class, which always returns `name`, and `property`.
+ * Lets `instanceof` recognise the errors of other copies. Errors of versions before 0.3.0 have no brand, so they are
+ * recognised by their own `property` and by a getter that returns `name`.
  */
 export function recogniseCopies(type: { readonly prototype: object }, name: string, property: string): void {
   Object.defineProperty(type.prototype, brand, { value: name });

@@ -1,6 +1,6 @@
 /**
- * A keyed node in parts: which part has a key, and what the parts are called. Each part is a node of its own. The hash and
- * the names belong to stored data, so they never change.
+ * Sharding of a keyed node by a hash of the key: which part has a key, and what the parts are called. Each part is a
+ * node of its own. The hash and the names belong to stored data, so they never change.
  */
 import { MaceKenError } from "./error.ts";
 import { nameOfKey } from "./service-key.ts";
@@ -16,7 +16,7 @@ export interface NodePart {
   /** The name by which programs and peers know the whole node. */
   readonly node: string;
   readonly index: number;
-  /** A power of two, 2 at least. */
+  /** The number of parts, which is a power of two and at least 2. */
   readonly count: number;
 }
 
@@ -35,7 +35,7 @@ export function partOf(key: string, parts: number): number {
   return partOfName(nameOfKey(key) ?? key, parts);
 }
 
-/** `name`: a key as it stands in addresses. FNV-1a, with its high bits mixed into the low ones. */
+/** `name` is a key as it is written in addresses. The hash is FNV-1a, with its high bits mixed into the low ones. */
 export function partOfName(name: string, count: number): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
@@ -62,7 +62,7 @@ export function otherParts({ node, index, count }: NodePart): string[] {
   return Array.from({ length: count }, (_, each) => nameOfPart(node, each)).toSpliced(index, 1);
 }
 
-/** `label`: what messages call the number. Errors: MK_USAGE. */
+/** Validates a number of parts. `label` names it in the error message. Errors: MK_USAGE. */
 export function demandPartCount(count: unknown, label: string): number {
   if (Number.isInteger(count)) {
     const number = count as number;
@@ -84,7 +84,10 @@ export function parsePart(node: string, text: unknown): NodePart | undefined {
   return count === 1 ? undefined : { node, index, count };
 }
 
-/** The error for data that are in `stored` parts, and were opened as if they were in `given`. `what`: the node or its directory. */
+/**
+ * The error for data that are in `stored` parts, and were opened as if they were in `given`. `what` names the node or
+ * its directory.
+ */
 export function partsDiffer(what: string, stored: number, given: number): MaceKenError {
   const inWords = (count: number): string => (count === 1 ? "in one piece" : `in ${count} parts`);
   const start = `Start it ${stored === 1 ? "without --parts" : `with --parts ${stored}`}.`;

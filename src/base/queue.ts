@@ -6,7 +6,7 @@
 const segmentItems = 1024;
 
 export class Queue<T> {
-  /** All segments but the last are full. There is at least one. */
+  /** All segments but the last are full. There is always at least one segment. */
   #segments: (T | undefined)[][] = [[]];
   #last: (T | undefined)[] = this.#segments[0]!;
   /** The index of the front item in the first segment. */
@@ -36,7 +36,7 @@ export class Queue<T> {
     return this.#segments[Math.floor(place / segmentItems)]?.[place % segmentItems];
   }
 
-  /** Up to `most` items from the front. They stay in the queue. */
+  /** Yields up to `most` items from the front, without removing them. */
   *first(most: number): Iterable<T> {
     for (let i = 0; i < most && i < this.#length; i++) yield this.at(i)!;
   }

@@ -34,12 +34,13 @@ export class Rejection<const D = unknown> extends Error {
   }
 }
 
-// A mapped type, so that a subclass may declare a `code` of any type, as a field or a getter, without `override`.
+// This is a mapped type, so that a subclass may declare a `code` of any type, as a field or a getter, without
+// `override`.
 export interface Rejection<D = unknown> extends Partial<Record<"code", any>> {}
 
 recogniseCopies(Rejection, "Rejection", "details");
 
-/** The code in the details of a Rejection. Runs no getter. */
+/** Returns the code in the details of a Rejection, without running a getter of the program. */
 function codeIn(details: unknown): string | number | undefined {
   if (typeof details !== "object" || details === null) return undefined;
   const code: unknown = Object.getOwnPropertyDescriptor(details, "code")?.value;
@@ -52,8 +53,8 @@ export function lacksCode(rejection: Rejection): boolean {
 }
 
 /**
- * Call it when the details are complete. The code is an own property and no getter of the class, because programs tell
- * errors apart with `"code" in error`: that stays false for a Rejection without one.
+ * Copies the code from the details, which must be complete. The code is an own property and not a getter of the class,
+ * because programs tell errors apart with `"code" in error`: that stays false for a Rejection without one.
  */
 export function giveCode(rejection: Rejection): void {
   if (lacksCode(rejection))

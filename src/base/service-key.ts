@@ -1,17 +1,17 @@
 /**
- * Keys of services as parts of addresses. Any text is a key, but addresses have few characters, and at most 128 of them.
- * A key that is a name stands there as it is. In others, a character that a name cannot have is written as `.-` and its
- * number, in two hexadecimal digits or as `u` and four, so `ann@example.org` is `ann.-40example.org`. Names that would
- * begin with anything but a letter or digit get `0.--` in front.
+ * Keys of services as parts of addresses. Any text is a key, but addresses have few characters, and at most 128 of
+ * them. A key that is a name is used unchanged. In other keys, a character that a name cannot have is written as `.-`
+ * and its number, in two hexadecimal digits or as `u` and four, so `ann@example.org` is `ann.-40example.org`. Names
+ * that would begin with anything but a letter or digit get `0.--` in front.
  */
 import { isName } from "./address.ts";
 
 const front = "0.--";
-/** What a name cannot hold, and what could be taken for an escape. */
+/** Matches the characters that a name cannot contain, and a dot that could be mistaken for an escape. */
 const toEscape = /\.(?=-)|[^A-Za-z0-9._-]/g;
 const escapes = /\.-(?:u([0-9a-f]{4})|([0-9a-f]{2}))/g;
 
-/** Undefined for a key that is too long. */
+/** Escapes a key. Returns undefined if the result is too long for a name. */
 export function nameOfKey(key: string): string | undefined {
   if (isName(key) && !key.includes(".-")) return key;
   const escaped = key.replace(toEscape, (character) => {
@@ -22,7 +22,10 @@ export function nameOfKey(key: string): string | undefined {
   return isName(name) ? name : undefined;
 }
 
-/** Undefined for a name that `nameOfKey` would write otherwise: each key has one address. */
+/**
+ * Unescapes a name. Returns undefined unless `nameOfKey` would write exactly this name, so that each key has one
+ * address.
+ */
 export function keyOfName(name: string): string | undefined {
   if (!name.includes(".-")) return name;
   const escaped = name.startsWith(front) ? name.slice(front.length) : name;

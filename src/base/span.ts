@@ -1,4 +1,4 @@
-/** Lengths of time in words. */
+/** Formats durations for people. */
 
 const units = [
   ["d", 86_400_000],
@@ -7,13 +7,13 @@ const units = [
   ["s", 1_000],
 ] as const;
 
-/** `350 ms`, `12.5 s`, `3 h`, `2 d`. */
+/** Formats a rounded duration, such as `350 ms`, `12.5 s` or `2 d`. */
 export function span(ms: number): string {
   for (const [unit, size] of units) if (Math.abs(ms) >= size) return `${Number((ms / size).toFixed(1))} ${unit}`;
   return `${Math.round(ms)} ms`;
 }
 
-/** Without rounding, as people write it in a program: `90 s`, `1 d`. */
+/** Formats a duration without rounding, as people write it in a program: `90 s`, `1 d`. */
 export function exactSpan(ms: number): string {
   const [unit, size] = units.find(([, size]) => ms % size === 0) ?? ["ms", 1];
   return `${ms / size} ${unit}`;

@@ -1,6 +1,6 @@
 /**
- * Who waits for the answer to which request. Most are answered soon, so the latest requests have fixed places, and only
- * the others are in a Map, which would otherwise grow and shrink with each group of answers.
+ * Maps request numbers to the callers that wait for their answers. Most requests are answered soon, so the latest ones
+ * are in a ring buffer. Only older ones are in a Map, which would otherwise grow and shrink with each group of answers.
  */
 const places = 1024;
 
@@ -8,9 +8,9 @@ export class Callers<Caller> {
   /** The number of the first request. */
   readonly #first: number;
   #count = 0;
-  /** Grows to its length as requests come: most simulated nodes have few. */
+  /** The ring buffer. It grows on demand, because most simulated nodes get few requests. */
   readonly #latest: (Caller | undefined)[] = [];
-  /** By how many requests came before. */
+  /** The callers that have dropped out of the ring buffer, by the offset of their request from the first one. */
   readonly #earlier = new Map<number, Caller>();
   #waiting = 0;
 
@@ -18,7 +18,7 @@ export class Callers<Caller> {
     this.#first = first;
   }
 
-  /** How many wait. */
+  /** The number of waiting callers. */
   get size(): number {
     return this.#waiting;
   }
@@ -39,7 +39,7 @@ export class Callers<Caller> {
     return at >= this.#count - places ? this.#latest[at % places] !== undefined : this.#earlier.has(at);
   }
 
-  /** Undefined if nobody waits here for the answer to this request. */
+  /** Removes and returns the caller of this request. Returns undefined if no caller waits for it in this process. */
   take(request: number): Caller | undefined {
     const at = request - this.#first;
     if (at < 0 || at >= this.#count) return undefined;
@@ -55,7 +55,7 @@ export class Callers<Caller> {
     return caller;
   }
 
-  /** All who wait, in the order of their requests. */
+  /** Removes and returns all waiting callers, in the order of their requests. */
   takeAll(): Caller[] {
     const latest = Math.max(0, this.#count - places);
     const all = [...this.#earlier.keys(), ...Array.from({ length: this.#count - latest }, (_, i) => latest + i)];

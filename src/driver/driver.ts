@@ -1,9 +1,11 @@
 /**
- * Drives a kernel: feeds it inputs together with the time, and performs its effects in order. The driver also decides
- * when groups are flushed and snapshots begin, and delays answers and dials until the log is certainly still ours. What
- * waits for durability waits in the kernel. It is created first,
- * because log, transport and effects report to it, and it keeps their inputs until the node begins. Pure: in production
- * its ports are those of Node, in a simulation those of the simulated world. node/node.ts opens and closes a node.
+ * The event loop of a kernel: feeds it inputs together with the time, and performs its effects in order. The driver
+ * also decides when the log is flushed (group commit) and when snapshots begin, and delays answers and dials until the
+ * lease on the log is certain. Outputs that wait for durability wait in the kernel.
+ *
+ * The driver is created first, because log, transport and effects report to it, and it queues their inputs until the
+ * node begins. It is pure: in production its ports are those of Node, in a simulation those of the simulated world.
+ * node/node.ts opens and closes a node.
  */
 import { enterAtOnce, enterEmptyContext, leaveUnknownContext, runIn } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -54,11 +56,14 @@ export class Driver {
   #node!: DrivenNode;
   #begun = false;
   readonly #inputs: KernelInput[] = [];
-  /** Requests that came in this round of the event loop, before all inputs that wait. */
+  /** The requests that arrived in this round of the event loop. They run as one batch, before the queued inputs. */
   #gathered: ExternalRequest[] = [];
-  /** Inputs wait, because another process may take over the node. */
+  /** While this is set, inputs are only queued, because another process may take over the node. */
   #isSuspended = false;
-  /** Set it while another process reads the log: a snapshot would free segments. One that is being written is given up. */
+  /**
+   * Set this while another process reads the log, because a snapshot would free segments. A snapshot in progress is
+   * aborted.
+   */
   keepsSegments = false;
   /** Called after inputs, if turns may have become durable, and when their answers have left. */
   onDurable: (() => void) | undefined;
@@ -165,7 +170,10 @@ export class Driver {
     return this.#ports.ownership?.lack ?? this.#node.log?.lack ?? this.#node.kernel.view.heldBack;
   }
 
-  /** `more`: others may come in the same round of the event loop. They become one step at its end. */
+  /**
+   * Submits a request from outside. `more` says that further requests may come in the same round of the event loop;
+   * they are then batched into one step at its end.
+   */
   submit(request: Omit<ExternalRequest, "kind" | "request">, answered: Answered, more = false): void {
     const why = this.heldBack;
     if (why !== undefined) return answered(heldBackOutcome(request, why));
@@ -211,7 +219,10 @@ export class Driver {
     this.step({ kind: "operate", request: this.#callers.add(answered), operation }, true);
   }
 
-  /** Called by this process, and by one that has taken over the node: for clients that still wait here. */
+  /**
+   * Delivers an outcome to its caller. A process that has taken over the node also calls this, for the clients that
+   * still wait here.
+   */
   answer(request: number, outcome: Outcome<unknown>): void {
     if (request < 0) return this.#passed?.answer(request, outcome);
     const answer = this.#callers.take(request);
@@ -266,8 +277,8 @@ export class Driver {
   }
 
   /**
-   * The door of the driver. A failed assertion, or any other unforeseen error, ends the node: going on could break its
-   * guarantees.
+   * Runs an action that enters the kernel or the log. A failed assertion, or any other unforeseen error, ends the node,
+   * because continuing could break its guarantees.
    */
   #orFail(action: () => void): void {
     if (this.#failed) return;
@@ -278,7 +289,7 @@ export class Driver {
     }
   }
 
-  /** The node cannot go on. Later requests are answered with an error. */
+  /** Ends the node with this error. Later requests are answered with an error. */
   fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;
@@ -290,7 +301,10 @@ export class Driver {
     else begun(this.failure);
   }
 
-  /** What begins here may last longer than the caller for whom the kernel has just run. */
+  /**
+   * Performs effects in the empty async context, because timers and sockets that they start may outlive the caller for
+   * whom the kernel has just run.
+   */
   #perform(effects: readonly KernelEffect[]): void {
     if (effects.length === 0) return;
     if (enterAtOnce(undefined)) this.#performAll(effects);
@@ -357,7 +371,7 @@ export class Driver {
         break;
       case "answer": {
         const { ownership } = this.#ports;
-        // To be durable is not enough: what a turn has only read may be outdated.
+        // Durability is not enough: without the lease, what a turn has read may be stale.
         if (ownership === undefined || ownership.isOurs) this.answer(effect.request, effect.outcome);
         else ownership.whenOurs(() => this.#orFail(() => this.answer(effect.request, effect.outcome)));
         break;
@@ -408,7 +422,8 @@ export class Driver {
       if (address !== undefined) this.#node.transport.dial(peer, address);
       else this.step({ kind: "dialFailed", peer, reason: "it has not said where it listens" });
     };
-    // A peer gives up its other connection to this node, which may be that of the new owner.
+    // Dial only with the lease, because a peer drops its other connection to this node, which may be that of the new
+    // owner.
     const dialAsOwner = ownership === undefined ? dial : () => ownership.whenOurs(dial);
     if (delayMs === 0) dialAsOwner();
     else scheduler.after(delayMs, dialAsOwner);
@@ -444,7 +459,7 @@ export class Driver {
     this.#passed!.pass(index, this.#callers.add(answered), command);
   }
 
-  /** Call it at regular times: runs the failure detector for the other parts, and sends each a heartbeat. */
+  /** Runs the failure detector for the other parts, and sends each a heartbeat. Call it periodically. */
   checkParts(): void {
     this.#passed?.checkContacts();
   }
@@ -454,7 +469,10 @@ export class Driver {
     return this.#passed?.takeSendable() ?? [];
   }
 
-  /** Another process has taken over. Callers go on waiting, because their answers come through that process. */
+  /**
+   * Ends forwarding after another process has taken over. Callers keep waiting, because their answers come through that
+   * process.
+   */
   stopForwarding(): void {
     this.#passed?.stop(true);
   }
@@ -474,7 +492,7 @@ export class Driver {
     this.#ports.scheduler.nextRound(() => {
       this.#roundQueued = false;
       if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
-      // Before the log, whose sync may block.
+      // Forwarded requests are sent before the log is flushed, because its sync may block.
       if (!this.#failed) this.#passed?.flush();
       this.#flush(true);
     });
@@ -489,20 +507,26 @@ export class Driver {
   readonly #flushBlocking = (): void => this.#node.log!.flush(true);
   readonly #flushInBackground = (): void => this.#node.log!.flush(false);
 
-  /** Frames of a peer. After a long read, more frames are probably on their way, and their turns share the group. */
+  /**
+   * Feeds the frames of a peer. After a long read, more frames are probably on their way, and their turns share the
+   * group.
+   */
   frames(connection: number, frames: readonly Uint8Array[]): void {
     if (this.#passed !== undefined) frames = this.#withoutPassed(connection, frames);
     if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
   }
 
   #withoutPassed(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
-    this.#orFail(() => runIn(undefined, () => (frames = this.#passed!.others(connection, frames))));
-    return frames;
+    let others = frames;
+    this.#orFail(() => {
+      others = runIn(undefined, () => this.#passed!.others(connection, frames));
+    });
+    return others;
   }
 
   becameDurable(turn: number): void {
     const { log } = this.#node;
-    // Then the log waits for the turns of those who get their answers now.
+    // If records are pending, their group stays open for the next requests of the callers that are answered now.
     const waits = log !== null && !log.isSyncing && log.pendingBytes > 0;
     this.step({ kind: "durable", turn }, waits);
     this.#passed?.becameDurable();
@@ -541,7 +565,10 @@ export class Driver {
   snapshot(done: () => void): void {
     const { kernel, log } = this.#node;
     if (log === null || this.#failed) return done();
-    if (this.#snapshot !== undefined) return void this.#snapshot.push(done);
+    if (this.#snapshot !== undefined) {
+      this.#snapshot.push(done);
+      return;
+    }
     if (this.keepsSegments) return done();
     this.#snapshot = [done];
     new SnapshotTaking({
@@ -562,7 +589,7 @@ export class Driver {
     this.#snapshot = undefined;
     this.#noSnapshotBelowBytes = error === null ? 0 : log.liveBytes + this.#snapshotPolicy.atLeastBytes / 4;
     if (error === null) {
-      // With `keepsSegments`, it may have been given up.
+      // With `keepsSegments`, the snapshot may have been aborted, and the older files are still there.
       if (!this.keepsSegments) this.#node.kernel.forgetFormerNames();
     } else
       this.#node.onNote({
@@ -576,7 +603,10 @@ export class Driver {
 
   // ---- the end
 
-  /** Before a stop: runs the requests that have come. Other parts of the node keep further ones for the next process. */
+  /**
+   * Begins a clean stop: runs the requests that have arrived, and tells the other parts to keep further ones for the
+   * next process.
+   */
   leave(): void {
     if (!this.#begun || this.#failed || this.#isSuspended) return;
     this.#passed?.leave();
@@ -604,7 +634,7 @@ export class Driver {
     this.#flush(false);
   }
 
-  /** Call it after `end`, when everything is durable: from now on the node does nothing, and its log may be closed. */
+  /** Stops all work, so that the log may be closed. Call it after `end`, when everything is durable. */
   suspend(): void {
     this.#left();
     this.#isSuspended = true;
@@ -620,7 +650,7 @@ export class Driver {
     this.#flush(true);
   }
 
-  /** Null if the node keeps none, and before `begin`. */
+  /** The node's log. It is null if the node has none, and before `begin`. */
   get log(): TurnLog | null {
     return this.#begun ? this.#node.log : null;
   }
@@ -635,7 +665,10 @@ export class Driver {
     return this.#callers.size;
   }
 
-  /** `keepsCallers`: they go on waiting, for `answer` or another call of this. */
+  /**
+   * Stops the driver and fails all waiting callers. With `keepsCallers`, they wait on, for `answer` or for another call
+   * of `stop`.
+   */
   stop(keepsCallers = false): void {
     if (!this.#isSuspended) this.#left();
     this.#passed?.stop(keepsCallers);
@@ -655,8 +688,8 @@ function hasStopped(): Outcome<never> {
 }
 
 /**
- * Whether more is on its way: the read filled what the system reads at a time (16 KiB with TLS), or it brought many
- * messages.
+ * Whether more frames are probably on their way: the read filled what the system reads at a time (16 KiB with TLS), or
+ * it brought many messages.
  */
 function isLongRead(frames: readonly Uint8Array[]): boolean {
   if (frames.length >= shortReadFrames) return true;

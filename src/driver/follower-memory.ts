@@ -1,10 +1,11 @@
 /**
- * Judges the heap of a standby, which holds every object of the log until it sweeps (kernel-follower.ts). The node's owner
- * sees to it that the newest snapshot and the log after it fit, but a standby may hold much that is older.
+ * Judges the heap of a standby, which holds every object of the log until it sweeps (kernel-follower.ts). The node's
+ * owner ensures that the newest snapshot and the log after it fit into memory, but a standby may also hold many older
+ * objects.
  */
 import { criticalShare, distanceShare, type EngineHeap, type HeapLimits, inMargin } from "./heap-pressure.ts";
 
-/** A weak reference, and the entries in two lists. */
+/** A sweep needs a weak reference and two list entries for each object. */
 const sweepBytesPerObject = 56;
 
 export class FollowerMemory {
@@ -26,7 +27,7 @@ export class FollowerMemory {
     return this.#engine.usedBytes() >= inMargin(this.#limits, criticalShare);
   }
 
-  /** Collects all garbage first. */
+  /** Runs a full garbage collection first, so only live objects count. */
   isFull(): boolean {
     this.#engine.collectAll();
     return this.#engine.usedBytes() >= inMargin(this.#limits, criticalShare - distanceShare);

@@ -1,15 +1,15 @@
 /**
- * Judges how full the engine's heap is. Only what is left after a full garbage collection counts, so garbage never causes
- * a refusal. Such a collection stops the process, so it is asked for only when the heap, with its garbage, has passed the
- * next limit by some distance. memory-guard.ts acts on the result.
+ * Measures memory pressure in V8's heap, with hysteresis. Only what is left after a full garbage collection counts, so
+ * garbage never causes a refusal. Such a collection stops the process, so it is forced only when the heap, with its
+ * garbage, has passed the next limit by some distance. memory-guard.ts acts on the result.
  */
 
 export interface EngineHeap {
-  /** Includes garbage. Cheap. */
+  /** Returns the used bytes, including garbage. The call is cheap. */
   usedBytes(): number;
-  /** What is in use before a node is loaded, without most of the garbage. */
+  /** Returns the bytes in use before a node is loaded, without most of the garbage. */
   programBytes(): number;
-  /** What is not in use in the pages of the old generation. */
+  /** Returns the free bytes inside the pages of the old generation (fragmentation). */
   freeInPagesBytes(): number;
   /**
    * The engine ends a process whose heap is more than 80 % full after several slow collections in a row, because it
@@ -23,19 +23,22 @@ export interface EngineHeap {
 export interface HeapLimits {
   /** The memory for long-lived objects. */
   readonly heapBytes: number;
-  /** Requests are refused from here on. The rest of the heap is the margin. */
+  /** Requests are refused above this high watermark. The rest of the heap is the margin. */
   readonly fullBytes: number;
 }
 
 /** With "full", requests are refused. With "critical", all other work waits too. */
 export type Pressure = "none" | "full" | "critical";
 
-/** The place in the heap at this share of its margin. */
+/** Returns the heap size at which this share of the margin is used. */
 export function inMargin({ heapBytes, fullBytes }: HeapLimits, share: number): number {
   return fullBytes + share * (heapBytes - fullBytes);
 }
 
-/** Shares of the margin. What lies above the critical limit and its distance is for one turn, and for the engine. */
+/**
+ * These limits are shares of the margin. The memory above the critical limit and its distance is reserved for one turn
+ * and for V8.
+ */
 export const criticalShare = 0.4;
 export const distanceShare = 0.15;
 /** A turn or a growing collection that needs up to this share fits without further room. */
@@ -43,11 +46,11 @@ const spareShare = 0.2;
 /** A paused node still takes snapshots, whose queue may refer to most objects at once: 5 MiB for a full heap of 128. */
 const snapshotShare = 0.15;
 
-/** What the node's recent work says about the work to come. */
+/** Estimates from the node's recent work, which predict how much memory the next turns need. */
 export interface RecentWork {
-  /** What the largest recent turn has added. */
+  /** The bytes that the largest recent turn has added. */
   readonly turnBytes: number;
-  /** What a large collection is about to need. */
+  /** The bytes that a large Map, Set or array will need when it next grows. */
   readonly growthBytes: number;
   /** How many bytes of gaps in the engine's pages the work leaves for each byte that it uses. */
   readonly gapRatio: number;
@@ -55,7 +58,7 @@ export interface RecentWork {
 
 export class HeapPressure {
   level: Pressure = "none";
-  /** What was in use after the last full collection. */
+  /** The bytes in use after the last full garbage collection. */
   liveBytes = Infinity;
   readonly #engine: EngineHeap;
   readonly #limits: HeapLimits;
@@ -76,7 +79,7 @@ export class HeapPressure {
     if (this.#reaches(limitBytes, work)) this.measure(work);
   }
 
-  /** Returns what is in use, with garbage. Call it often while the heap grows. */
+  /** Returns the used bytes, including garbage. Call it often while the heap grows. */
   watchUsedBytes(): number {
     const usedBytes = this.#engine.usedBytes();
     if (usedBytes > 0.7 * this.#limits.heapBytes) this.#engine.allowNearlyFull();
@@ -111,7 +114,7 @@ export class HeapPressure {
     const { fullBytes } = this.#limits;
     const beyondSpare = (bytes: number): number => Math.max(0, bytes - spareShare * this.#marginBytes);
     if (level === "full") return fullBytes - beyondSpare(growthBytes);
-    // While a turn runs, its input and what it makes of that exist at the same time.
+    // While a turn runs, its input and the objects that it builds from it exist at the same time.
     const criticalBytes = inMargin(this.#limits, criticalShare - snapshotShare) - beyondSpare(2 * turnBytes);
     return Math.max(fullBytes, criticalBytes) - beyondSpare(growthBytes);
   }

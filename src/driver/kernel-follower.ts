@@ -1,6 +1,7 @@
 /**
- * Loads a kernel from a log that another process still writes, and keeps it up to date. When that process ends, only the
- * last turns have to be read. Used to take a node over on the same machine, and by a standby on another one.
+ * Loads a kernel from a log that another process still writes, and keeps it up to date. When that process ends, only
+ * the last turns have to be read. This log tailing serves a handover on the same machine, and the failover to a hot
+ * standby on another one.
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -19,7 +20,7 @@ export class KernelFollower {
   readonly loader: KernelLoader;
   readonly #log: LogFollower;
   readonly #kernel: Kernel;
-  /** How many objects there were when those that the state had lost were forgotten. */
+  /** The number of objects after the first load or the last sweep. */
   #objects: number;
   #uncheckedBytes = 0;
 
@@ -53,8 +54,8 @@ export class KernelFollower {
   }
 
   /**
-   * Call it after `catchUp`. True if many objects are in memory that the state may have lost, or any while memory is short:
-   * then call `sweep`. Errors: MK_LOG_READ_FAILED if the writer has removed what was not read.
+   * Returns whether `sweep` is due: many objects in memory may be unreachable, or some may be while memory is short.
+   * Call it after `catchUp`. Errors: MK_LOG_READ_FAILED if the writer has removed what was not read.
    */
   isBloated(memory?: FollowerMemory): boolean {
     if (!this.#log.seesSnapshot()) return false;
@@ -65,7 +66,7 @@ export class KernelFollower {
 
   /** Do not call `catchUp` until this resolves. See HeapLoader.sweep. */
   async sweep(pause: () => Promise<void>, collect: () => void): Promise<void> {
-    // Also what was read since the last time: afterwards all that are left count as prepared.
+    // Prepare the objects that were read since the last call, because all that survive the sweep count as prepared.
     this.prepare();
     await this.loader.sweep(pause, collect);
     this.#objects = this.loader.objectCount;
@@ -76,12 +77,12 @@ export class KernelFollower {
     return this.#log.segment;
   }
 
-  /** Does ahead what it can of the work of `finish`. */
+  /** Does as much of the work of `finish` as possible in advance. */
   prepare(): void {
     this.loader.prepare();
   }
 
-  /** The log belongs to this process now, and `found` is the whole of it. */
+  /** Starts the kernel. Call it when this process owns the log; `found` is the complete log. */
   finish(found: FoundLog, time: TimeOfStep): KernelEffect[] {
     this.catchUp();
     const kernel = this.#kernel;
@@ -92,7 +93,7 @@ export class KernelFollower {
   }
 }
 
-/** Tries what the first turn does, on a kernel that is not used afterwards. Returns how long it took, in ms. */
+/** Does a dry run of the first turn, on a kernel that is not used afterwards. Returns how long it took, in ms. */
 export function rehearse(follower: KernelFollower, time: TimeOfStep, nowMs: () => number): number {
   const beganMs = nowMs();
   follower.loader.finish(time);

@@ -9,7 +9,7 @@ import type { TimeOfStep } from "../kernel/contract/kernel-input.ts";
 export interface MachineTime {
   monotonicMs(): number;
   wallMs(): number;
-  /** Counts while the machine is suspended. */
+  /** Returns the uptime, which also advances while the machine is suspended. */
   uptimeMs(): number;
   readonly uptimeGrainMs: number;
   /** A name that no other run of the machine has; undefined if the system provides none. */
@@ -35,7 +35,7 @@ export class MachineClock {
     this.#uptimeLead = time.uptimeMs() - monotonicMs;
   }
 
-  /** For a node that starts: adds the facts about the machine's current run. */
+  /** Returns the time for the start of a node, with the facts about the machine's current boot. */
   atStart(): TimeOfStep {
     return { ...this.now(), machine: { boot: this.#time.boot, uptimeMs: Math.floor(this.#time.uptimeMs()) } };
   }

@@ -1,7 +1,8 @@
 /**
- * Keeps a node from filling its heap, and from writing a log that its next start could not load into the same heap. The
- * guard has three means: it begins a snapshot, it has requests refused, and it pauses all work but operators' commands.
- * heap-pressure.ts judges the running heap, and start-size.ts the next start. The guard frees nothing itself.
+ * Applies backpressure to keep a node from filling its heap, and from writing a log that its next start could not load
+ * into the same heap. The guard has three means: it begins a snapshot, it has requests refused, and it pauses all work
+ * but operators' commands. heap-pressure.ts judges the running heap, and start-size.ts the next start. The guard frees
+ * nothing itself.
  */
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../kernel/contract/kernel-options.ts";
@@ -21,7 +22,7 @@ const pollMs = 200;
  */
 const repeatMs = 5_000;
 const repeatFactor = 100;
-/** Requests wait this long for a snapshot that cannot be written. Then they are refused. */
+/** Requests are refused once they have waited this long for a snapshot that cannot be written. */
 const snapshotTimeoutMs = 10_000;
 const waitNoteIntervalMs = 10 * 60_000;
 const mebibyte = 1024 * 1024;
@@ -34,9 +35,9 @@ export interface MemoryGuardPorts {
   readonly driver: Pick<Driver, "step" | "snapshot">;
   /** False for a node without a log, whose start loads nothing. */
   readonly isDurable: boolean;
-  /** Asked when the kernel exists. */
+  /** Returns the kernel. The guard is created before the kernel, and calls this only later. */
   kernel(): Pick<KernelView, "memory" | "heap">;
-  /** Work was paused and goes on, so effects may start again. */
+  /** Called when paused work resumes, so that effects can start again. */
   onResume(): void;
   onNote(note: Note): void;
 }
@@ -59,7 +60,10 @@ export class MemoryGuard implements MemoryGauge {
   #nextWaitNoteMs = 0;
   #poll: Scheduled | undefined;
 
-  /** Make it before the log is loaded: what is in use then counts as the program's own memory. */
+  /**
+   * Create the guard before the log is loaded, because the memory in use at that time counts as the program's own
+   * memory.
+   */
   constructor(ports: MemoryGuardPorts) {
     const { engine, limits } = ports;
     this.#ports = ports;

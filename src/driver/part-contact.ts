@@ -1,7 +1,7 @@
 /**
- * What one part of a node knows about its contact with another one: a failure detector that is fed by heartbeats.
- * It counts checks and not time, so a process that was suspended itself does not blame the others when it wakes up.
- * It only observes. node/parts/part-watch.ts runs the checks and reports the result.
+ * What one part of a node knows about its contact with another one: a failure detector that is fed by heartbeats. The
+ * detector counts checks and not time, so a process that was suspended itself does not blame the others when it wakes
+ * up. It only observes; node/parts/part-watch.ts runs the checks and reports the result.
  */
 import type { Reader } from "../codec/reader.ts";
 import type { Writer } from "../codec/writer.ts";
@@ -11,9 +11,9 @@ export const suspectAfterChecks = 3;
 
 /** How the process of a part introduces itself to the other parts. */
 export interface PartProcess {
-  /** As the owner of the part's log: its process ID, or its name in the database. */
+  /** The name under which the process owns the part's log: its process ID, or its name in the database. */
   readonly id: string;
-  /** The same for all processes that write their notes to one output. */
+  /** Identifies the log output of the process. Processes that write their notes to one output have the same value. */
   readonly output: string;
 }
 
@@ -31,13 +31,13 @@ export class PartContact {
   wasMet = false;
   /** The process that was met last. Version 0.3.0 does not introduce itself. */
   process: PartProcess | undefined;
-  /** The parts that it suspects, according to its last heartbeat. */
+  /** The parts that the other part suspects, according to its last heartbeat. */
   suspects: readonly number[] = [];
   /** Whether any frame has arrived since the last check. */
   isHeard = false;
-  /** Whether that process sends heartbeats. Version 0.3.0 does not, and has to be pinged. */
+  /** Whether the other part's process sends heartbeats. Version 0.3.0 does not, and has to be pinged. */
   sendsHeartbeats = false;
-  /** Checks in a row before which nothing has arrived: here, and at the other part. */
+  /** The number of consecutive checks that found nothing received: at this part, and at the other one. */
   silentChecks = 0;
   #silentChecksThere = 0;
 
@@ -45,7 +45,7 @@ export class PartContact {
     return this.failedChecks >= suspectAfterChecks;
   }
 
-  /** A process of the part takes requests on a new connection. */
+  /** Called when a process of the other part accepts requests on a new connection. */
   met(process: PartProcess | undefined): void {
     this.process = process;
     this.wasMet = true;
@@ -54,7 +54,7 @@ export class PartContact {
     this.heardHeartbeat(0);
   }
 
-  /** The part takes no more requests. */
+  /** Called when the other part stops accepting requests. */
   lost(state: "left" | "away"): void {
     this.state = state;
   }

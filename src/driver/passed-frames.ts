@@ -1,6 +1,6 @@
 /**
- * The frames in which the parts of a node pass on requests from outside, and answer them (passed-requests.ts). Only bytes;
- * the layout is in docs/internals/parts.md.
+ * Encodes the frames in which the parts of a node forward requests from outside and answer them (passed-requests.ts).
+ * The layout is in docs/internals/parts.md.
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
@@ -15,7 +15,9 @@ import { byteOf, outcomeFrom } from "../turn/state/outcome-bytes.ts";
 
 export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
 
-/** Each is followed by a number: that of a request, unless it says otherwise. */
+/**
+ * The kinds of frames. Each kind is followed by a number, which is that of a request unless its comment says otherwise.
+ */
 export const passed = {
   /** The sender takes requests, and its process began after this turn. Its secret for tickets and its process follow. */
   ready: 1,
@@ -25,7 +27,7 @@ export const passed = {
   answer: 4,
   /** The sender has changed since it answered a live question. */
   changed: 5,
-  /** The sender has taken so many requests and commands on this connection, and takes no more. */
+  /** The sender has taken this many requests and commands on this connection, and takes no more. */
   leaving: 6,
   /** Each request that the sender has taken is answered, or waits in its stored state, whose last turn is this. */
   left: 7,
@@ -61,7 +63,7 @@ export function endFrame(writer: Writer, at: number): void {
   writer.patchU32(at, writer.length - at - 4);
 }
 
-/** The kernel of any version answers it at once. */
+/** Writes a ping, which the kernel of any version answers at once. */
 export function writePing(writer: Writer): void {
   const at = writer.leaveRoom(4);
   writer.u8(frameType.ping);
@@ -93,7 +95,7 @@ export function writeRequest(writer: Writer, request: OutsideRequest): void {
   writeArguments(writer, args, "arguments");
 }
 
-/** `acceptsJson`: for a request whose answer has to fit into JSON. Throws DecodeError. */
+/** `acceptsJson` validates the answer of a request that came as JSON. Throws DecodeError. */
 export function readRequest(reader: Reader, request: number, acceptsJson: AcceptsAnswer | undefined): ExternalRequest {
   const flags = reader.uint();
   const service = reader.name();
@@ -128,7 +130,10 @@ function repetitionIn(flags: number): Repetition | undefined {
   return mustBeKnown || reportWaiting ? { mustBeKnown, reportWaiting } : undefined;
 }
 
-/** The turn has measured the value already. A message has no room for the remedy of an error. */
+/**
+ * The turn has already checked the size of the value. The remedy of an error is appended, because the encoding of
+ * messages leaves it out.
+ */
 export function writeOutcome(writer: Writer, outcome: Outcome<unknown>): void {
   writer.u8(byteOf(outcome));
   writeMessageValue(writer, outcome.ok ? outcome.value : outcome.error, "answer", true);

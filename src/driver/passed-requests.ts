@@ -1,11 +1,12 @@
 /**
- * A request from outside may arrive at any part of a node. This passes it to the part that has its service, over the
- * connection that the two have anyway, and brings the answer back. Only that part runs a turn and judges the request's key,
- * so K10 holds as in one process, and nothing here is stored.
+ * Request forwarding between the parts (shards) of a node. A request from outside may arrive at any part. This file
+ * forwards it to the part that has its service, over the connection that the two have anyway, and brings the answer
+ * back. Only that part runs a turn and judges the request's key, so K10 holds as in one process, and nothing here is
+ * stored.
  *
- * When a connection ends, requests with a key and reads are sent again. Others must not run twice: they fail, unless the
- * other part has stopped cleanly and has said which ones it took. For that reason nothing is sent to a part that is
- * suspected of hanging (part-contact.ts): requests wait here, for it or for the process that replaces it.
+ * When a connection ends, requests with a key and reads are sent again. Other requests must not run twice: they fail,
+ * unless the other part has stopped cleanly and has said which ones it took. For that reason nothing is sent to a part
+ * that is suspected of hanging (part-contact.ts): requests wait here, for it or for the process that replaces it.
  */
 import { MaceKenError } from "../base/error.ts";
 import { mostParts, nameOfPart, type NodePart } from "../base/part.ts";
@@ -30,7 +31,7 @@ import {
 } from "./passed-frames.ts";
 import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
 
-/** Requests wait for a part that is away, until it has been away for this long. */
+/** The timeout after which requests stop waiting for a part that is away. */
 const patienceMs = 10_000;
 
 const absentPartAdvice = {
@@ -46,22 +47,25 @@ export interface PassingPorts extends PartPorts {
   readonly scheduler: Scheduler;
   write(connection: number, bytes: Uint8Array): void;
   close(connection: number): void;
-  /** Another part has passed on a request for this one. Its number is negative, and its outcome goes to `answer`. */
+  /**
+   * Called when another part has forwarded a request to this one. The request's number is negative, and its outcome
+   * goes to `answer`.
+   */
   take(request: ExternalRequest): void;
-  /** The outcome of a request that this part has passed on. */
+  /** Called with the outcome of a request that this part has forwarded. */
   answered(request: number, outcome: Outcome<unknown>): void;
-  /** `changes` has risen. */
+  /** Called when `changes` has risen. */
   changed(): void;
-  /** `flush` has something to do. */
+  /** Called when `flush` has something to write. */
   wantsFlush(): void;
 }
 
-/** A string is an operator's command. */
+/** A forwarded request, or an operator's command as a string. */
 type Asked = OutsideRequest | string;
 
 interface Waiting {
   readonly asked: Asked;
-  /** Its place among those on the present connection, from 1; or `unsent`, or `stored`. */
+  /** The request's position among those sent on the present connection, from 1; or `unsent`, or `stored`. */
   place: number;
 }
 
@@ -71,7 +75,7 @@ const stored = -1;
 
 type Answer = readonly [number, Outcome<unknown>];
 
-/** What is between this part and another one, over all their connections. */
+/** The state of forwarding between this part and another one, which outlasts their connections. */
 interface Link {
   readonly index: number;
   readonly contact: PartContact;
@@ -84,18 +88,21 @@ interface Link {
   line: Line | undefined;
   awaySinceMs: number;
   patience: Scheduled | undefined;
-  /** The other part has asked a live question, which has seen this turn. */
+  /**
+   * The oldest turn whose state a live query of the other part has read. The part is notified when a later turn is
+   * durable.
+   */
   shownTurn: number;
-  /** Empty until the part has been met. */
+  /** The other part's secret for tickets. It is empty until the part has connected. */
   ticketSecret: string;
 }
 
-/** One connection. */
+/** One connection to another part. */
 interface Line {
   readonly link: Link;
   readonly connection: number;
   readonly output: Writer;
-  /** Of the other part. */
+  /** The phase that the other part has announced. */
   phase: "greeting" | "ready" | "leaving" | "left";
   sent: number;
   taken: number;
@@ -104,7 +111,7 @@ interface Line {
 }
 
 export class PassedRequests {
-  /** How often other parts may have changed, as far as live questions are concerned. */
+  /** Counts the possible changes of other parts, so that live queries know when to run again. */
   changes = 0;
   readonly #part: NodePart;
   readonly #ports: PassingPorts;
@@ -161,7 +168,7 @@ export class PassedRequests {
     return this.#isLeaving;
   }
 
-  /** Empty if it is not known. */
+  /** Returns the secret with which the part signs tickets, or an empty string if it is not known. */
   ticketSecretOf(index: number): string {
     return this.#links[index]?.ticketSecret ?? "";
   }
@@ -180,9 +187,10 @@ export class PassedRequests {
     const link = this.#links[index]!;
     const waiting: Waiting = { asked, place: unsent };
     link.waiting.set(number, waiting);
+    this.#waiting++;
     const { maxWaitingRequests } = this.#ports.kernel.view.limits;
     // Each part keeps its share, so that the requests for one that hangs do not crowd out those for the others.
-    if (++this.#waiting > maxWaitingRequests && link.waiting.size > maxWaitingRequests / this.#part.count)
+    if (this.#waiting > maxWaitingRequests && link.waiting.size > maxWaitingRequests / this.#part.count)
       this.#refuse(link, number, asked, `${link.waiting.size - 1} requests wait for ${this.#nameOf(link)}`);
     else if (link.line?.phase !== "ready") this.#watchAbsence(link);
     else if (!link.contact.isSuspected) this.#send(link.line, number, waiting);
@@ -205,7 +213,9 @@ export class PassedRequests {
     this.#ports.wantsFlush();
   }
 
-  /** Also for a request of an earlier process of this part, whose client may still wait there. */
+  /**
+   * Delivers an outcome. The request may be one of an earlier process of this part, whose client may still wait there.
+   */
   #settle(link: Link, number: number, outcome: Outcome<unknown>): void {
     if (link.waiting.delete(number)) this.#waiting--;
     this.#ports.answered(number, outcome);
@@ -249,7 +259,10 @@ export class PassedRequests {
 
   // ---- this part is asked
 
-  /** `number`: as given to `take`. The outcome is durable, and may be shown. */
+  /**
+   * Sends the outcome of a request back to the part that forwarded it. `number` is the one given to `take`. The outcome
+   * must be durable.
+   */
   answer(number: number, outcome: Outcome<unknown>): void {
     const index = -number % mostParts;
     const link = this.#links[index];
@@ -285,7 +298,7 @@ export class PassedRequests {
     this.#ports.take(request);
   }
 
-  /** Called when turns have become durable. A part hears of it once, and then asks its live questions again. */
+  /** Called when turns have become durable. A part is notified once, and then runs its live queries again. */
   becameDurable(): void {
     if (!this.#isWatched) return;
     this.#isWatched = false;
@@ -336,7 +349,7 @@ export class PassedRequests {
     this.#watchAbsence(link);
   }
 
-  /** Handles the frames of a connection that are meant for this, and returns the others. */
+  /** Handles the frames of a connection that belong to forwarding, and returns the others. */
   others(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
     const line = this.#lines.get(connection);
     if (line === undefined) return frames;
@@ -426,7 +439,7 @@ export class PassedRequests {
     this.#ports.wantsFlush();
   }
 
-  /** One write for each part. */
+  /** Sends the buffered frames, in one write for each part. */
   flush(): void {
     for (const { connection, output } of this.#lines.values()) {
       if (output.length === 0) continue;
@@ -437,7 +450,7 @@ export class PassedRequests {
 
   // ---- heartbeats
 
-  /** Call it at regular times: judges the contact with each part, and sends each a heartbeat. */
+  /** Runs the failure detector for each part, and sends each a heartbeat. Call it periodically. */
   checkContacts(): void {
     const { node, index: own } = this.#part;
     const others = this.#links.toSpliced(own, 1);
@@ -477,7 +490,7 @@ export class PassedRequests {
 
   // ---- the end
 
-  /** From now on, other parts keep their requests for the next process of this one. */
+  /** Tells the other parts to keep further requests for the next process of this part. */
   leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
@@ -485,14 +498,20 @@ export class PassedRequests {
     this.flush();
   }
 
-  /** Call it if all requests that were taken have had their turns, and all answers have been given. */
+  /**
+   * Tells the other parts that this process is drained. Call it when all accepted requests have had their turns, and
+   * all answers are sent.
+   */
   left(): void {
     const { executed } = this.#ports.kernel.view;
     if (this.#isLeaving) for (const line of this.#lines.values()) this.#say(line, passed.left, executed);
     this.flush();
   }
 
-  /** This process goes on after all. Requests that it has ignored come again on new connections. */
+  /**
+   * Cancels `leave`. The connections are closed, so that the other parts resend the requests that this process has
+   * ignored.
+   */
   stay(): void {
     if (!this.#isLeaving) return;
     this.#isLeaving = false;
@@ -515,7 +534,7 @@ export class PassedRequests {
     return taken;
   }
 
-  /** The connections are gone for good. With `isContinued`, the next process gets the answers to what was sent. */
+  /** Ends forwarding for good. With `isContinued`, the next process gets the answers to what was sent. */
   stop(isContinued: boolean): void {
     this.flush();
     this.#lines.clear();

@@ -13,11 +13,11 @@ import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { HostPort, Transport } from "../transport/transport.ts";
 import type { PartProcess } from "./part-contact.ts";
 
-/** The handle of a scheduled action. Only the scheduler that created it looks inside. */
+/** The handle of a scheduled action. It is opaque to all but the scheduler that created it. */
 export type Scheduled = object;
 
 export interface Scheduler {
-  /** Monotonic, in ms with fractions. */
+  /** Returns monotonic time, in ms with fractions. */
   nowMs(): number;
   /** Runs the action after at least this delay, unless it is cancelled. Does not keep the process alive. */
   after(delayMs: number, action: () => void): Scheduled;
@@ -45,11 +45,11 @@ export interface EffectRunner {
    * becomes an input.
    */
   run(key: string, name: string, args: readonly unknown[], givenKey?: string, trace?: string): void;
-  /** The outcome is durable, or not wanted any more. */
+  /** Called when the effect's outcome is durable or no longer wanted, so that a run in progress can be aborted. */
   abandon?(key: string): void;
 }
 
-/** Where another process may take over the node's log while this one still runs. */
+/** The lease on a log that another process may take over while this one still runs. */
 export interface Ownership {
   /** Whether `whenOurs` would run an action now. */
   readonly isOurs: boolean;
@@ -61,9 +61,12 @@ export interface Ownership {
 
 /** What a part of a node does for the other parts, beside running their requests. */
 export interface PartPorts {
-  /** Judges the answer to a request that came as JSON. Default: any answer will do. */
+  /** Validates the answer to a request that came as JSON. By default, every answer is accepted. */
   readonly acceptsJson?: AcceptsAnswer | undefined;
-  /** With which this part signs the tickets of live questions. The other parts are told, so that they accept them. */
+  /**
+   * Returns the secret with which this part signs the tickets of live queries. The other parts get it, so that they
+   * accept these tickets.
+   */
   readonly ticketSecret?: (() => string) | undefined;
   /** How this process introduces itself to the other parts. */
   readonly process?: PartProcess | undefined;
@@ -75,22 +78,25 @@ export interface PartPorts {
 
 export interface DriverPorts {
   readonly parts?: PartPorts | undefined;
-  /** Missing where the log cannot be taken over, because its directory is locked. */
+  /** This port is missing if the log cannot be taken over, because its directory is locked. */
   readonly ownership?: Ownership | undefined;
   readonly scheduler: Scheduler;
   readonly clock: StepClock;
   readonly watch: StepWatch;
-  /** Asked at each dial, because a peer may move. */
+  /** The addresses of peers. They are looked up at each dial, because a peer may move. */
   readonly peers: Pick<ReadonlyMap<string, HostPort>, "get">;
   /** An alarm rings after this time at the latest, to notice that the machine was suspended. Default 10,000. */
   readonly longestAlarmMs?: number | undefined;
   /** When snapshots are taken; default as in production. */
   readonly snapshots?: SnapshotPolicy;
-  /** A number from 0 to 1. Called once. */
+  /** Returns a number from 0 to 1. The driver calls it once. */
   random(): number;
-  /** The answer to a request that came to an earlier process of the node. Default: it is dropped, as its client is gone. */
+  /**
+   * Delivers the answer to a request that came to an earlier process of the node. By default the answer is dropped,
+   * because its client is gone.
+   */
   answerElsewhere?(request: number, outcome: Outcome<unknown>): void;
-  /** The node cannot go on. Before it has begun, the callback of `begin` is called instead. */
+  /** Called when the node has failed. Before the node has begun, the callback of `begin` is called instead. */
   onFatal(error: unknown): void;
 }
 
@@ -99,7 +105,7 @@ export interface DriverPorts {
  */
 export interface DrivenNode {
   readonly kernel: Kernel;
-  /** Null without durability: the kernel then asks for no appends. */
+  /** The log is null without durability, because the kernel then asks for no appends. */
   readonly log: TurnLog | null;
   readonly transport: Transport;
   readonly effects: EffectRunner;

@@ -1,18 +1,18 @@
 /**
- * Audits the heap of a node in production: now and then it checks a slice, in at most 2 % of the time, for writes that
- * the write barrier could not see. The kernel reports what was found.
+ * Audits the heap of a node in production: a background scrub that checks one slice at a time, in at most 2 % of the
+ * time, for writes that the write barrier could not see. The kernel reports what was found.
  */
 import type { Kernel } from "../kernel/kernel.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 
 /**
- * The length of a slice, the number of objects between two looks at the clock, the shortest pause, and how many times
- * longer than its slice a pause is at least.
+ * The length of a slice, the number of objects between two readings of the clock, the shortest pause, and how many
+ * times longer than its slice a pause is at least.
  */
 const sliceMs = 1;
 const sliceObjects = 50;
 const leastPauseMs = 100;
-/** After a start, clients that had to wait come first. */
+/** The first slice is delayed, so that the clients that have waited for the start are served first. */
 const firstPauseMs = 1_000;
 const share = 50;
 

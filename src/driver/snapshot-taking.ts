@@ -1,5 +1,5 @@
 /**
- * Takes one snapshot in slices between steps: first, messages that wait for peers move out into blocks; then the
+ * Takes one fuzzy snapshot in slices between steps: first, messages that wait for peers move out into blocks; then the
  * kernel's state is written piece by piece while turns run; then the log waits until the turns that it shows are
  * durable (K1). This file decides how fast; driver.ts decides when.
  */
@@ -32,7 +32,7 @@ export interface SnapshotTakingPorts {
   isStopped(): boolean;
   /** Runs an action whose error ends the node. */
   orFail(action: () => void): void;
-  /** The snapshot is over. `error` is null if it is durable, or was given up because of `isStopped`. */
+  /** Called when the snapshot has ended. `error` is null if it is durable, or was given up because of `isStopped`. */
   done(error: MaceKenError | null): void;
 }
 
@@ -68,7 +68,8 @@ export class SnapshotTaking {
 
   #spillMessages(): void {
     this.#ports.spillMessages();
-    if (this.#ports.kernel.view.hasMessagesToSpill && ++this.#spilledBlocks < mostSpilledBlocks)
+    this.#spilledBlocks++;
+    if (this.#ports.kernel.view.hasMessagesToSpill && this.#spilledBlocks < mostSpilledBlocks)
       this.#ports.scheduler.nextRound(() => this.#next(() => this.#spillMessages()));
     else if (!this.#ports.isStopped()) this.#begin();
   }
@@ -120,7 +121,8 @@ export class SnapshotTaking {
   /** Asks for the turn that logs untracked writes, and checks again after a pause. */
   #awaitPatch(): void {
     const { kernel, scheduler, tick } = this.#ports;
-    const waiting = (this.#waiting ??= { sinceMs: scheduler.nowMs(), tickedAtTurn: -1 });
+    this.#waiting ??= { sinceMs: scheduler.nowMs(), tickedAtTurn: -1 };
+    const waiting = this.#waiting;
     if (scheduler.nowMs() - waiting.sinceMs > patchTimeoutMs) {
       const message = `the state has untracked writes, and no turn has stored them within ${patchTimeoutMs} ms`;
       return this.#giveUp(new MaceKenError("MK_HEAP_UNTRACKED_WRITE", message));
@@ -132,7 +134,7 @@ export class SnapshotTaking {
     if (!this.#ports.isStopped()) this.#pause();
   }
 
-  /** Either way, the event loop handles the network and the disk before the next slice. */
+  /** Yields to the event loop, so that it handles the network and the disk before the next slice. */
   #pause(): void {
     const { scheduler } = this.#ports;
     const goOn = (): void =>

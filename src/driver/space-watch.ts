@@ -1,13 +1,13 @@
 /**
- * While the log lacks what it needs to grow, requests are refused (driver.ts). This file makes the log look again from
- * time to time, and notifies the operator when the shortage begins and when it is over. If others can take the space
- * that the log counts on, the log is asked even while nothing is lacking.
+ * Polls for disk space. While the log cannot grow, requests are refused (backpressure, in driver.ts). This file makes
+ * the log retry periodically, and notifies the operator when the shortage begins and when it ends. If other programs
+ * can take the space that the log counts on, polling continues even without a shortage.
  */
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { Scheduled, Scheduler } from "./ports.ts";
 
-/** On a full disk, each look may write a whole segment of zeros. */
+/** The poll interval is long, because on a full disk each try may write a whole segment of zeros. */
 const lookAgainMs = 1_000;
 
 export class SpaceWatch {
@@ -21,7 +21,7 @@ export class SpaceWatch {
     this.#onNote = onNote;
   }
 
-  /** Set this as soon as the log is open, which may lack room from the first moment. */
+  /** Set this as soon as the log is open, because it may be out of space from the start. */
   set log(log: TurnLog) {
     this.#log = log;
     if (!log.reserved) this.reserved(false);

@@ -10,9 +10,9 @@ import { criticalShare, distanceShare, type HeapLimits, inMargin, type Pressure 
 const fullShare = 0.2;
 
 export class StartSize {
-  /** What the process needs without the node's state. */
+  /** The memory that the process needs without the node's state. */
   programBytes: number;
-  /** What the process needed when it had loaded the log. Undefined for a new node. */
+  /** The memory that the process used after loading the log. It is undefined for a new node. */
   loadedBytes: number | undefined;
   readonly #use: Pick<KernelView["memory"], "snapshot" | "addedBytes">;
   readonly #limits: HeapLimits;
@@ -25,13 +25,16 @@ export class StartSize {
     this.#maxBytes = inMargin(limits, criticalShare + distanceShare);
   }
 
-  /** What a start needs up to the last snapshot of this process; before the first one, what this start needed. */
+  /**
+   * The memory that a start needs up to the last snapshot of this process. Before the first snapshot, it is what this
+   * start needed.
+   */
   get baseBytes(): number {
     const { snapshot } = this.#use;
     return snapshot === undefined ? (this.loadedBytes ?? this.programBytes) : this.programBytes + snapshot.loadBytes;
   }
 
-  /** What a start needs for the records after that. */
+  /** The memory that a start needs for the records after the last snapshot. */
   get laterBytes(): number {
     return this.#use.addedBytes - (this.#use.snapshot?.addedBytes ?? 0);
   }

@@ -1,4 +1,4 @@
-/** Follows what a kernel's turns add, so that the memory guard can leave room for more of the same. */
+/** Tracks how much memory a kernel's turns add, so that the memory guard can leave room for more of the same. */
 import type { KernelView } from "../kernel/kernel-view.ts";
 import type { RecentWork } from "./heap-pressure.ts";
 
@@ -10,7 +10,7 @@ export class WorkHistory implements RecentWork {
   /** The kernel's counts at the last update. */
   #addedBytes = 0;
   #gapBytes = 0;
-  /** The most that was added between two updates: since the last snapshot, and in the period before. */
+  /** The maximum that was added between two updates: since the last snapshot, and in the period before. */
   #largestBytes = 0;
   #earlierLargestBytes = 0;
 
@@ -34,7 +34,7 @@ export class WorkHistory implements RecentWork {
     this.gapRatio += weight * (gapBytes / (addedBytes - gapBytes) - this.gapRatio);
   }
 
-  /** Begins a new period. A large turn is forgotten after two. */
+  /** Begins a new period. A large turn is forgotten after two periods. */
   nextPeriod(): void {
     this.#earlierLargestBytes = this.#largestBytes;
     this.#largestBytes = 0;

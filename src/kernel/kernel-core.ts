@@ -65,7 +65,7 @@ type Output =
   | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
   | { readonly kind: "outside" | "abandon"; readonly key: string };
 
-/** The inside of a kernel that another room has passed. */
+/** Returns the implementation behind a `Kernel` that another room has passed in. */
 export function coreOf(kernel: { readonly view: KernelView }): KernelCore {
   assert(kernel instanceof KernelCore, "the kernel has one implementation");
   return kernel;
@@ -244,8 +244,8 @@ export class KernelCore implements KernelView {
     const wasStopped = this.ledger.ended;
     const began = { kind: "began", counts: this.#countDeath() } as const;
     this.executed++;
-    // Like turns, effects wait for the record that says that this run has begun: otherwise one that ends it at once would
-    // never be counted.
+    // Like turns, effects wait for the record that says that this run has begun. Otherwise an effect that crashes the
+    // process at once would never be counted.
     this.#effectStarts.restore(this.executed);
     this.recorder.begin();
     const adoptIncarnation = (): void => {
@@ -254,14 +254,17 @@ export class KernelCore implements KernelView {
     };
     const result = this.executor.restart(this.recorder.writer, this.#turnClock(), { ...work, adoptIncarnation });
     this.#record(result, undefined, began);
-    // An upgrade may have added one.
+    // An upgrade may have added a table.
     declareTables(this.heap, this.state);
     this.executor.watchFromHere();
     this.restarts.resume();
     return this.#begin(wasStopped);
   }
 
-  /** Returns whether something has ended the last process: then the ledger shows it as the last attempt. */
+  /**
+   * Returns whether an input or effect has crashed the previous process. If so, the ledger shows it as the last
+   * attempt.
+   */
   #countDeath(): boolean {
     const { ledger, options } = this;
     const found = ledger.ended ? undefined : options.crashNote?.found;
@@ -271,7 +274,7 @@ export class KernelCore implements KernelView {
     return true;
   }
 
-  /** `wasStopped`: nothing can have ended the process before. */
+  /** `wasStopped` says that the previous process stopped cleanly, so no input is suspected of crashing it. */
   #begin(wasStopped: boolean): KernelEffect[] {
     this.#running = true;
     if (this.options.durable) this.filter = new DeadlyInputs(this, wasStopped ? undefined : this.options.crashNote);
@@ -442,7 +445,7 @@ export class KernelCore implements KernelView {
       writer.reset();
       if (!this.options.durable) this.#becomeDurable(this.executed);
     }
-    // A part that has work says so. In most steps none has.
+    // Each component has a flag for pending work, because in most steps none has any.
     let tickAt = this.peers.hasWork ? this.peers.flush() : Infinity;
     if (this.outboxes.hasWork) this.storage.flush();
     if (this.#answers.hasWork) tickAt = Math.min(tickAt, this.#answers.flush());
@@ -456,7 +459,7 @@ export class KernelCore implements KernelView {
 
   // ---- turns
 
-  /** No turn may run now. The kernel continues when more turns are durable. */
+  /** Whether turns have to wait until more turns are durable (backpressure from the disk). */
   #waitsForDisk(): boolean {
     return this.#unsynced.isFull || this.filter?.isWaiting === true;
   }
@@ -505,7 +508,10 @@ export class KernelCore implements KernelView {
       this.#whenDurable({ kind: "answer", request: next.operation, outcome: { ok: true, value: null } });
   }
 
-  /** The turn has failed. Undefined if its input is tried again later. */
+  /**
+   * Handles a failed turn: schedules a retry and returns undefined, or parks the input and returns the result of that
+   * turn.
+   */
   #retryOrPark(next: NextTurn, error: unknown, outputs: TurnOutputs): TurnResult | undefined {
     const retry = retryOf(next.lane, this.limits, this.state, error);
     if (!isFullOutbox(error)) {
@@ -601,7 +607,7 @@ export class KernelCore implements KernelView {
 
   // ---- durability
 
-  /** The output leaves when the turn that was executed last is durable. */
+  /** Releases the output as soon as the last executed turn is durable (K2). */
   #whenDurable(output: Output): void {
     if (this.executed === this.durable) this.#release(output);
     else this.#unsynced.addOutput(this.executed, output);
@@ -667,7 +673,7 @@ export class KernelCore implements KernelView {
       what: "keys expire",
       run: () => {
         const gone = expireKeys(this.state, before + keepMs, keepMs, expiredPerTurn);
-        // There may be more: after a start, the keys of a whole day may be due.
+        // More keys may have expired: after a start, the keys of a whole day may be due.
         if (gone === expiredPerTurn) this.#nextHousekeeping = this.clock.now;
       },
     });
@@ -675,7 +681,7 @@ export class KernelCore implements KernelView {
 
   #setAlarm(tickAt: number): void {
     let at = this.#waitsForDisk() ? tickAt : Math.min(tickAt, this.queue.nextDueAt);
-    // An idle node with nothing to expire is left to sleep.
+    // An idle node without keys or sessions needs no alarm for their expiry.
     if (this.state.keys.size + this.state.sessions.size > 0) at = Math.min(at, this.#nextHousekeeping);
     if (at === Infinity) return;
     if (this.#alarmAt !== undefined && this.#alarmAt <= at) return;

@@ -1,6 +1,6 @@
 /**
- * Restores a kernel's state from a snapshot and the records after it (K1, K8). Only data is replayed, so handlers need
- * not be deterministic. The caller reads the bytes.
+ * Crash recovery: restores a kernel's state from a snapshot and the records after it (K1, K8). Only data is replayed,
+ * so handlers need not be deterministic. The caller reads the bytes.
  */
 import { assert } from "../base/assert.ts";
 import { Reader } from "../codec/reader.ts";
@@ -46,13 +46,16 @@ export interface LogWatch extends LoaderWatch {
   turn(head: RecordHead, root: object, now: number, patchBytes: number): void;
 }
 
-/** What the first chunk of a snapshot begins with: its turn, and node time then. */
+/** Reads the header in the first chunk of a snapshot, which has its turn and the node time of that turn. */
 export function readSnapshotBeginning(reader: Reader): Record<"turn" | "lastId" | "now" | "skew", number> {
   demandRecordFormat(reader.uint());
   return { turn: reader.uint(), lastId: reader.uint(), now: reader.uint(), skew: reader.f64() };
 }
 
-/** The turns of several records, with the time since the turn before and where the record ends. Reads nothing else of them. */
+/**
+ * Yields the turn of each record, the time since the turn before, and the offset of the record's end, without decoding
+ * the rest.
+ */
 export function* turnsIn(records: Uint8Array): Generator<{ turn: number; elapsedMs: number; end: number }, void> {
   const reader = new Reader(records);
   while (!reader.done) {
@@ -74,7 +77,7 @@ export function* headsIn(records: Uint8Array): Generator<RecordHead, void> {
 const reportEveryBytes = 256 * 1024;
 
 export class KernelLoader {
-  /** Known from `finish` on, also when it throws. */
+  /** What the new code changes in the data. `finish` sets it, also when it throws. */
   upgrade: UpgradeFacts | undefined;
   /** The notes among the effects of `finish` that report `upgrade.warnings`. */
   warningNotes: readonly Note[] = [];
@@ -85,7 +88,7 @@ export class KernelLoader {
   #now = 0;
   #skew = 0;
   readonly #names = new RecordNames();
-  /** What the state says about new fields: if a record changes it, many objects get fields with this record. */
+  /** The state's list of new fields. A record that changes the list also adds these fields to many objects. */
   #grown: NodeState["grown"];
   /** The part of the snapshot that comes next. */
   #next: "beginning" | "channels" | "heap" = "beginning";
@@ -116,7 +119,7 @@ export class KernelLoader {
     this.#look = look;
   }
 
-  /** What is loaded so far, before `finish`. Only to be looked at. */
+  /** The state that is loaded so far, before `finish`. It must not be changed. */
   get state(): NodeState {
     return this.#heap.root as NodeState;
   }
@@ -130,12 +133,12 @@ export class KernelLoader {
     return this.#now;
   }
 
-  /** Node time at this time of the machine, about. */
+  /** Estimates the node time that corresponds to this wall-clock time. */
   nowAt(wallMs: number): number {
     return Math.max(this.#now, Math.floor(wallMs - this.#skew));
   }
 
-  /** The chunks of a snapshot, in order. */
+  /** Loads the next chunk of a snapshot. Chunks must come in order. */
   snapshotChunk(bytes: Uint8Array): void {
     this.#reads(bytes);
     const reader = new Reader(bytes);
@@ -185,7 +188,7 @@ export class KernelLoader {
 
   #applyChannels({ turn, peers, consumed, sent, acknowledged }: RecordHead): void {
     const { channels } = this.#kernel;
-    /** Undefined when the snapshot shows the channel as it was after this turn, or later. */
+    /** Returns undefined when the snapshot shows the channel as it was after this turn, or later. */
     const behind = (channel: Channel): Channel | undefined =>
       (this.#channelTurns.get(channel) ?? 0) < turn ? channel : undefined;
     for (const introduction of peers)
@@ -233,7 +236,9 @@ export class KernelLoader {
     demandVersion(this.state, app, takesBack === true);
   }
 
-  /** Does ahead what it can of the work of `finish`, so that this is quick. More records may follow. */
+  /**
+   * Does as much of the work of `finish` as possible in advance, so that a failover is quick. More records may follow.
+   */
   prepare(): void {
     this.#heap.prepare();
   }
@@ -333,15 +338,17 @@ export class KernelLoader {
           if (outdated.grown.length > 0) touch(state).grown = outdated.grown.map(({ stored }) => stored);
           else if (state.grown !== undefined) delete touch(state).grown;
         },
-        adoptIncarnation: () =>
-          void (kernel.options.restoredAs !== undefined && kernel.restarts.restoredAs(kernel.options.restoredAs)),
+        adoptIncarnation: () => {
+          const { restoredAs } = kernel.options;
+          if (restoredAs !== undefined) kernel.restarts.restoredAs(restoredAs);
+        },
       },
     );
   }
 
   /**
-   * For a node that does not run: only the heap, without an app, a turn or any code of the program. Returns the names of
-   * the classes that are not loaded.
+   * Finishes loading for a node that does not run. It builds only the heap, without an app, a turn or any code of the
+   * program. Returns the names of the classes that are not loaded.
    */
   finishForInspection(): readonly string[] {
     const { missing } = this.#heap.classes;
@@ -359,7 +366,7 @@ export class KernelLoader {
   }
 }
 
-/** Messages that wait for peers belong to the traces of the calls that sent them, as far as these wait for an answer. */
+/** Gives each message in an outbox the trace of the call that sent it, if that call still waits for an answer. */
 function restoreTraces({ channels, executor }: KernelCore): void {
   for (const { outbox, traces } of channels.all()) {
     let number = outbox.sent - outbox.memoryLength;

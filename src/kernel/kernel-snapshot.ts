@@ -1,6 +1,6 @@
 /**
- * Takes a snapshot of a kernel, in slices between turns: first the channels, each in the state that it has when it is
- * written, then the heap (heap/images/heap-snapshot.ts). kernel-loader.ts reads it. The caller writes the bytes.
+ * Takes a fuzzy snapshot of a kernel, in slices between turns: first the channels, each in the state that it has when
+ * it is written, then the heap (heap/images/heap-snapshot.ts). kernel-loader.ts reads it. The caller writes the bytes.
  */
 import { assert } from "../base/assert.ts";
 import { Writer } from "../codec/writer.ts";
@@ -20,15 +20,15 @@ export interface SnapshotOptions {
 }
 
 /**
- * A snapshot that is being taken. It may be installed only when every turn that it shows is durable: those up to the one that was executed last when the
- * last slice was made.
+ * A snapshot that is being taken. It may be installed only when every turn that it shows is durable: all turns up to
+ * the one that was executed last when the last slice was made.
  */
 export class KernelSnapshot {
   readonly #kernel: KernelCore;
   readonly #heap: HeapSnapshot;
   readonly atTurn: number;
   readonly #addedBytes: number;
-  /** The blocks of messages to which the snapshot refers. They are part of it. */
+  /** The blocks of messages to which the snapshot refers. They are part of the snapshot. */
   readonly blocks = new Set<number>();
   /** The files of answers that were needed at the snapshot's last turn, out of all files up to number `last`. */
   answers: { readonly last: number; readonly needed: ReadonlySet<number> } = { last: 0, needed: new Set() };
@@ -56,7 +56,10 @@ export class KernelSnapshot {
     return this.#heap.needsPatch;
   }
 
-  /** The next chunk; valid until the next call. Errors: MK_HEAP_UNTRACKED_WRITE, after which it must be given up. */
+  /**
+   * Returns the next chunk, which is valid until the next call. Errors: MK_HEAP_UNTRACKED_WRITE, after which the
+   * snapshot must be aborted.
+   */
   slice(maxBytes = sliceBytes): Uint8Array {
     if (this.#next === "beginning") return this.#writeBeginning();
     if (this.#next === "channels") return this.#writeChannels(maxBytes);
@@ -113,7 +116,10 @@ export class KernelSnapshot {
     this.#kernel.heap.logged.endSnapshot(undefined, 0);
   }
 
-  /** Call it when the snapshot is durable, so that the next start begins with it. */
+  /**
+   * Records the snapshot's size for the memory guard. Call it when the snapshot is durable, because the next start then
+   * begins with it.
+   */
   installed(): void {
     this.#kernel.memory.snapshot = { loadBytes: this.#heap.loadBytes, addedBytes: this.#addedBytes };
   }

@@ -1,4 +1,4 @@
-/** What other rooms may read of a kernel, between its steps. The view follows the kernel: it is no copy. */
+/** What other rooms may read of a kernel, between its steps. The view is live, and not a copy. */
 import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
@@ -13,14 +13,14 @@ export type { Reach };
 export interface KernelView {
   readonly options: Readonly<KernelOptions>;
   readonly limits: KernelLimits;
-  /** False in a standby, as long as it only reads the log. */
+  /** This is false in a standby, as long as it only reads the log. */
   readonly hasState: boolean;
   /** The types protect only its own fields. Below them, the write barrier refuses changes outside of turns. */
   readonly state: Readonly<NodeState>;
   readonly incarnation: string;
   /** The incarnation by which this peer knows the node. */
   incarnationTowards(peer: string): string;
-  /** The number of the last executed turn, and of the last durable one (K7). */
+  /** The watermarks: the number of the last executed turn, and of the last durable one (K7). */
   readonly executed: number;
   readonly durable: number;
   /** The last number given to a call, timer or message of the node to itself. */
@@ -29,7 +29,7 @@ export interface KernelView {
   readonly counters: Readonly<KernelCounters>;
   readonly ledger: LedgerView;
 
-  /** Requests from outside whose turns have not run. */
+  /** The number of requests from outside whose turns have not run. */
   readonly waitingRequests: number;
   /** Why requests from outside are refused at the moment; undefined when they are accepted. */
   readonly heldBack: string | undefined;
@@ -40,14 +40,17 @@ export interface KernelView {
   readonly channels: {
     readonly size: number;
     get(peer: string): ChannelView | undefined;
-    /** By its number in records. */
+    /** Returns the channel that has this index in records. */
     at(index: number): ChannelView | undefined;
     all(): Iterable<ChannelView>;
     outboxes(): Iterable<OutboxView>;
   };
-  /** Requests from outside cannot add to the `crowded` ones. */
+  /** Requests from outside cannot add messages to the `crowded` outboxes (backpressure). */
   readonly outboxes: { readonly crowded: ReadonlySet<OutboxView> };
-  /** After the input "spillMessages": more messages that wait for peers should leave memory before a snapshot. */
+  /**
+   * After the input "spillMessages", this says whether more messages that wait for peers should leave memory before a
+   * snapshot.
+   */
   readonly hasMessagesToSpill: boolean;
   readonly peers: {
     /** The versions of the app that the other parts have said they run. */

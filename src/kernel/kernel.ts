@@ -1,6 +1,7 @@
 /**
- * One whole node without I/O, as other rooms see it: commands go in, effects come out, and `view` only reads. The kernel
- * decides the order of everything, so no driver can let anything leave before it is durable. kernel-core.ts implements it.
+ * One whole node as a state machine without I/O (sans-I/O), as other rooms see it: commands go in, effects come out,
+ * and `view` only reads. The kernel decides the order of everything, so no driver can let anything leave before it is
+ * durable. kernel-core.ts implements it.
  */
 import type { Heap } from "../heap/heap.ts";
 import type { KernelEffect } from "./contract/kernel-effect.ts";
@@ -21,19 +22,22 @@ export interface Kernel {
    */
   birth(time: TimeOfStep): KernelEffect[];
   step(input: KernelInput, time: TimeOfStep): KernelEffect[];
-  /** Adds a request to the next step, which has to follow at once. That takes less time than a step for each. */
+  /**
+   * Adds a request to the next step, which has to follow at once. A batch of requests takes less time than a step for
+   * each.
+   */
   addRequest(input: ExternalRequest): void;
   /** Also answers the repeated requests that wait in the kernel of an earlier start in this process. */
   joinRequestsOf(earlier: Kernel, stillWaits: (request: number) => boolean): void;
 
   /**
-   * With the audit "rolling", the driver calls this between steps: looks for writes that the barrier could not see, and
-   * reports them. Returns false when a walk through the heap is done.
+   * Checks up to `maxObjects` objects for writes that the barrier could not see, and reports them. With the audit
+   * "rolling", the driver calls this between steps. Returns false when a walk through the heap is done.
    */
   audit(maxObjects: number): boolean;
   /** Begins a snapshot, which the caller takes in slices between steps. */
   beginSnapshot(options?: SnapshotOptions): KernelSnapshot;
-  /** A snapshot has replaced the log's older files, and with them the former names of classes. */
+  /** Called when a snapshot has replaced the log's older files, and with them the former names of classes. */
   forgetFormerNames(): void;
 
   /** Refuses new requests from outside from now on. Turns that are under way finish. */
@@ -48,7 +52,10 @@ export interface Kernel {
 
   /** Hands the state over to a tool that runs turns itself. The kernel must take no step afterwards. */
   releaseHeap(): Heap;
-  /** All messages that wait for a peer, in a kernel that has not started. `readBlock` returns the bytes of a block. */
+  /**
+   * Returns all messages that wait for a peer, in a kernel that has not started. `readBlock` returns the bytes of a
+   * block.
+   */
   readOutbox(peer: string, readBlock: (block: number) => Uint8Array): Uint8Array[];
 }
 

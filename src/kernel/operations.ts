@@ -56,7 +56,7 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
   }
 }
 
-/** The suspended function gets the error where it waits. It may catch the error and go on. */
+/** Throws MK_CANCELLED at the `await` of the suspended function, which may catch the error and continue. */
 function cancel(turn: ActiveTurn, id: number): void {
   const found = findWaitingCall(turn.state, id);
   if (found === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * Answers messages that only read, from the state of a node that runs elsewhere: it is still being loaded, turn by turn. Whatever a handler or a
- * hook changes all the same is undone.
+ * Replica reads: answers read-only messages from the state of a node that runs elsewhere, while its log is still being
+ * loaded turn by turn. If a handler or a hook changes the state anyway, the change is undone.
  */
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
@@ -19,7 +19,7 @@ export class StandbyReads {
   /** The turn up to which volatile fields are up to date. */
   #turn = 0;
 
-  /** The loader must have a state, and must show it. */
+  /** The loader must have loaded a state, and its `show` must have succeeded. */
   constructor(given: Kernel, loader: KernelLoader) {
     const kernel = coreOf(given);
     this.#kernel = kernel;
@@ -27,8 +27,8 @@ export class StandbyReads {
   }
 
   /**
-   * `wallMs`: the machine's time. Undefined if the message may write, waits for something, or may be the call of another user: only the
-   * node itself can answer that.
+   * `wallMs` is the machine's time. Returns undefined if the message may write, waits for something, or may be the call
+   * of another user: only the node itself can answer that.
    */
   answer(request: Omit<ExternalRequest, "kind" | "request">, wallMs: number): Outcome<unknown> | undefined {
     const { executor, options } = this.#kernel;
@@ -52,7 +52,7 @@ export class StandbyReads {
     }
   }
 
-  /** Brings volatile fields up to date. Returns why that fails. */
+  /** Brings volatile fields up to date. Returns the error as an outcome if that fails. */
   renew(wallMs: number): Outcome<unknown> | undefined {
     const { executor, executed } = this.#kernel;
     if (this.#turn === executed) return undefined;

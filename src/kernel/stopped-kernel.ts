@@ -1,7 +1,8 @@
 /**
- * Operations on a node that does not run (operations.ts): the same system turns, on the state as it was loaded, without
- * code of the program. They write the same records. What they make ready waits in the node's tables for the next start.
- * Until then the node's time stands still, so the next start knows as before how long the node was down.
+ * Runs operators' commands (operations.ts) on a node that is stopped. They are the same system turns as in a running
+ * node and write the same records, but run no code of the program. Work that they make ready waits in the node's tables
+ * for the next start. Until then the node's time stands still, so the next start knows as before how long the node was
+ * down.
  */
 import { assert } from "../base/assert.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
@@ -17,10 +18,10 @@ import type { SystemInput } from "../turn/running/turn-input.ts";
 
 export class StoppedKernel {
   readonly #kernel: KernelCore;
-  /** Goes into the first record. */
+  /** This event goes into the first record. */
   #event: RunEvent | undefined;
 
-  /** Call it after `finishForInspection`. */
+  /** The loader must have run `finishForInspection`. */
   constructor(given: Kernel, { recorded }: Pick<KernelLoader, "recorded">) {
     const kernel = coreOf(given);
     this.#kernel = kernel;
@@ -43,7 +44,7 @@ export class StoppedKernel {
       if (letter !== undefined) noteRetried(activeTurn("dead retry"), letter);
     };
     queue.addSystem({ ...input, run });
-    // Nothing else was put into the queue. An operation may continue in further turns.
+    // The queue contains only this operation. An operation may continue in further turns.
     for (let next = queue.next(); next !== undefined; next = queue.next()) {
       this.run(next.input as SystemInput);
       queue.consumed(next, false);

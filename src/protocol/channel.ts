@@ -1,9 +1,9 @@
 /**
- * The two directions between this node and one peer. Outgoing: numbered messages kept until the peer's acknowledgement
- * (K6), released only when the turn that sent them is durable (K2). Incoming: exactly the next number is accepted (K3, K4),
- * and acknowledged only when the turn that consumed it is durable (K5). Marks only rise (K7), until `reset`
- * begins the channel again at 1. Payloads are opaque. Sessions come and go (session.ts); a channel lasts as long as the
- * incarnations at both ends.
+ * A reliable, ordered channel between this node and one peer, with sequence numbers and cumulative acknowledgements.
+ * Outgoing: numbered messages kept until the peer's acknowledgement (K6), released only when the turn that sent them is
+ * durable (K2). Incoming: exactly the next number is accepted (K3, K4), and acknowledged only when the turn that
+ * consumed it is durable (K5). The watermarks only rise (K7), until `reset` begins the channel again at 1. Payloads are
+ * opaque. Sessions come and go (session.ts); a channel lasts as long as the incarnations at both ends.
  */
 import { assert } from "../base/assert.ts";
 import { Queue } from "../base/queue.ts";
@@ -14,17 +14,17 @@ import { Outbox } from "./outbox.ts";
 import type { OutboxWatch } from "./outbox-watch.ts";
 
 /**
- * In place of the peer's incarnation: it has changed, and messages that the peer never acknowledged are still being put
- * aside.
+ * Stands in for the peer's incarnation after that has changed, while the messages that the peer never acknowledged are
+ * still being moved to the dead letters.
  */
 export const endingIncarnation = "ending";
 
-/** What the inboxes of a node take in memory, each message counted with its overhead. */
+/** The memory that the inboxes of a node use, each message counted with its overhead. */
 export interface InboxShare {
   usedBytes: number;
 }
 
-/** What a message takes in memory beside its payload. */
+/** The memory that a message uses in addition to its payload. */
 const inboxOverheadBytes = 128;
 
 /** A message in an inbox. Its payload is `bytes` from `start` on. */
@@ -35,10 +35,10 @@ interface Received {
 
 export type Receipt = "accepted" | "duplicate" | "gap";
 
-/** How far a channel had come after a turn that may not be durable yet. */
+/** The watermarks of a channel after a turn that may not be durable yet. */
 export interface ChannelMarks {
   readonly channel: Channel;
-  /** How often its numbers had started again at 1. */
+  /** How often the channel's numbers had started again at 1. */
   readonly beginnings: number;
   readonly sent: number;
   readonly executed: number;
@@ -76,7 +76,7 @@ export class Channel {
 
   /** The messages from `acknowledged + 1` to `sent`. */
   readonly outbox: Outbox;
-  /** Of messages in the outbox, and in the inbox. */
+  /** The traces of the messages in the outbox and in the inbox. */
   readonly traces = { sent: new MessageTraces(), received: new MessageTraces() };
   #beginnings = 0;
   /** A turn of the current step has sent or consumed a message. */
@@ -108,7 +108,7 @@ export class Channel {
 
   // ---- incoming
 
-  /** The payload is `bytes` from `start` on. They must stay as they are until `copyInbox`. */
+  /** Accepts the next message. Its payload is `bytes` from `start` on, and must stay unchanged until `copyInbox`. */
   receive(number: number, bytes: Uint8Array, start: number): Receipt {
     if (number <= this.received) return "duplicate";
     if (number !== this.received + 1) return "gap";
@@ -142,19 +142,26 @@ export class Channel {
     assert(message !== undefined, "only a received message is consumed (K3)");
     this.#count(message.start - message.bytes.length - inboxOverheadBytes);
     if (this.inbox.length === 0) this.#kept.allReleased();
-    this.traces.received.forget(++this.executed);
+    this.executed++;
+    this.traces.received.forget(this.executed);
     assert(this.executed <= this.received, "a channel is consumed in sequence (K4)");
   }
 
   // ---- durability
 
-  /** At the end of a step: returns how far the channel is once the step's turns are durable. */
+  /**
+   * Returns the watermarks that the channel reaches when the turns of this step are durable. Called at the end of the
+   * step.
+   */
   takeMarks(): ChannelMarks {
     this.hasNewMarks = false;
     return { channel: this, beginnings: this.#beginnings, sent: this.sent, executed: this.executed };
   }
 
-  /** Everything up to these marks is durable: sent messages may leave, and consumed ones may be acknowledged. */
+  /**
+   * Called when everything up to these watermarks is durable: sent messages may leave, and consumed ones may be
+   * acknowledged.
+   */
   becomeDurable({ beginnings, sent, executed }: ChannelMarks): void {
     if (beginnings !== this.#beginnings) return;
     this.outbox.release(sent);
@@ -162,7 +169,7 @@ export class Channel {
     assert(this.consumed <= this.executed && this.released <= this.sent, "durable marks stay below executed ones (K7)");
   }
 
-  /** There is no session at the moment: frees the memory that only a session needs. */
+  /** Frees the memory that only a session needs. Called when the session has closed. */
   disconnected(): void {
     this.outbox.unload();
     this.#kept.forget();
@@ -186,10 +193,14 @@ export class Channel {
   }
 
   restoreConsumed(): void {
-    this.consumed = this.executed = ++this.received;
+    this.received++;
+    this.consumed = this.executed = this.received;
   }
 
-  /** The peer restarts with other data, or is forgotten: both directions start again at 1. Unacknowledged messages have been taken out before. */
+  /**
+   * Restarts both directions at 1, because the peer has other data now or was forgotten. The caller has taken out the
+   * unacknowledged messages.
+   */
   reset(incarnation: string): void {
     this.outbox.reset();
     this.inbox.clear();

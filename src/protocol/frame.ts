@@ -9,7 +9,7 @@ import type { Writer } from "../codec/writer.ts";
 export const protocolVersion = 3;
 const magic = 0x4e4b434d; // "MCKN"
 
-/** The lowest limit for messages that a node may have. With less, it could not be told why something failed. */
+/** The lowest limit for messages that a node may have. With a lower limit, an error message would not fit. */
 export const leastMaxMessageBytes = 300;
 
 export const frameType = { hello: 1, message: 2, acknowledgement: 3, ping: 4, pong: 5, goodbye: 6, rest: 7 } as const;
@@ -20,28 +20,37 @@ export const frameType = { hello: 1, message: 2, acknowledgement: 3, ping: 4, po
  */
 export const firstOptionalFrame = 64;
 
-/** The trace of the message with this number, which follows. */
+/** Carries the trace of the message that follows, with that message's number. */
 export const traceFrame = 64;
 
 /**
- * What became of the failed call whose outcome follows, in the message with this number: the error's code does not say it,
- * or something else.
+ * Says whether the failed call whose outcome follows has run, if the error's code does not imply that or implies the
+ * opposite. It carries the number of that message.
  */
 export const fateFrame = 65;
 
-/** Between the parts of one node, before any message: the number of parts, and the version of the sender's app. */
+/**
+ * Sent between the parts of one node before any message. It carries the number of parts, and the version of the
+ * sender's app.
+ */
 export const partFrame = 66;
 
-/** Between the parts of one node: about requests from outside. Drivers write and read it, and nothing of it is stored. */
+/**
+ * Carries forwarded requests and heartbeats between the parts of one node. Drivers write and read it, and nothing of it
+ * is stored.
+ */
 export const passedFrame = 67;
 
-/** The `tracestate` of the trace in the frame before. It has a frame of its own, which older nodes skip without losing the trace. */
+/**
+ * Carries the `tracestate` of the trace in the preceding frame. It has a frame of its own, which older nodes skip
+ * without losing the trace.
+ */
 export const traceStateFrame = 68;
 
 /**
- * Whether this frame says that the peer skips unknown frames. It is an acknowledgement of message 0, before everything
- * else on an open connection. Nodes of commit 1d47747 never send one, and ignore it. The greeting has no room for this:
- * they refuse a greeting that is longer or of another version.
+ * Whether this frame says that the peer skips unknown frames. The signal is an acknowledgement of message 0, before
+ * everything else on an open connection. Nodes of commit 1d47747 never send one, and ignore it. The greeting has no
+ * room for this: they refuse a greeting that is longer or of another version.
  */
 export function saysItSkips(type: number, reader: Reader): boolean {
   return type === frameType.acknowledgement && reader.remaining === 1 && reader.bytes[reader.at] === 0;

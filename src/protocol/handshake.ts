@@ -1,7 +1,7 @@
 /**
- * Judges a greeting: whether the two nodes may talk, whether one of them runs on older data, and which of two
- * connections between the same nodes stays. This file only decides; the kernel acts. The table of all cases is in
- * docs/internals/protocol.md, "Who knows whom".
+ * The rules of the handshake. Judges a greeting: whether the two nodes may talk, whether one of them runs on older
+ * data, and which of two connections between the same nodes stays. This file only decides; the kernel acts. The table
+ * of all cases is in docs/internals/protocol.md, "Who knows whom".
  */
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -11,7 +11,7 @@ import { beginningOf, isLater } from "./incarnation.ts";
 
 /**
  * Throws if this greeting ends the connection, with the reason. `proved`: the transport has proved the peer's key, so
- * each side may have its own names for nodes. Without it, names are the only way to tell nodes apart.
+ * each side may have its own names for nodes. Without that proof, names are the only way to tell nodes apart.
  */
 export function checkGreeting(
   hello: Hello,
@@ -100,12 +100,15 @@ export function judgeGreeting(hello: Hello, channel: Channel, { self, ended }: A
   if (channel.incarnation === "") return "meet";
   if (!knowsUs && knownIncarnation !== "" && spoken)
     throw rolledBack(`${node} knows this node only from before they exchanged messages: its data are older than that`);
-  // It has talked with another incarnation of this node, so it is not new.
+  // The peer has exchanged messages with another incarnation of this node, so the peer is not new.
   if (!mayReplace && hasTalked) throw otherData(node, incarnation, "this node", channel.incarnation);
   return "begin anew";
 }
 
-/** The node `who` runs as `incarnation`, which is not known to be later than the one that `peer` has met. */
+/**
+ * The error for a node `who` that runs as `incarnation`, which is not known to be later than the one that `peer` has
+ * met.
+ */
 function otherData(who: string, incarnation: string, peer: string, known: string): MaceKenError {
   const inWords = (each: string): string => {
     const ms = beginningOf(each);

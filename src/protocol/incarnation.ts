@@ -1,6 +1,7 @@
 /**
- * The time in an incarnation: when its data began, by birth, restore or `peers forget`. Of two incarnations of one node,
- * the later one is the right one. Those of 0.1.0 and 0.2.0 have no time, and these versions see only a string.
+ * Orders the incarnations (epochs) of a node by the time at which their data began: by birth, restore or
+ * `peers forget`. Of two incarnations, the later one is valid. Incarnations of 0.1.0 and 0.2.0 have no time, and these
+ * versions treat every incarnation as an opaque string.
  */
 
 const timeDigits = 9;
@@ -10,23 +11,23 @@ export function incarnationAt(unique: string, wallMs: number): string {
   return `${unique}_t${Math.max(0, Math.floor(wallMs)).toString(36).padStart(timeDigits, "0")}`;
 }
 
-/** Milliseconds since 1970; undefined if the incarnation does not say. */
+/** Returns the incarnation's time in milliseconds since 1970, or undefined if it has none. */
 export function beginningOf(incarnation: string): number | undefined {
   const digits = form.exec(incarnation)?.[2];
   return digits === undefined ? undefined : Number.parseInt(digits, 36);
 }
 
-/** One with a time counts as later than one without, which an earlier version has made. */
+/** An incarnation with a time counts as later than one without, because the latter comes from an earlier version. */
 export function isLater(incarnation: string, other: string): boolean {
   return (beginningOf(incarnation) ?? -1) > (beginningOf(other) ?? -1);
 }
 
-/** What tells the incarnation from all others, whatever its time. */
+/** Returns the random part of the incarnation, which identifies it regardless of its time. */
 export function uniquePartOf(incarnation: string): string {
   return form.exec(incarnation)?.[1] ?? incarnation;
 }
 
-/** The incarnation, later than those that it replaces, even if a clock was wrong. */
+/** Returns the incarnation with a time after all those that it replaces, even if a clock was wrong. */
 export function laterThan(incarnation: string, replaced: readonly string[]): string {
   const atMs = beginningOf(incarnation);
   if (atMs === undefined) return incarnation;

@@ -1,14 +1,15 @@
 /**
- * To which trace the messages of a channel belong, by number, for programs that are traced. A message carries its trace
- * in a frame of its own, which is only sent to peers that skip unknown frames. Nothing depends on it, so it is not
- * durable here: after a restart, the kernel finds the traces of calls in the heap (kernel/kernel-loader.ts).
+ * Trace context propagation: maps the numbers of a channel's messages to their traces. A message carries its trace in a
+ * frame of its own, which is only sent to peers that skip unknown frames. Correctness does not depend on traces, so
+ * they are not durable here: after a restart, the kernel finds the traces of calls in the heap
+ * (kernel/kernel-loader.ts).
  */
 
-/** Beyond that, messages begin traces of their own at the receiver. */
+/** The maximum number of traces for one channel. Further messages begin new traces at the receiver. */
 const most = 10_000;
 
 export const longestTrace = 100;
-/** As much as W3C Trace Context asks everybody to pass on. */
+/** The length that W3C Trace Context asks every implementation to propagate. */
 export const maxTraceStateLength = 512;
 
 /** A trace is a `traceparent`, and then a space and a `tracestate` if there is one. */

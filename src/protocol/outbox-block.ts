@@ -23,7 +23,7 @@ export function encodeBlock(first: number, payloads: readonly Uint8Array[]): Uin
   return writer.view();
 }
 
-/** A block that was read back. It is fastest to read its messages in order. */
+/** A block that was read back from disk. Its messages are read fastest in order. */
 export class LoadedBlock {
   readonly stored: StoredBlock;
   readonly #bytes: Uint8Array;
@@ -46,7 +46,7 @@ export class LoadedBlock {
     return reader;
   }
 
-  /** The payload of a message; a view. */
+  /** Returns the payload of a message, as a view of the block's bytes. */
   payloadOf(number: number): Uint8Array {
     assert(number >= this.stored.first && number <= this.stored.last, "the message is in this block");
     if (number < this.#next) {

@@ -1,15 +1,18 @@
 /**
- * What the outboxes of a node share: how much may wait, in memory and in all, and which outboxes need attention. Each
- * outbox enters itself here; the kernel acts.
+ * The state that the outboxes of a node share: their limits for backpressure and for spilling to disk, and which
+ * outboxes need attention. Each outbox registers itself here, and the kernel acts on that.
  */
 import type { Outbox } from "./outbox.ts";
 
 export interface OutboxLimits {
-  /** For the messages to one peer, wherever they are. Above it, requests from outside cannot send more to that peer. */
+  /**
+   * The limit for the messages to one peer, in memory and on disk together. Above it, requests from outside cannot send
+   * more to that peer.
+   */
   readonly softBytes: number;
-  /** For the messages to one peer in memory. */
+  /** The limit for the messages to one peer in memory. */
   readonly memoryBytes: number;
-  /** For the messages to all peers in memory. Above it, each outbox keeps only `spareBytes`. */
+  /** The limit for the messages to all peers in memory. Above it, each outbox keeps only `spareBytes`. */
   readonly nodeMemoryBytes: number;
   readonly spareBytes: number;
 }
@@ -26,7 +29,10 @@ export class OutboxWatch {
   readonly wanting = new Set<Outbox>();
   /** Blocks that no outbox needs any more. */
   dropped: number[] = [];
-  /** Set with each new entry above. The kernel clears it when it has nothing left to do about them. */
+  /**
+   * Set whenever an outbox or a block is added to the collections above. The kernel clears it when it has handled them
+   * all.
+   */
   hasWork = false;
 
   constructor(limits: OutboxLimits) {

@@ -1,8 +1,8 @@
 /**
- * The messages to one peer that it has not acknowledged (K6): the newest in memory, older ones in blocks outside once
- * the memory limit is reached (docs/internals/protocol.md). A message leaves memory only when it is released and its
- * block is written; the turn log holds it as well until a snapshot names the block. Numbers and marks only rise (K7).
- * Payloads are opaque; this file does no I/O.
+ * The retransmission buffer for one peer: the messages that it has not acknowledged (K6). The newest are in memory, and
+ * older ones spill to blocks on disk once the memory limit is reached (docs/internals/protocol.md). A message leaves
+ * memory only when it is released and its block is written; the turn log holds it as well until a snapshot names the
+ * block. Numbers and watermarks only rise (K7). Payloads are opaque; this file does no I/O.
  */
 import { assert } from "../base/assert.ts";
 import { Queue } from "../base/queue.ts";
@@ -28,15 +28,15 @@ export class Outbox {
   /** Messages that are neither acknowledged nor in a block, the oldest first. */
   readonly #memory = new Queue<Uint8Array>();
   readonly #kept = new KeptBytes();
-  /** With `memoryOverheadBytes` for each message. */
+  /** The memory in use, including `memoryOverheadBytes` for each message. */
   memoryBytes = 0;
   #payloadBytes = 0;
-  /** The oldest first. Every message in a block is older than those in memory. */
+  /** The blocks on disk, the oldest first. Every message in a block is older than those in memory. */
   readonly #blocks: StoredBlock[] = [];
   #storedUpTo = 0;
   /** The block that is being written. Its messages stay in memory until that is done. */
   #writing: StoredBlock | undefined;
-  /** At most two: the one being read, and the next. */
+  /** The blocks in memory. There are at most two: the one being read, and the next. */
   readonly #loaded = new Map<number, LoadedBlock>();
   #reading: LoadedBlock | undefined;
   /** Blocks that were asked for and have not arrived. */
@@ -52,12 +52,12 @@ export class Outbox {
     return this.sent - this.acknowledged;
   }
 
-  /** Bytes of the payloads. Those of a block count until all of it is acknowledged. */
+  /** Bytes of the payloads. The payloads of a block count until the whole block is acknowledged. */
   get payloadBytes(): number {
     return this.#payloadBytes;
   }
 
-  /** What counts towards the quota. */
+  /** The bytes that count towards the quota. */
   get weightBytes(): number {
     return this.#payloadBytes + this.length * quotaOverheadBytes;
   }
@@ -77,7 +77,7 @@ export class Outbox {
     return this.sent;
   }
 
-  /** The turns that sent the messages up to `number` are durable: these may leave. */
+  /** Lets the messages up to `number` be sent, because their turns are durable. */
   release(number: number): void {
     assert(number <= this.sent, "only what was sent is released (K2)");
     this.released = Math.max(this.released, number);
@@ -101,7 +101,7 @@ export class Outbox {
     return this.#turnTo(number)?.payloadOf(number);
   }
 
-  /** For observers: like `payloadOf`, but it asks for no block. */
+  /** Like `payloadOf`, but never requests a block from disk, so that observers cause no I/O. */
   peek(number: number): Uint8Array | undefined {
     if (number > this.#storedUpTo) return this.payloadOf(number);
     const stored = this.#blocks.find(({ last }) => number <= last);
@@ -118,7 +118,8 @@ export class Outbox {
       if (block !== stored.block && block !== next?.block) this.#loaded.delete(block);
     this.#want(stored);
     if (next !== undefined) this.#want(next);
-    return (this.#reading = this.#loaded.get(stored.block));
+    this.#reading = this.#loaded.get(stored.block);
+    return this.#reading;
   }
 
   #want(stored: StoredBlock): void {
@@ -128,21 +129,21 @@ export class Outbox {
     this.#watch.enter(this, "wanting");
   }
 
-  /** The blocks to be read now. */
+  /** Removes and returns the blocks that should be read from disk now. */
   takeWanted(): readonly StoredBlock[] {
     const wanted = this.#wanted;
     this.#wanted = [];
     return wanted;
   }
 
-  /** A block was read. It is dropped if nothing needs it any more. */
+  /** Called when a block was read. The bytes are dropped if nothing needs it any more. */
   load(block: number, bytes: Uint8Array): void {
     const stored = this.#blocks.find((each) => each.block === block);
     if (!this.#awaited.delete(block) || stored === undefined) return;
     this.#loaded.set(block, new LoadedBlock(stored, bytes));
   }
 
-  /** No session reads messages at the moment: frees what was loaded for one. */
+  /** Frees the blocks that were loaded for a session, because no session reads messages at the moment. */
   unload(): void {
     this.#kept.forget();
     this.#reading = undefined;
@@ -152,8 +153,8 @@ export class Outbox {
   }
 
   /**
-   * The peer has durably consumed messages up to `number`. Returns false if that number was never released, which no
-   * honest peer says.
+   * Drops the messages up to `number`, which the peer has durably consumed. Returns false if that number was never
+   * released, which no honest peer says.
    */
   acknowledge(number: number): boolean {
     if (number > this.released) return false;
@@ -216,7 +217,9 @@ export class Outbox {
     return encodeBlock(first, payloads);
   }
 
-  /** The block was written, or could not be (`isKept` is false). Returns false if the block is not needed. */
+  /**
+   * Called when the block was written, or could not be (`isKept` is false). Returns false if the block is not needed.
+   */
   wrote(block: number, isKept: boolean): boolean {
     const writing = this.#writing;
     if (writing?.block !== block) return false;
@@ -253,9 +256,10 @@ export class Outbox {
     this.released = this.sent;
   }
 
-  /** All up to `number` were acknowledged or put aside. */
+  /** Drops the messages up to `number`, which were acknowledged or moved to the dead letters before the restart. */
   restoreAcknowledged(number: number): void {
-    assert(this.acknowledge(number), "only what is there was acknowledged");
+    const wasReleased = this.acknowledge(number);
+    assert(wasReleased, "only what is there was acknowledged");
   }
 
   /** Messages in memory, in order, which come after those in blocks. */
@@ -268,8 +272,8 @@ export class Outbox {
   }
 
   /**
-   * Takes the oldest messages out, released or not: at least one, if there is one. Undefined while they are being read
-   * from a block.
+   * Takes the oldest messages out, released or not: at least one, if there is one. Returns undefined while they are
+   * being read from a block.
    */
   takeOldest(maxMessages: number, maxBytes: number): Uint8Array[] | undefined {
     const taken: Uint8Array[] = [];
@@ -286,7 +290,7 @@ export class Outbox {
     return taken.length === 0 && this.length > 0 ? undefined : taken;
   }
 
-  /** Numbers start again at 1. Messages that are still here are dropped: if they are needed, take them out before. */
+  /** Restarts the numbers at 1 and drops all messages. Take them out first if they are needed. */
   reset(): void {
     this.unload();
     this.#memory.clear();

@@ -1,7 +1,8 @@
 /**
- * Decides whether a key that the transport has proved belongs to the peer that the other side claims to be. A peer's
- * key is pinned once, when this node dials the configured address, or from the configuration, and never changes by
- * itself. This file only decides; the kernel makes the key durable before it believes anything that the peer says.
+ * Key pinning (trust on first use): decides whether a key that the transport has proved belongs to the peer that the
+ * other side claims to be. A peer's key is pinned once, when this node dials the configured address, or from the
+ * configuration, and never changes by itself. This file only decides; the kernel makes the key durable before it
+ * believes anything that the peer says.
  */
 import { MaceKenError } from "../base/error.ts";
 

@@ -14,8 +14,8 @@ import { fateFrame, frameType, partFrame, traceFrame, traceStateFrame, writeHell
 export const frameOverheadBytes = 4096;
 
 /**
- * An acknowledgement waits until there is something else to send, or for the next tick. It is sent at once if it is due
- * for this many messages or bytes, because the other side has to keep them until then.
+ * Acknowledgements are delayed and piggybacked: one waits until there is something else to send, or for the next tick.
+ * It is sent at once if it is due for this many messages or bytes, because the other side has to keep them until then.
  */
 const unsaidMessages = 32;
 const unsaidBytes = 16 * 1024;
@@ -41,24 +41,30 @@ export class Session {
   #isAcknowledgementDue = false;
   /** Bytes received since the last acknowledgement. */
   #unsaidBytes = 0;
-  /** In monotonic ms: when something was last received, and, after a ping, by when something has to be received. */
+  /** The time of the last frame received, and the deadline for the next one after a ping, in monotonic ms. */
   lastReceivedAt: number;
   answerDueAt = Infinity;
-  /** The transport has not yet taken what was written: more would only pile up. */
+  /** Backpressure from the transport: it has not yet taken what was written, so more would only pile up. */
   congested = false;
-  /** There may be something to write at the end of the current step. */
+  /** The session may have something to write at the end of the current step. */
   isTouched = false;
   isClosed = false;
-  /** Whether the peer skips frames that it does not know (firstOptionalFrame). The first thing that it says shows it. */
+  /**
+   * Whether the peer skips frames that it does not know (firstOptionalFrame). Its first frame after the handshake shows
+   * that.
+   */
   peerSkips: "unknown" | "yes" | "no" = "unknown";
   #isAsked = false;
   /** The peer is a part of the same node, and is not known to run this version of the app yet: messages wait. */
   isHeldBack = false;
-  /** Told by the peer of a message that is still to come. */
+  /** The contents of the last `fateFrame`, which apply to a message that is still to come. */
   heardFate: { readonly number: number; readonly fate: number } | undefined;
   readonly #fateAt: (payload: Uint8Array) => number;
 
-  /** `fateAt`: where a payload holds a byte that only peers know which skip unknown frames; 0 if nowhere (turn/state/payload.ts). */
+  /**
+   * `fateAt` returns the offset of a byte in the payload that older peers must not see, or 0 if there is none
+   * (turn/state/payload.ts).
+   */
   constructor(
     connection: number,
     dialled: string | undefined,
@@ -82,7 +88,7 @@ export class Session {
     this.#frame(() => writeHello(this.output, hello));
   }
 
-  /** The handshake is done: continues after the last message that the peer has received. */
+  /** Opens the session after the handshake. Sending continues after the last message that the peer has received. */
   open(channel: Channel, peer: Hello): void {
     this.channel = channel;
     this.#cursor = Math.max(peer.received, channel.acknowledged) + 1;
@@ -154,7 +160,7 @@ export class Session {
       if (state !== "") this.#about(traceStateFrame, () => output.string(state));
     }
     if (peerSkips === "yes" && fate !== undefined) this.#about(fateFrame, () => output.u8(fate));
-    // Peers of the first release say nothing by themselves.
+    // A peer of the first release sends no frame unasked, so ping it to learn which kind it is.
     if (peerSkips === "unknown" && !this.#isAsked) this.#frame(() => output.u8(frameType.ping));
     this.#isAsked = true;
     return peerSkips !== "unknown";
@@ -167,7 +173,9 @@ export class Session {
     this.#endFrame(at);
   }
 
-  /** Whether the acknowledgement is sent now. Alone in a write, it would cost both sides as much as a message does. */
+  /**
+   * Whether the acknowledgement is sent now. In a write of its own, it would cost both sides as much as a message does.
+   */
   #mustAcknowledge({ consumed, released }: Channel): boolean {
     const unsaid = consumed - this.#acknowledgementSent;
     return (
@@ -184,23 +192,26 @@ export class Session {
     this.#unsaidBytes += bytes;
   }
 
-  /** Messages were consumed, and the peer does not know it yet. */
+  /** Whether messages were consumed that the peer has no acknowledgement for. */
   get owesAcknowledgement(): boolean {
     return this.channel !== undefined && this.#acknowledgementSent < this.channel.consumed;
   }
 
-  /** The acknowledgement must not wait any longer. */
+  /** Makes the next `fill` send the delayed acknowledgement. */
   acknowledgeSoon(): void {
     this.#isAcknowledgementDue = true;
   }
 
-  /** A duplicate arrived: the peer did not get the acknowledgement. */
+  /** Repeats the acknowledgement, because a duplicate shows that the peer did not get it. */
   acknowledgeAgain(): void {
     this.#acknowledgementSent = 0;
     this.#isAcknowledgementDue = true;
   }
 
-  /** Asks the peer for a sign of life. If a ping is open already, this can only move its deadline forward. */
+  /**
+   * Sends a heartbeat that the peer has to answer by `dueAt`. If a ping is already open, this can only make its
+   * deadline earlier.
+   */
   ping(dueAt: number): void {
     const isAsked = this.answerDueAt !== Infinity;
     this.answerDueAt = Math.min(this.answerDueAt, dueAt);
@@ -211,7 +222,7 @@ export class Session {
     this.#frame(() => this.output.u8(frameType.pong));
   }
 
-  /** Nothing is on its way in either direction, and nothing was received for `idleMs`. */
+  /** Whether nothing is in flight in either direction, and nothing was received for `idleMs`. */
   isIdle(now: number, idleMs: number): boolean {
     const { channel } = this;
     if (channel === undefined || this.congested || now - this.lastReceivedAt < idleMs) return false;
@@ -222,7 +233,7 @@ export class Session {
     );
   }
 
-  /** This side closes because there is nothing to say. */
+  /** Tells the peer that this side closes the connection because it is idle. */
   rest(): void {
     this.#frame(() => this.output.u8(frameType.rest));
   }
@@ -242,7 +253,7 @@ export class Session {
     this.#endFrame(at);
   }
 
-  /** For the frames of every turn, where a closure would cost more than the frame. */
+  /** Begins a frame of this type. Returns the offset of its length prefix, for `#endFrame`. */
   #beginFrame(type: number): number {
     const at = this.output.leaveRoom(4);
     this.output.u8(type);

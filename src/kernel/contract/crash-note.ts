@@ -1,6 +1,7 @@
 /**
- * Where a process writes down what it is running, so that the next one learns what ended it. Nothing waits for a sync:
- * what a process has written outlives it. Only a process that follows an unclean stop writes anything.
+ * The port for detecting poison messages: a process writes down what it is running, so that the next process learns
+ * what crashed it. No write waits for a sync, because the operating system keeps what a crashed process has written.
+ * Only a process that follows an unclean stop writes anything.
  */
 
 /** `input` names one input or effect, in one line; `handler` is what runs, for people. */
@@ -9,19 +10,25 @@ export interface Attempt {
   readonly handler: string;
 }
 
-/** What a process was running when it ended. `error`: for which it ended, with its stack, if it could still say so. */
+/**
+ * What a process was running when it ended. `error` is the fatal error with its stack, if the process could still write
+ * it.
+ */
 export interface Ending extends Attempt {
   readonly error?: string;
 }
 
 export interface CrashNote {
-  /** To write takes a millisecond and not some microseconds, so only a process in a crash loop does it. */
+  /** Set if a write takes a millisecond instead of microseconds. Such a note is only written in a crash loop. */
   readonly isSlow?: boolean;
-  /** Undefined if nothing was running when the last process ended, or nobody has written it down. */
+  /**
+   * What the previous process was running when it ended. It is undefined if nothing was running, or nothing was written
+   * down.
+   */
   readonly found: Ending | undefined;
   /** Call it before the first turn, if anything is to be written. */
   prepare?(): Promise<void>;
-  /** Undefined: nothing is running. Returns when the note would outlive the process. */
+  /** Writes down what is running, or undefined for nothing. Returns when the note would outlive the process. */
   write(running: Ending | undefined): void;
   close?(): void;
 }
@@ -34,7 +41,7 @@ export function isWorthwhile({ isSlow = false }: CrashNote, uncleanStops: number
   return uncleanStops > (isSlow ? 1 : 0);
 }
 
-/** The effect itself, which runs outside of turns. */
+/** Names the run of an effect's function, which happens outside of turns. */
 export function runOf({ key, name }: { readonly key: string; readonly name: string }): Attempt {
   return { input: `run of effect ${key}`, handler: `the effect ${name}` };
 }

@@ -1,7 +1,7 @@
 /**
- * The effects that a kernel asks its driver to perform, in list order. None waits for durability any more (K2). If another
- * process can take the log, `answer` and `dial` still wait for the lease. The bytes of `append` are a view that is valid
- * until the next step.
+ * The effects that a kernel asks its driver to perform, in list order. No effect has to wait for durability any more
+ * (K2). If another process can take the log, `answer` and `dial` still wait for the lease. The bytes of `append` are a
+ * view that is valid until the next step.
  */
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -17,7 +17,10 @@ export type KernelEffect =
    * send `drained`.
    */
   | { readonly kind: "transmit"; readonly connection: number; readonly bytes: Uint8Array; readonly more: boolean }
-  /** The other side has sent a valid greeting, so its frames may now be this long. `part`: which one it is, if it is of this node. */
+  /**
+   * The other side has sent a valid greeting, so its frames may now be this long. `part` is the peer's index if it is a
+   * part of this node.
+   */
   | { readonly kind: "admit"; readonly connection: number; readonly maxFrameBytes: number; readonly part?: number }
   /** A frame of another part that is meant for the driver (driver/passed-requests.ts). */
   | { readonly kind: "passed"; readonly connection: number; readonly frame: Uint8Array }
@@ -62,7 +65,7 @@ export type KernelEffect =
   | { readonly kind: "abandon"; readonly key: string }
   /** Send a `tick` no later than this many ms from now. */
   | { readonly kind: "alarm"; readonly afterMs: number }
-  /** Turns are waiting: send a `tick` as soon as other inputs have had their chance. */
+  /** Turns are ready to run: send a `tick` as soon as other inputs have had their chance. */
   | { readonly kind: "again" }
   | { readonly kind: "note"; readonly note: Note };
 

@@ -1,6 +1,6 @@
 /**
- * All inputs of `Kernel.step`. Each one comes with the time (kernel-clock.ts). Beside them, a driver calls `addRequest`,
- * `end` and `continueAfterEnd`. What a turn consumes is another thing, a TurnInput.
+ * All inputs of `Kernel.step`. Each one comes with the time (kernel-clock.ts). Beside them, a driver calls
+ * `addRequest`, `end` and `continueAfterEnd`. The input that a turn consumes is a different type, TurnInput.
  */
 import type { AsyncContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -40,7 +40,7 @@ export type KernelInput =
   | { readonly kind: "durable"; readonly turn: number }
   /** A request from outside: HTTP or a client in this process. */
   | ExternalRequest
-  /** An effect ended, well or badly. */
+  /** An effect has succeeded or failed. */
   | { readonly kind: "effectDone"; readonly key: string; readonly outcome: Outcome<unknown> }
   /** Memory has become short, or there is enough again. */
   | { readonly kind: "memory"; readonly verdict: MemoryVerdict }
@@ -64,9 +64,9 @@ export interface ExternalRequest {
   /** The caller, if the program has authenticated it. */
   readonly caller?: Caller | undefined;
   readonly mustRead?: MustRead | undefined;
-  /** The trace of what asks, if the program is traced (TurnTracer). */
+  /** The caller's trace, if the program is traced (TurnTracer). */
   readonly trace?: string | undefined;
-  /** That of the caller, if it is in this process: the request's handler runs there. */
+  /** The caller's async context, if the caller is in this process. The request's handler runs in that context. */
   readonly context?: AsyncContext | undefined;
   /** The keys of the effects that wait for the answer (node/effects/asking-effects.ts). */
   readonly effects?: string | undefined;
@@ -98,18 +98,18 @@ export interface Repetition {
 export interface Caller {
   /** What the program knows about the caller: the handler's `this.turn.sender.user`. */
   readonly user: unknown;
-  /** Short and unique. The request's key belongs to it. */
+  /** A short, unique ID of the user. Idempotency keys are scoped to it. */
   readonly id: string;
 }
 
 export type Operation =
   | { readonly kind: "retryDeadLetter"; readonly id: number }
   | { readonly kind: "dropDeadLetter"; readonly id: number }
-  /** `key`: the node's own, of an effect that is under way. */
+  /** `key` is the key that the node has given to an effect that is under way. */
   | { readonly kind: "dropEffect"; readonly key: string }
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string }
   | { readonly kind: "forgetPeer"; readonly peer: string }
-  /** `id`: of the suspended call, as `maceken calls ls` shows it. */
+  /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
   | { readonly kind: "cancelCall"; readonly id: number };
 
 export interface TimeOfStep {
@@ -117,7 +117,7 @@ export interface TimeOfStep {
   readonly monotonicMs: number;
   /** Milliseconds since 1970, according to the machine. */
   readonly wallMs: number;
-  /** Given when a node starts. Without it, node time does not follow when the wall clock is set. */
+  /** The driver passes this when a node starts. Without it, node time does not follow when the wall clock is set. */
   readonly machine?: MachineRun;
 }
 

@@ -1,6 +1,6 @@
 /**
  * The options of a kernel: the app, the nodes that may connect, the source of randomness, and limits with their
- * defaults. Also the kernel's counters.
+ * defaults. This file also has the port for the memory gauge, and the kernel's counters.
  */
 import type { NodePart } from "../../base/part.ts";
 import type { OutboxLimits } from "../../protocol/outbox-watch.ts";
@@ -9,12 +9,15 @@ import type { CrashNote } from "./crash-note.ts";
 import type { TurnTracer, TurnWatch } from "../../turn/running/turn-ports.ts";
 
 export interface KernelOptions {
-  /** Of a part: its own name, such as `carts.3`. The other parts have to be among the peers that it dials. */
+  /**
+   * The node's name. A part has its own name, such as `carts.3`, and the other parts have to be among the peers that it
+   * dials.
+   */
   readonly name: string;
   readonly part?: NodePart | undefined;
   readonly app: AppDefinition;
   readonly peering: Peering;
-  /** 0 <= x < 1. */
+  /** Returns a random number x with 0 <= x < 1. */
   random(): number;
   /** Returns an incarnation that was never used before. Called at birth and when a peer is forgotten. */
   newIncarnation(): string;
@@ -28,11 +31,11 @@ export interface KernelOptions {
    * "rolling": the driver asks for slices. Default "off".
    */
   readonly audit?: "full" | "rolling" | "off";
-  /** For development: notes name code that is needlessly slow. */
+  /** In development, this makes the kernel report code that is needlessly slow. */
   readonly givesHints?: boolean;
   /**
-   * False in simulations. The outline (turn/state/code-outline.ts) depends on which classes the process has loaded, and a
-   * seed must take the same course in every process.
+   * Simulations set this to false. The outline (turn/state/code-outline.ts) depends on which classes the process has
+   * loaded, and a seed must take the same course in every process.
    */
   readonly keepsOutline?: boolean;
   /**
@@ -40,19 +43,22 @@ export interface KernelOptions {
    * their code.
    */
   readonly drains?: boolean;
-  /** The app may be older than the data: whoever starts it has said so. */
+  /** Allows a rollback: the operator has confirmed that the app may be older than the data. */
   readonly takesBack?: boolean;
-  /** Notified of each handler that runs. */
+  /** The watch is notified of each handler that runs. */
   readonly watch?: TurnWatch;
   readonly tracer?: TurnTracer | undefined;
-  /** Without one, an input that ends the process is tried again and again. */
+  /** Without a crash note, a poison message crashes the process at every start. */
   readonly crashNote?: CrashNote | undefined;
-  /** Without one, the kernel assumes that there is enough memory. */
+  /** Without a gauge, the kernel assumes that there is enough memory. */
   readonly memory?: MemoryGauge | undefined;
 }
 
 export interface MemoryVerdict {
-  /** Why requests are refused, and those of peers stay in their inboxes; undefined when they are accepted. */
+  /**
+   * The reason why requests from outside are refused and requests of peers stay in their inboxes. It is undefined when
+   * there is enough memory.
+   */
   readonly shortage: string | undefined;
   /** Only system turns run, such as operators' commands, and no effect starts. */
   readonly isPaused: boolean;
@@ -86,14 +92,14 @@ export interface Peering {
   readonly key: string;
   /** Names that may connect. */
   readonly listed: Names;
-  /** Those of them with an address, which this node dials. */
+  /** The listed peers that have an address, which this node dials. */
   readonly dials: Names;
   /**
-   * Those of `dials` that are other nodes and were given no address. They are dialled once they have published one. That may be out of reach from here,
-   * so this node never lets their connections rest.
+   * The peers in `dials` that are other nodes and have no configured address. They are dialled once they have published
+   * one. That address may be unreachable from here, so this node never closes their idle connections.
    */
   readonly sought?: Names | undefined;
-  /** Those whose key the configuration gives. */
+  /** The configured keys of peers, by name. */
   readonly keys: Pick<ReadonlyMap<string, string>, "get" | "has">;
   /** The key that a peer has published with its address. It counts only until one is pinned. */
   readonly publishedKey?: ((peer: string) => string | undefined) | undefined;
@@ -109,11 +115,11 @@ export interface Peering {
 export const noPeers: Peering = { key: "", listed: new Set(), dials: new Set(), keys: new Map(), acceptsAny: false };
 
 export interface KernelLimits {
-  /** Turns in one step. The limit lets groups form and gives other inputs their chance. */
+  /** The maximum number of turns in one step. The limit lets groups form and gives other inputs their chance. */
   readonly turnsPerStep: number;
   /**
-   * How many more times a peer's message, a timer or a continuation is tried after its handler threw. Then it is
-   * parked.
+   * How many more times a peer's message, a timer or a continuation is tried after its handler threw. After that, the
+   * input is parked.
    */
   readonly retryAttempts: number;
   readonly retryDelaysMs: readonly number[];
@@ -132,15 +138,15 @@ export interface KernelLimits {
   /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
   readonly maxSuspended: number;
   /**
-   * Limits for dead letters of the node: how many, and what they take together. When one is reached, an input that would
-   * become a letter keeps its place and is tried again. Dead letters of lost peers, and of inputs that end the process,
-   * are exempt.
+   * Limits for dead letters of the node: how many, and how many bytes they take together. When one is reached, an input
+   * that would become a letter keeps its place and is tried again. Dead letters of lost peers, and of inputs that end
+   * the process, are exempt.
    */
   readonly maxDeadLetters: number;
   readonly maxDeadLetterBytes: number;
-  /** Bytes of one message between nodes. */
+  /** The maximum size of one message between nodes. */
   readonly maxMessageBytes: number;
-  /** How many times an input may end the process before it is parked. */
+  /** How many times an input (a poison message) may crash the process before it is parked. */
   readonly deathsBeforeParked: number;
   /** How many inputs are written down after an unclean stop, before they run (deadly-inputs.ts). */
   readonly watchedInputs: number;
@@ -150,15 +156,15 @@ export interface KernelLimits {
    */
   readonly outboxQuotaBytes: number;
   /**
-   * How much of that may be in memory for one peer, and for all peers together. When all together exceed their limit,
-   * each peer may only keep `outboxSpareBytes` there. The rest is in blocks outside of memory.
+   * How much of an outbox may be in memory for one peer, and for all peers together. When all together exceed their
+   * limit, each peer may only keep `outboxSpareBytes` there. The rest is in blocks outside of memory.
    */
   readonly outboxMemoryBytes: number;
   readonly nodeOutboxMemoryBytes: number;
   readonly outboxSpareBytes: number;
   /**
-   * The interval between dials to a peer that cannot be reached, unless many are away (dialling.ts). It does not grow with
-   * time: a peer that is back must not wait for a back-off.
+   * The interval between dials to a peer that cannot be reached, unless many are away (dialling.ts). There is no
+   * exponential backoff, so that a peer that is back does not have to wait.
    */
   readonly redialDelayMs: number;
   /** A connection without traffic for this long is closed, if each side can dial the other. */
@@ -215,7 +221,7 @@ export interface KernelCounters {
   duplicates: number;
   received: number;
   sent: number;
-  /** Found by the audit. */
+  /** The number of writes that the audit has found and the barrier had missed. */
   untrackedWrites: number;
 }
 

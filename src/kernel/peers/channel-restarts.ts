@@ -3,8 +3,8 @@
  * data or is forgotten, and when this node was restored from a backup. All of this happens inside turns, so it is
  * durable before anything builds on it, and callers that waited for the peer are notified in the turn that resets the
  * numbers. Messages that the peer never acknowledged become dead letters, in several turns if there are many. Until
- * this is done, the channel is marked as ending, and a recovery continues the work (K6). protocol/handshake.ts decides
- * when a channel restarts; introductions.ts asks it.
+ * this is done, the channel is marked as ending, and a recovery continues the work (K6). introductions.ts decides when
+ * a channel restarts, by the rules of protocol/handshake.ts.
  */
 import { type NodePart, otherParts } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -59,7 +59,7 @@ export class ChannelRestarts {
 
   // ---- the reasons, each handled inside a turn
 
-  /** A greeting contained the peer's incarnation: its first one, or another one than `before`. */
+  /** Stores the incarnation from the peer's greeting, which is its first one or differs from `before`. */
   learnIncarnation(peer: string, before: string, incarnation: string): void {
     const { channels, executed, state } = this.#kernel;
     const channel = channels.getOrCreate(peer);
@@ -83,8 +83,8 @@ export class ChannelRestarts {
   }
 
   /**
-   * The operator has removed the peer. Its name may come back with another key, and the peer sees a new incarnation of
-   * this node.
+   * Removes the peer at an operator's request. Its name may come back with another key, and the peer sees a new
+   * incarnation of this node.
    */
   forgetPeer(peer: string): void {
     const { channels, executed, state, options } = this.#kernel;
@@ -104,8 +104,8 @@ export class ChannelRestarts {
   }
 
   /**
-   * Called in the first turn after a restore: restarts all channels. Once that is durable, this does nothing. The parts of a node are
-   * always set back together, so their channels with each other go on.
+   * Called in the first turn after a restore: restarts all channels. Once that is durable, this does nothing. The parts
+   * of a node are always restored together, so their channels with each other continue.
    */
   restoredAs(drawn: string): void {
     const { channels, executed, state, options } = this.#kernel;
@@ -185,7 +185,7 @@ export class ChannelRestarts {
     channels.noteMeeting(channel, true, executed);
     touch(getOrCreateHistory(state, peer)).begun++;
     executor.losePeer(peer);
-    // Dial the peer even if it rests, so that it is notified of the restart.
+    // Dial the peer even if its connection was closed as idle, so that it is notified of the restart.
     this.#kernel.peers.wake(peer);
   }
 
@@ -197,7 +197,7 @@ export class ChannelRestarts {
     });
   }
 
-  /** Messages of the channel have come into memory. */
+  /** Called when a block of the channel's messages was loaded, for which a restart may be waiting. */
   loaded(channel: Channel): void {
     if (this.#underWay.has(channel)) this.#queue(channel);
   }

@@ -1,7 +1,8 @@
 /**
- * Decides when to dial which peer. One that cannot be reached is dialled every 25 ms, or every 2 ms for each peer that is
- * away if that is longer; more slowly after a refusal; and not at all while both sides rest because neither has anything
- * to say. Opens no connections: the driver does.
+ * The reconnect policy: decides when to dial which peer. An unreachable peer is dialled every 25 ms, or every 2 ms
+ * times the number of unreachable peers if that is longer. After a refusal the backoff is a second. A resting peer,
+ * whose connection was closed as idle, is not dialled until there is something to send. The driver opens the
+ * connections.
  */
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits, Names, Peering } from "../contract/kernel-options.ts";
@@ -18,7 +19,7 @@ export interface Failing {
  * 500 dials a second in all.
  */
 const delayPerPeerMs = 2;
-/** The interval after either side has refused the connection: trying sooner would only fill the log. */
+/** The backoff after either side has refused the connection: trying sooner would only fill the log. */
 const refusedDelayMs = 1000;
 /** After this many failed dials in a row, a peer is reported as unreachable. */
 const notedFailures = 40;
@@ -33,7 +34,10 @@ export class Dialling {
   readonly #emit: (effect: KernelEffect) => void;
   readonly #note: (note: Note) => void;
   readonly #failures = new Map<string, Failing>();
-  /** Peers that rest. With `restsFirst` it holds the peers that do not rest any more, because most never connect. */
+  /**
+   * The resting peers. With `restsFirst`, the set instead holds the peers that no longer rest, because most never
+   * connect.
+   */
   readonly #changed = new Set<string>();
 
   /** `restsFirst`: all peers rest at first, as if they had connected before and had nothing to say. */
@@ -62,7 +66,7 @@ export class Dialling {
     else this.#emit({ kind: "dial", peer, delayMs });
   }
 
-  /** The peer has published an address. */
+  /** Called when the peer has published an address. */
   placed(peer: string, isConnected: boolean): void {
     if (this.#unplaced.delete(peer) && !isConnected) this.dial(peer, 0);
   }
@@ -108,12 +112,12 @@ export class Dialling {
     this.#setResting(peer, false);
   }
 
-  /** Neither side has anything to say, and either can dial the other. */
+  /** Marks the peer as resting: the connection was idle, and either side can dial the other when it needs to. */
   rest(peer: string): void {
     this.#setResting(peer, true);
   }
 
-  /** Something waits for the peer, and there is no connection to it. */
+  /** Dials a resting peer, because something waits for it. */
   wake(peer: string): void {
     if (!this.isResting(peer)) return;
     this.#setResting(peer, false);

@@ -1,21 +1,27 @@
 /**
- * Limits how much memory one peer's waiting messages may take. When a peer's inbox holds more than its share, the node
- * stops reading that peer's connection until the inbox is down to half of the share. No message is refused, and nothing
- * here waits for an outbox, so two nodes cannot end up waiting for each other: turns go on, and they drain the inbox.
+ * Backpressure on peers, with a high and a low watermark: limits how much memory one peer's waiting messages may take.
+ * When a peer's inbox holds more than its share, the node stops reading that peer's connection until the inbox is down
+ * to half of the share. No message is refused, and nothing here waits for an outbox, so two nodes cannot end up waiting
+ * for each other: turns go on, and they drain the inbox.
  */
 import type { Session } from "../../protocol/session.ts";
 import type { InboxShare } from "../../protocol/channel.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 
 export interface InboxLimits {
-  /** For the messages of one peer that wait for their turns. */
+  /** The limit for the messages of one peer that wait for their turns. */
   readonly inboxMemoryBytes: number;
-  /** For those of all peers together. When they need more, each peer may only have `inboxSpareBytes`. */
+  /**
+   * The limit for the messages of all peers together. When they need more, each peer may only have `inboxSpareBytes`.
+   */
   readonly nodeInboxMemoryBytes: number;
   readonly inboxSpareBytes: number;
 }
 
-/** How often a peer whose connection is not read gets a pong, so that it does not take this node for dead. */
+/**
+ * How often a peer whose connection is not read gets a pong as a heartbeat, so that it does not consider this node
+ * dead.
+ */
 const signEveryMs = 5_000;
 
 export class InboxPressure {
@@ -44,7 +50,7 @@ export class InboxPressure {
     return this.#paused.has(session);
   }
 
-  /** A message has arrived: stops reading the connection if the inbox is over its limit. */
+  /** Called when a message has arrived: stops reading the connection if the inbox is over its limit. */
   received(session: Session, now: number): void {
     if (session.channel!.inboxWeightBytes <= this.#limitBytes() || this.#paused.has(session)) return;
     this.#paused.set(session, now);

@@ -1,9 +1,9 @@
 /**
- * Finds out which node is at the other end of a connection, and what the two nodes know of each other. This file checks
- * the keys that peers have proved, pins the key of a peer that is met for the first time, and sends and judges
- * greetings, the first frames on a connection (K3, K6: no session opens if the numbers in them do not fit). It only
- * decides; peers.ts closes the connections. Everything that is learned about a peer gets a turn of its own, which is
- * durable before this node says anything that depends on it.
+ * Runs the handshake: finds out which node is at the other end of a connection, and what the two nodes know of each
+ * other. This file checks the keys that peers have proved, pins the key of a peer that is met for the first time, and
+ * sends and judges greetings, the first frames on a connection (K3, K6: no session opens if the numbers in them do not
+ * fit). It only decides; peers.ts closes the connections. Everything that is learned about a peer gets a turn of its
+ * own, which is durable before this node says anything that depends on it.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { indexOfPart } from "../../base/part.ts";
@@ -37,7 +37,10 @@ export interface IntroductionPorts {
  */
 export type GreetingAnswer = "open" | "close" | "wait" | "postpone";
 
-/** So often a peer that is sought may connect before its key is published or read. Then it is refused, and learns why. */
+/**
+ * How many times a peer without a configured address may connect before its published key is known. After that it is
+ * refused, and is given the reason.
+ */
 const mostUnplaced = 100;
 
 export class Introductions {
@@ -48,7 +51,7 @@ export class Introductions {
   /** Peers whose last greeting seemed to come from older data. */
   readonly #doubted = new Set<string>();
 
-  /** How often each has connected while its key was not known. */
+  /** How often each peer has connected while its key was not known. */
   readonly #unplaced = new Map<string, number>();
 
   constructor(kernel: IntroductionPorts, closePeer: (peer: string) => void) {
@@ -77,8 +80,8 @@ export class Introductions {
     // If the peer also knows this node only by its address, it will close this connection. Learn its key now: there is
     // no later chance.
     if (this.#checkKey(session, channel) === "pin" && !peering.keys.has(peer)) this.#learnKey(peer, session.key);
-    // Do not greet the peer before their meeting is durable: it would start to send at once, and nothing may be read
-    // from it until then.
+    // Do not greet the peer before the first contact is durable: the peer would start to send at once, and nothing may
+    // be read from it until then.
     return channel.metTurn <= durable;
   }
 
@@ -135,7 +138,7 @@ export class Introductions {
     });
   }
 
-  /** Runs in a turn of its own, one at a time for each peer. */
+  /** Queues `run` as a system turn, unless one is already queued for this peer. */
   #learn(peer: string, what: string, run: () => void): void {
     if (this.#learning.has(peer)) return;
     this.#learning.add(peer);

@@ -1,14 +1,14 @@
 /**
- * Moves messages that wait for peers between memory and blocks outside of it. While an outbox holds more than its share
+ * Spills messages that wait for peers to blocks on disk, and loads them back. While an outbox holds more than its share
  * of memory, this asks the driver to write blocks; when a session wants to send messages from a block, it asks for the
  * block to be read. Only the timing is decided here: the outboxes keep track of the messages (K6), and the driver
- * stores the blocks. Also tells the operator of outboxes that are nearly full.
+ * stores the blocks. This file also warns the operator of outboxes that are nearly full.
  */
 import type { Outbox } from "../../protocol/outbox.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 
-/** How long to wait after a block could not be written: there may be room again. */
+/** The backoff after a block could not be written, after which the disk may have space again. */
 const retryMs = 1000;
 /** An outbox that holds less than this in memory is written into a snapshot as it is. */
 const lightBytes = 1024 * 1024;

@@ -1,8 +1,8 @@
 /**
- * Connections to peers: one session for each peer, frames in and out, idle and dead connections. introductions.ts
- * decides which node is at the other end, and the channels (protocol/) decide what is sent when. Nothing here can make
- * a message leave early (K2), be consumed twice (K3) or get lost (K6). Anything malformed closes its connection and
- * changes nothing.
+ * Manages the connections to peers: one session for each peer, frames in and out, heartbeats, and timeouts for idle and
+ * dead connections. introductions.ts decides which node is at the other end, and the channels (protocol/) decide what
+ * is sent when. Nothing here can make a message leave early (K2), be consumed twice (K3) or get lost (K6). Anything
+ * malformed closes its connection and changes nothing.
  */
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -43,10 +43,12 @@ export interface PeerPorts extends IntroductionPorts {
 const watchEveryMs = 1_000;
 const pingAfterMs = 5_000;
 const answerWithinMs = 10_000;
-/** For a connection that the peer wants to replace by a new one: it may be alive at this end only. */
+/** The shorter timeout for a connection that the peer wants to replace, because that connection may be half-open. */
 const doubtedAnswerWithinMs = 2_000;
 const greetingTimeoutMs = 10_000;
-/** A node moves when its process has been silent for a second. */
+/**
+ * A failover happens after a second of silence, so a connection that was silent this long belongs to the old process.
+ */
 const movedAfterMs = 900;
 /** Requests from outside and their answers travel between parts, and may be longer than messages. */
 const partFrameBytes = 2 ** 31 - 1;
@@ -58,7 +60,7 @@ export type Reach =
   | { readonly state: "unreachable"; readonly sinceMs: number; readonly reason: string };
 
 export class Peers {
-  /** Whether there is a connection. Without one, `flush` and `becameDurable` have nothing to do. */
+  /** Whether there is a connection. Without a connection, `flush` and `becameDurable` have nothing to do. */
   hasWork = false;
   /** By name, the version of the app that each other part of this node had on its last connection. */
   readonly partVersions = new Map<string, number>();
@@ -86,7 +88,7 @@ export class Peers {
   readonly #mayRest = new Set<Session>();
   #restCheckAt = 0;
   readonly #pressure: InboxPressure;
-  /** The channel that has got messages in this step. All frames of a step are from one connection. */
+  /** The channel that has received messages in this step. All frames of a step are from one connection. */
   #receiving: Channel | undefined;
 
   constructor(kernel: PeerPorts, emit: (effect: KernelEffect) => void) {
@@ -133,7 +135,7 @@ export class Peers {
     if (!this.#open.has(peer)) this.#redial(peer);
   }
 
-  /** The peer has published another address. Its new process may have connected already. */
+  /** Called when the peer has published another address. Its new process may have connected already. */
   moved(peer: string): void {
     const session = this.#open.get(peer);
     this.#dialling.placed(peer, session !== undefined);
@@ -143,7 +145,7 @@ export class Peers {
     if (session.dialled === undefined) this.#redial(peer);
   }
 
-  /** The connection may be alive at this end only. */
+  /** Pings the peer with a short timeout, because the connection may be half-open. */
   #doubt(session: Session): void {
     session.ping(this.#now() + doubtedAnswerWithinMs);
     this.#watched.add(session);
@@ -245,7 +247,7 @@ export class Peers {
     if (type === frameType.hello) {
       const hello = readHello(reader);
       reader.expectEnd();
-      // A second greeting: what the two nodes know of each other has changed since the first.
+      // A second greeting means that what the two nodes know of each other has changed since the first.
       if (session.isOpen) return this.#close(session);
       session.peerGreeting = hello;
       this.#welcome(session, hello, false);
@@ -323,7 +325,10 @@ export class Peers {
     }
   }
 
-  /** A newer version may send what an older one does not understand. Inside one process, that cannot happen. */
+  /**
+   * Holds back messages to a part that runs an older version of the app, because it may not understand them. A node in
+   * one piece never has this problem.
+   */
   #meetPart(session: Session, count: number, version: number): void {
     const { options, state } = this.#kernel;
     if (count !== options.part!.count) throw partsDiffer(session.peer!, count, options.part!.count);
@@ -379,7 +384,10 @@ export class Peers {
   #welcome(session: Session, hello: Hello, wasPostponed: boolean): void {
     const answer = this.#introductions.answer(session, hello, wasPostponed);
     if (answer === "close") return this.#close(session);
-    if (answer === "postpone") return void this.#postponed.add(session);
+    if (answer === "postpone") {
+      this.#postponed.add(session);
+      return;
+    }
     this.#touchSession(session);
     if (answer === "wait") return;
     const channel = this.#kernel.channels.getOrCreate(session.peer!);
@@ -400,8 +408,8 @@ export class Peers {
   }
 
   /**
-   * Whether two parts have dialled each other at once, and the other connection is going to be kept. This one must not
-   * open for a moment: requests without a key would fail with it.
+   * Whether two parts have dialled each other at once, and the other connection is going to be kept. This connection
+   * must not open even briefly, because forwarded requests without a key would fail when it closes.
    */
   #isAboutToLose(session: Session, hello: Hello): boolean {
     if (session.dialled !== undefined || !this.#introductions.isPart(session.peer!)) return false;
@@ -415,10 +423,8 @@ export class Peers {
 
   #admit(session: Session, channel: Channel, hello: Hello): void {
     const { peer } = channel;
-    assert(
-      this.#kernel.channels.acknowledge(channel, Math.min(hello.consumed, channel.released)),
-      "the greeting's numbers were checked",
-    );
+    const isPossible = this.#kernel.channels.acknowledge(channel, Math.min(hello.consumed, channel.released));
+    assert(isPossible, "the greeting's numbers were checked");
     this.#kernel.counters.retransmitted += Math.max(
       0,
       Math.min(channel.transmitted, channel.released) - Math.max(hello.received, channel.acknowledged),
@@ -470,7 +476,7 @@ export class Peers {
     return session !== undefined && this.#pressure.isPaused(session);
   }
 
-  /** The channel's marks have moved, so its session may have something to write. */
+  /** Called when the channel's watermarks have moved, so that its session may have something to write. */
   touch(channel: Channel): void {
     const session = this.#open.get(channel.peer);
     if (session !== undefined) this.#touchSession(session);
@@ -501,7 +507,7 @@ export class Peers {
   }
 
   /**
-   * Called at the end of a step: one write for each session that has something to send. Returns when the next tick is
+   * Emits one write for each session that has something to send, at the end of a step. Returns when the next tick is
    * needed.
    */
   flush(): number {
@@ -581,7 +587,10 @@ export class Peers {
     this.#restIdle();
   }
 
-  /** Another part may owe answers to requests of which only the driver knows. */
+  /**
+   * Whether the session needs no heartbeats. A session with another part always does, because that part may owe answers
+   * to forwarded requests, of which only the driver knows.
+   */
   #owesNothing({ answerDueAt, channel }: Session): boolean {
     const { acknowledged, released, peer } = channel!;
     return answerDueAt === Infinity && acknowledged === released && !this.#introductions.isPart(peer);
@@ -599,7 +608,7 @@ export class Peers {
     }
   }
 
-  /** A message was sent to a name that nobody configured. It is kept, and the operator is warned once. */
+  /** Warns the operator once if a message was sent to a name that nobody configured. The message is kept. */
   warnUnknown(node: string): void {
     if (!this.#open.has(node) && !this.#warned.has(node) && !this.#introductions.isListed(node)) this.#warn(node);
   }

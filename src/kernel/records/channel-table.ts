@@ -72,10 +72,12 @@ export class ChannelTable {
   }
 
   #introduce(channel: Channel): number {
-    const index = this.#byIndex.push(channel) - 1;
+    const index = this.#byIndex.length;
+    this.#byIndex.push(channel);
+    channel.recordIndex = index;
     const { peer, incarnation, key } = channel;
     this.#introductions.push({ index, peer, incarnation, key, reset: false });
-    return (channel.recordIndex = index);
+    return index;
   }
 
   #noteIntroduction(channel: Channel, reset: boolean): void {
@@ -93,8 +95,8 @@ export class ChannelTable {
   }
 
   /**
-   * The peer has durably consumed its messages up to `number`. Returns false if this node never released that message:
-   * no honest peer acknowledges it.
+   * Applies the peer's acknowledgement of the messages up to `number`. Returns false if this node never released that
+   * message: no honest peer acknowledges it.
    */
   acknowledge(channel: Channel, number: number): boolean {
     if (number <= channel.acknowledged) return true;
@@ -105,8 +107,8 @@ export class ChannelTable {
   }
 
   /**
-   * Also called when messages of the channel's outbox were put aside in this turn. For a recovery they count as
-   * acknowledged.
+   * Puts the channel's acknowledged number into the next record. This is also called when messages of the outbox became
+   * dead letters in this turn, because a recovery treats those as acknowledged.
    */
   noteAcknowledged(channel: Channel): void {
     if (channel.hasNewAcknowledgement) return;
@@ -115,9 +117,9 @@ export class ChannelTable {
   }
 
   /**
-   * Acknowledgements to write with the next record. They never get a record of their own: if a crash loses one, the
-   * peer repeats it in its next greeting. Until then, a recovered node only believes that messages are still waiting
-   * which have in fact arrived.
+   * Returns the acknowledgements to piggyback on the next record. They never get a record of their own: if a crash
+   * loses one, the peer repeats it in its next greeting. Until then, a recovered node only believes that messages are
+   * still waiting which have in fact arrived.
    */
   takeAcknowledged(): RecordHead["acknowledged"] {
     if (this.#acknowledged.length === 0) return none;

@@ -1,7 +1,8 @@
 /**
- * Encodes and decodes checkpoint records. There is one for each turn, with everything that the turn changed: the input
- * consumed, the messages sent, counters, time, and the heap's patch (K1). Sequence numbers of these messages are not
- * written, because they follow from the order of the records. The layout is in docs/internals/state-format.md.
+ * Encodes and decodes checkpoint records, the entries of the write-ahead log. There is one record for each turn, with
+ * everything that the turn changed: the input consumed, the messages sent, counters, time, and the heap's patch (K1).
+ * Sequence numbers of these messages are not written, because they follow from the order of the records. The layout is
+ * in docs/internals/state-format.md.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -17,13 +18,13 @@ import type { StoredBlock } from "../../protocol/outbox-block.ts";
  */
 export const recordFormat = 2;
 /**
- * That of a part of a node. The bytes are the same, but versions that know no parts must not open them: they would take
- * the part for the whole node.
+ * The format that a part of a node writes. The bytes are the same, but versions that know no parts must not open them:
+ * they would take the part for the whole node.
  */
 export const partRecordFormat = 3;
 /**
- * That of a record whose patch has only the end of a string (heap/images/logged-texts.ts). Each such record says so, and
- * no other does, so older versions can read a log without any.
+ * The format of a record whose patch has only the end of a string (heap/images/logged-texts.ts). Each such record says
+ * so, and no other does, so older versions can read a log without any.
  */
 export const appendingRecordFormat = 4;
 const newestFormat = appendingRecordFormat;
@@ -83,12 +84,12 @@ export interface RecordHead {
   readonly consumed: number | undefined;
   readonly sent: readonly { readonly index: number; readonly payload: Uint8Array }[];
   /**
-   * Channels whose messages up to this number the peer has consumed, or this node has put aside, if the records before
-   * do not say so.
+   * New acknowledgements: the peer has consumed the channel's messages up to this number, or this node has made them
+   * dead letters.
    */
   readonly acknowledged: readonly { readonly index: number; readonly upTo: number }[];
   readonly run: RunEvent | undefined;
-  /** For people: the name of what ran, if nothing else in the record shows it. */
+  /** The name of the handler that ran, for display, if nothing else in the record shows it. */
   readonly label: string | undefined;
 }
 
@@ -263,7 +264,7 @@ export class RecordNames {
   readonly #numbers = new Map<string, number>();
   readonly #names: string[] = [];
 
-  /** Records written from now on will be read without the earlier ones. */
+  /** Restarts the numbering, because the records from now on may be read without the earlier ones. */
   beginAnew(): void {
     this.#numbers.clear();
     this.#names.length = 0;

@@ -1,8 +1,8 @@
 /**
- * Keeps account of the runs of the process, from the events in the node's records: whether the last run was stopped
- * cleanly, how many in a row were not, and how often an input or effect has ended the process. The ledger is
- * recovered from records and snapshots like everything else, and grows only after an unclean stop. deadly-inputs.ts acts
- * on it.
+ * Detects crash loops. Keeps account of the runs of the process, from the events in the node's records: whether the
+ * last run was stopped cleanly, how many in a row were not, and how often an input or effect has ended the process. The
+ * ledger is recovered from records and snapshots like everything else, and grows only after an unclean stop.
+ * deadly-inputs.ts acts on it.
  */
 import type { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
@@ -33,7 +33,7 @@ const maxRemembered = 1_000;
 const codes = { ended: 0, began: 1, attempt: 2, over: 3, parked: 4 } as const;
 
 export class RunLedger {
-  /** The last run of the process was stopped cleanly. False while one is going on. */
+  /** The last run of the process was stopped cleanly. This is false during a run. */
   ended = false;
   /** How many short runs of the process in a row were not stopped cleanly. */
   uncleanStops = 0;
@@ -44,7 +44,10 @@ export class RunLedger {
   /** How many times each input or effect has ended the process. */
   readonly deaths = new Map<string, number>();
 
-  /** Called for each record, written or recovered. `now`: node time of the record; `before`: of the one before it. */
+  /**
+   * Called for each record, written or recovered. `now` is the node time of the record, and `before` that of the
+   * previous record.
+   */
   note(event: RunEvent | undefined, now: number, before: number): void {
     const { attempt } = this;
     if (event === undefined && attempt === undefined) return;

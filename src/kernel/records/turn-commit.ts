@@ -61,13 +61,14 @@ export class TurnCommit {
   }
 
   /**
-   * A snapshot begins. A recovery from it reads only the records after it, so those must not depend on earlier ones.
+   * Called when a snapshot begins. A recovery from the snapshot reads only the later records, so these must not depend
+   * on earlier ones.
    */
   snapshotBegins(): void {
     this.#names.beginAnew();
   }
 
-  /** `input`: the input that the turn consumes, so that the record can say in words what ran. */
+  /** Begins a record. `input` is the input that the turn consumes, from which the record gets its label. */
   begin(input?: TurnInput): void {
     assert(this.#start < 0, "one record at a time");
     this.#label = input === undefined ? undefined : inWords(input);
@@ -80,7 +81,10 @@ export class TurnCommit {
     this.#start = -1;
   }
 
-  /** `consumed`: the channel whose message this turn has consumed (K3). `run`: see run-ledger.ts. */
+  /**
+   * Completes the record. `consumed` is the channel whose message this turn has consumed (K3), and `run` an event for
+   * run-ledger.ts.
+   */
   commit(
     turn: number,
     lastId: number,

@@ -1,8 +1,8 @@
 /**
- * The queue of executed turns that are not durable yet, and of everything that has to wait until they are: messages to
- * peers (K2), acknowledgements (K5), answers and effects (K2, K10). The turns of one step go to the disk
- * together and are one entry. The queue also counts their bytes, so that turns stop during a long sync before they fill
- * the memory.
+ * Output commit: the queue of executed turns between the durable and the executed watermark, and of everything that has
+ * to wait until they are durable: messages to peers (K2), acknowledgements (K5), answers and effects (K2, K10). The
+ * turns of one step go to the disk together and are one entry. The queue also counts their bytes, so that backpressure
+ * stops turns during a long sync, before they fill the memory.
  */
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
@@ -24,7 +24,7 @@ export class UnsyncedTurns<Output> {
   readonly #steps = new Queue<Step<Output>>();
   #newest: Step<Output> | undefined;
   #bytes = 0;
-  /** Collected in the current step. */
+  /** The channels and outputs that were collected in the current step. */
   #channels: readonly Channel[] = none;
   #outputs: readonly Output[] = none;
 
@@ -36,14 +36,14 @@ export class UnsyncedTurns<Output> {
   }
 
   /**
-   * No turn runs until some of these are durable. Ordinary syncs take less than a millisecond and never come near the
-   * limit.
+   * Whether so many bytes wait for the disk that no turn may run. Ordinary syncs take less than a millisecond and never
+   * come near the limit.
    */
   get isFull(): boolean {
     return this.#bytes > this.#maxBytes;
   }
 
-  /** A turn of this step has sent a message on the channel, or consumed one. */
+  /** Called when a turn of this step has sent a message on the channel, or consumed one. */
   addChannel(channel: Channel): void {
     if (channel.hasNewMarks) return;
     channel.hasNewMarks = true;

@@ -61,12 +61,12 @@ const waitingFactor = 8;
  * because each file costs a sync.
  */
 const fileBytes = 1024 * 1024;
-/** How long to wait after a file could not be written: there may be room again. */
+/** The backoff after a file could not be written, after which the disk may have space again. */
 const retryMs = 1000;
 const visitedPerTurn = 10_000;
 
 export class AnswerStorage {
-  /** Whether `flush` has anything to look at. */
+  /** Whether `flush` may have anything to do. */
   hasWork = true;
   readonly #limits: AnswerLimits;
   readonly #ports: AnswerPorts;
@@ -96,8 +96,8 @@ export class AnswerStorage {
   }
 
   /**
-   * An earlier version kept answers of any length in memory, which they may nearly fill. While they are being moved
-   * out, the node accepts nothing else.
+   * Whether the long answers of an earlier version are still being moved out of memory. They may nearly fill it, so the
+   * node accepts no requests until they are gone.
    */
   get isSorting(): boolean {
     return this.#unsorted !== undefined;
@@ -128,7 +128,7 @@ export class AnswerStorage {
     this.hasWork = true;
   }
 
-  /** More long answers are in memory than should be. */
+  /** Whether the long answers in memory exceed their limit. */
   #isFull(): boolean {
     const { answers } = this.#ports.state();
     return answers !== undefined && answers.memoryBytes > this.#limits.answerMemoryBytes;
@@ -161,13 +161,16 @@ export class AnswerStorage {
       writer.blob(bytes);
       moving.push({ key, bytes });
     }
-    if (moving.length === 0) return void (this.#notBefore = this.#ports.now() + retryMs);
+    if (moving.length === 0) {
+      this.#notBefore = this.#ports.now() + retryMs;
+      return;
+    }
     const file = ++this.#lastFile;
     this.#writing = { file, answers: moving, bytes: writer.length };
     this.#ports.emit({ kind: "writeAnswers", file, bytes: writer.view() });
   }
 
-  /** The file is durable, or there was no room for it. */
+  /** Called when the file is durable, or when there was no space for it. */
   wrote(file: number, isKept: boolean): void {
     const writing = this.#writing;
     if (writing?.file !== file) return;
@@ -186,7 +189,7 @@ export class AnswerStorage {
     let live = 0;
     for (const [at, answer] of moving.entries()) {
       const entry = state.keys.get(answer.key);
-      // It may have been forgotten meanwhile, and the key used again.
+      // The answer may have expired in the meantime, and its key may have been used again.
       if (entry?.answer !== answer.bytes) continue;
       answers.memoryBytes -= answer.bytes.length;
       touch(entry).answer = file * answersInFile + at;
@@ -200,14 +203,17 @@ export class AnswerStorage {
     this.#writing = undefined;
   }
 
-  // ---- and back
+  // ---- from files back into memory
 
   /** Reads the answer to this request from its file. */
   read(request: number, place: number): void {
     const file = Math.floor(place / answersInFile);
     const waiting = this.#reading.get(file);
     const one = { request, at: place % answersInFile };
-    if (waiting !== undefined) return void waiting.push(one);
+    if (waiting !== undefined) {
+      waiting.push(one);
+      return;
+    }
     this.#reading.set(file, [one]);
     this.#ports.emit({ kind: "readAnswers", file });
   }
@@ -234,7 +240,7 @@ export class AnswerStorage {
     });
   }
 
-  /** Returns whether that was all. */
+  /** Converts the next batch of answers to bytes. Returns true when no answers are left. */
   #sortSome(unsorted: Iterator<[string, KeyState]>): boolean {
     const state = this.#ports.state();
     const answers = getOrCreateAnswers(state);
@@ -255,7 +261,7 @@ export class AnswerStorage {
 
 const scratch = new Writer(1024);
 
-/** Leaves its bytes in the scratch buffer. */
+/** Whether the answer is long. If it is, its encoded bytes are left in `scratch`. */
 function isLong(outcome: Outcome<unknown>): boolean {
   const value = outcome.ok ? outcome.value : outcome.error;
   if (typeof value === "number" || value === null || value === undefined) return false;

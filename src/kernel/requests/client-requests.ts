@@ -1,7 +1,8 @@
 /**
- * Requests from outside (K10), over HTTP or from clients in this process: whether they are accepted, idempotency
- * keys, client sessions, and which callers in this process wait for which answer. Without a key a request runs at most once. With a key, a repeated
- * request gets the same answer again, also after a crash.
+ * Admission control and deduplication for requests from outside (K10), over HTTP or from clients in this process:
+ * whether they are accepted, idempotency keys, client sessions, and which callers in this process wait for which
+ * answer. Without a key a request runs at most once. With a key, a repeated request gets the same answer again, also
+ * after a crash.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -114,7 +115,10 @@ export class ClientRequests {
     return { kind: "join" };
   }
 
-  /** Whether a request whose key its caller does not have may be the call of another user. `stored`: its `keyOf`. */
+  /**
+   * Whether a request whose key its caller does not have may be the call of another user. `stored` is the request's
+   * `keyOf`.
+   */
   #isOfOtherUser({ key, caller, repetition }: ExternalRequest, stored: string, state: NodeState): boolean {
     if (repetition?.mustBeKnown === true) return true;
     return caller !== undefined && key !== undefined && isPageKey(key) && !this.#pageKeys.claim(key, stored, state);
@@ -126,7 +130,10 @@ export class ClientRequests {
     else waiters.push(request);
   }
 
-  /** The state names only the first request with each key. The others that have waited in `earlier` wait here too. */
+  /**
+   * Takes over the duplicate requests that wait in `earlier`, because the state names only the first request with each
+   * key.
+   */
   joinFrom(earlier: ClientRequests, stillWaits: (request: number) => boolean): void {
     for (const [key, requests] of earlier.#waiters)
       for (const request of requests) if (stillWaits(request)) this.#join(key, request);
@@ -142,8 +149,8 @@ export class ClientRequests {
 }
 
 /**
- * Whether the request also acknowledges an answer that is still kept: then it frees as much as it takes, and may run
- * although the limit is reached.
+ * Whether the request also acknowledges an answer that is still kept. Such a request frees as much as it takes, and may
+ * run although the limit is reached.
  */
 function forgetsOne({ session }: ExternalRequest, { keys, sessions }: NodeState): boolean {
   const known = session === undefined ? undefined : sessions.get(session.id);

@@ -1,13 +1,16 @@
 /**
- * Finds out whether another user has the Idempotency-Key of a page's call (K10). Keys belong to users, and a browser sends a
- * repetition with whichever login it has by then, so the call would run once for each user. Stores nothing: the keys stay
- * in their users' name spaces, where every version of the node finds them.
+ * Finds out whether another user has the Idempotency-Key of a page's call (K10). Keys belong to users, and a browser
+ * sends a repetition with whichever login it has by then, so the call would run once for each user. This index is not
+ * stored: the keys stay in their users' name spaces, where every version of the node finds them.
  */
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isPageKey } from "../../turn/state/request-keys.ts";
 
 export class PageKeys {
-  /** For each key of a page, the key under which it was last stored. That may have been undone or have expired since. */
+  /**
+   * For each key of a page, the key under which it was last stored. That entry may have been undone or have expired
+   * since.
+   */
   #stored: Map<string, string> | undefined;
 
   /**
@@ -15,7 +18,8 @@ export class PageKeys {
    * be in the state yet.
    */
   claim(given: string, stored: string, { keys }: NodeState): boolean {
-    // Building the index again drops what has expired. It happens seldom enough to cost a few steps for each key.
+    // Building the index again drops what has expired. Rebuilds are rare, so their amortised cost is a few steps for
+    // each key.
     if (this.#stored === undefined || this.#stored.size > 1.25 * keys.size + 1_000) this.#stored = indexOf(keys.keys());
     const earlier = this.#stored.get(given);
     if (earlier !== undefined && keys.has(earlier)) return false;

@@ -1,7 +1,7 @@
 /**
  * Checks an app against recovered data before any turn runs: versions, services, classes, and the methods that timers,
- * continuations, deferred messages and messages of the node to itself refer to. If something does not fit, it throws an
- * error with the list, and the data stay as they were.
+ * continuations, deferred messages and messages of the node to itself refer to. If something does not fit, the check
+ * throws an error that lists it, and the data stay as they were.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
@@ -47,7 +47,10 @@ export interface StoredData {
   readonly changes: readonly ClassChange[];
 }
 
-/** `takesBack`: an older version of the app may start. What only the newer one has is then lost. */
+/**
+ * `takesBack`: an older version of the app may start. The services and work that only the newer version has are then
+ * lost.
+ */
 export function checkApp({ state, missing, changes }: StoredData, app: AppDefinition, takesBack: boolean): AppFit {
   demandVersion(state, app, takesBack);
   const isWayBack = app.version < state.version;
@@ -92,7 +95,8 @@ export function checkApp({ state, missing, changes }: StoredData, app: AppDefini
 }
 
 /**
- * Adds the functions of held calls that can go on. Returns those that cannot: a dead letter does not prevent the start.
+ * Adds the functions of held calls that can go on. Returns those that cannot, because a dead letter does not prevent
+ * the start.
  */
 function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
   const stuck: string[] = [];
@@ -105,7 +109,7 @@ function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
   return stuck;
 }
 
-/** `part`: as which one the data were opened. Errors: MK_PARTS_DIFFER. */
+/** Checks that the data belong to `part`, as which they were opened. Errors: MK_PARTS_DIFFER. */
 export function demandPart({ part: stored }: NodeState, name: string, part: NodePart | undefined): void {
   if (stored?.count !== part?.count) throw partsDiffer(part?.node ?? name, stored?.count ?? 1, part?.count ?? 1);
   if (stored?.index !== part?.index)
@@ -114,7 +118,7 @@ export function demandPart({ part: stored }: NodeState, name: string, part: Node
     });
 }
 
-/** Errors: MK_VERSION_LOWER. */
+/** Refuses an app that is older than the data, unless this is a rollback. Errors: MK_VERSION_LOWER. */
 export function demandVersion(state: NodeState, app: AppDefinition, takesBack: boolean): void {
   if (app.version < state.version && !takesBack)
     throw new MaceKenError(
@@ -124,8 +128,8 @@ export function demandVersion(state: NodeState, app: AppDefinition, takesBack: b
 }
 
 /**
- * Initialisers are written for new objects and for data of earlier versions. For data of a later one they would replace what that version has
- * stored in another way.
+ * Refuses a rollback that would add fields. Initialisers are written for new objects and for data of earlier versions.
+ * In data of a later version, they would replace what that version has stored in another form.
  */
 function checkFields({ version }: NodeState, app: AppDefinition, changes: readonly ClassChange[]): void {
   const list = changes.flatMap(({ name, added, objects }) =>
@@ -254,7 +258,7 @@ function checkClasses(
   );
 }
 
-/** For values whose classes need a call of `persistent`, which is what the program lacks. */
+/** Returns a remedy if classes are missing only because the program does not call `persistent` for them. */
 function remedyFor(missing: readonly { readonly name: string }[]): { remedy?: string } {
   const calls = missing
     .filter(({ name }) => isContentName(name))

@@ -1,11 +1,11 @@
 /**
- * Finds inputs that end the process, so that none can do it again and again. After an unclean stop, each input is
- * written down before its turn runs (crash-note.ts). What the next process finds there is counted, in the log, and an
- * input that has ended the process too often is parked instead of run. Effects are counted in the same way
- * (node/effects/effect-watch.ts).
+ * Detects poison messages: inputs that crash the process, and would otherwise cause a crash loop. After an unclean
+ * stop, each input is written down before its turn runs (crash-note.ts). The next process counts the input that it
+ * finds there, in the log, and an input that has ended the process too often is parked instead of run. Effects are
+ * counted in the same way (node/effects/effect-watch.ts).
  *
- * How many inputs are written down grows with each unclean stop in a row: somebody who kills the process at random slows
- * the node down for a moment, and what comes late after each start is still found.
+ * How many inputs are written down grows with each unclean stop in a row: a random kill slows the node down only for a
+ * moment, and a poison message that comes late after each start is still found.
  */
 import { handlerOf } from "../../turn/running/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -15,7 +15,7 @@ import type { NextTurn, TurnQueue } from "../waiting/turn-queue.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { digestOfKey, fingerprintOf } from "../../turn/state/request-keys.ts";
 
-/** Stands before the queue after a start. */
+/** Sits between the kernel and its queue after a start, and decides which inputs may run. */
 export interface InputFilter {
   /** The input that may run now; undefined when none may. */
   next(): NextTurn | undefined;
@@ -23,7 +23,7 @@ export interface InputFilter {
   ran(): void;
   /** Called when no turn runs for now. */
   pauses(): void;
-  /** Nothing runs until more is durable. */
+  /** Whether inputs have to wait until more turns are durable. */
   readonly isWaiting: boolean;
 }
 
@@ -40,16 +40,16 @@ export interface DeadlyInputPorts {
   noteRun(event: RunEvent): void;
   /** Consumes the input without running it, and keeps it as a dead letter. */
   parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void;
-  /** Undefined once nothing has to be written down any more. */
+  /** The active filter. It removes itself once no input has to be written down any more. */
   filter: InputFilter | undefined;
 }
 
-/** With each further unclean stop in a row, so many times as many inputs are written down. */
+/** Each further unclean stop in a row multiplies the number of inputs that are written down by this factor. */
 const growth = 4;
-/** Where it takes long to write an input down, so many times fewer are. */
+/** With a slow crash note, the number of inputs that are written down is divided by this factor. */
 const slower = 10;
 
-/** The filter of a node that is stopped: nothing runs any more. */
+/** The filter of a node that is stopped, which lets no input run. */
 export const nothingRuns: InputFilter = { next: () => undefined, ran: () => {}, pauses: () => {}, isWaiting: true };
 
 export class DeadlyInputs implements InputFilter {
@@ -57,16 +57,19 @@ export class DeadlyInputs implements InputFilter {
   readonly #note: CrashNote | undefined;
   /** No turn runs before this one is durable. At first it is the record that says that this run of the process has begun. */
   #waitsFor: number;
-  /** What the node has given itself to do is durable up to this number; and up to which it is when the wait is over. */
+  /**
+   * The node's own messages and timers are durable up to `#durableId`, and will be up to `#nextDurableId` when the wait
+   * is over.
+   */
   #durableId = 0;
   #nextDurableId: number;
   /** How many more inputs are written down. */
   #left: number;
   #isWritten = false;
-  /** While an input runs that has ended the process before: the number of the turn before it. Otherwise 0. */
+  /** The number of the preceding turn while an input runs that has crashed the process before, and otherwise 0. */
   #executedBefore = 0;
 
-  /** `note`: undefined after a clean stop. */
+  /** `note` is undefined after a clean stop. */
   constructor(ports: DeadlyInputPorts, note: CrashNote | undefined) {
     this.#ports = ports;
     const { uncleanStops } = ports.ledger;
@@ -104,7 +107,7 @@ export class DeadlyInputs implements InputFilter {
         continue;
       }
       if (deaths !== undefined) {
-        // If its turn leaves a record, that follows this one, and it is not counted any more.
+        // If the input's turn writes a record, that record follows this one and clears the input's count of crashes.
         this.#ports.noteRun({ kind: "attempt", attempt });
         this.#executedBefore = this.#ports.executed;
       }
@@ -117,8 +120,8 @@ export class DeadlyInputs implements InputFilter {
   }
 
   /**
-   * If the process ends in the same round in which the node has sent itself a message, nothing is left of it, and the next
-   * time it may have another number. So in a crash loop such messages wait until they are durable.
+   * If the process ends in the same round in which the node has sent itself a message, the message is lost, and may
+   * have another number the next time. So in a crash loop such messages wait until they are durable.
    */
   #mayBeLost({ input }: NextTurn): boolean {
     const { ledger, executed, lastId } = this.#ports;
@@ -142,7 +145,10 @@ export class DeadlyInputs implements InputFilter {
     this.#note!.write(undefined);
   }
 
-  /** What has ended a process may come again, but after so long a run it is no part of a crash loop. */
+  /**
+   * Whether watching can end. An input that has crashed a process may come again, but after a long run that is not a
+   * crash loop.
+   */
   get #isOver(): boolean {
     const { clock, ledger } = this.#ports;
     return clock.now - ledger.beganAt >= longRunMs || (this.#left <= 0 && ledger.deaths.size === 0);
@@ -150,8 +156,8 @@ export class DeadlyInputs implements InputFilter {
 }
 
 /**
- * No two inputs of a node have the same name, except for requests that are equal or have the same key. Returns undefined
- * for what the system itself does, which never ends the process.
+ * No two inputs of a node have the same name, except for requests that are equal or have the same key. Returns
+ * undefined for system turns, which run no code of the program.
  */
 function nameOf({ input, channel }: NextTurn): string | undefined {
   if (input.kind === "system" || input.kind === "unusable") return undefined;

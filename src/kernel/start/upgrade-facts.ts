@@ -1,6 +1,6 @@
 /**
  * The changes that new code makes to stored data when a node starts, and the notes that report them to an operator.
- * These are only facts: nothing is decided here.
+ * This file only describes the changes, and decides nothing.
  */
 import type { Constant } from "../../heap/objects/shapes.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
@@ -9,9 +9,9 @@ import type { Note } from "../contract/kernel-effect.ts";
 
 /** Harm that is likely, but no reason to refuse the start. `upgrade --dry-run --strict` fails on it. */
 export interface UpgradeWarning {
-  /** For programs that read `--json`, such as "field-replaced". */
+  /** A stable name for programs that read `--json`, such as "field-replaced". */
   readonly kind: string;
-  /** It has no counts and no keys, so that it is the same in all parts of a node. */
+  /** The message has no counts and no keys, so that it is the same in all parts of a node. */
   readonly message: string;
   readonly remedy: string;
 }
@@ -29,7 +29,7 @@ export interface UpgradeFacts {
   readonly moved: readonly string[];
   /** Functions of held calls that cannot go on. */
   readonly stuck: readonly string[];
-  /** Known at the end of the first turn, because `upgraded` may remove their causes. */
+  /** The warnings are only known at the end of the first turn, because `upgraded` may remove their causes. */
   readonly warnings: readonly UpgradeWarning[];
 }
 
@@ -72,7 +72,7 @@ export function* changedConstantNotes(constants: readonly Constant[]): Iterable<
   }
 }
 
-/** False if the objects only lack fields. */
+/** Whether the class has changed. It has not if the only finding is that objects have unset fields. */
 function hasChanged({ name, storedName, added, dropped, left, unset, renamed }: ClassChange): boolean {
   return (
     unset.length === 0 ||
@@ -87,7 +87,7 @@ function describeUnset({ name, unset, objects }: ClassChange): string {
   return `${fields} ${unset.length === 1 ? "is" : "are"} undefined in ${objects === 1 ? "1 stored object" : `${objects} stored objects`}: only a constructor sets ${unset.length === 1 ? "it" : "them"}, and constructors do not run again. Give the class an initialiser, \`${unset[0]} = …\`, or set ${unset.length === 1 ? "it" : "them"} in \`upgraded\``;
 }
 
-/** `Bank: new notes, #seq; dropped #old (1 object)`. */
+/** Formats a change, for example as `Bank: new notes, #seq; dropped #old (1 object)`. */
 function describeClassChange({ name, storedName, objects, added, dropped, left, renamed = {} }: ClassChange): string {
   const parts = [
     ...Object.entries(renamed).map(([from, to]) => (to === null ? `deleted ${from}` : `renamed ${from} to ${to}`)),

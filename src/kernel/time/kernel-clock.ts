@@ -3,7 +3,7 @@
  * keys and `this.turn.now()` go by it. While the process runs, the monotonic clock advances it. After a stop, it
  * advances by the time that has passed according to the machine's clocks (time-away.ts). When the wall clock is set,
  * node time follows: forward at once, in a turn that gives timers the time they had left (clock-keeper.ts); back by
- * running slower, since it never goes back. Reads no clock itself.
+ * running slower (slewing), since it never goes back. Reads no clock itself.
  */
 import type { MachineRun, TimeOfStep } from "../contract/kernel-input.ts";
 import type { Jump, StoredClock } from "../../turn/state/node-state.ts";
@@ -17,7 +17,7 @@ export interface ClockMemory extends RecordedTime {
 /** How far timers have to be moved, so that each has the time left that it should have. */
 export interface TimerShift {
   readonly ms: number;
-  /** For timers that existed when the node started. */
+  /** The shift for timers that existed when the node started. */
   readonly olderMs: number;
 }
 
@@ -25,7 +25,7 @@ export interface TimerShift {
 const toleratedMs = 2_000;
 /** Node time follows a wall clock that was set once nobody has set it again for this long. */
 const settledMs = 10_000;
-/** If node time is further ahead than this, it stays ahead: it would take too long to lose the lead. */
+/** If node time is further ahead than this, it stays ahead, because slewing would take too long. */
 const mostLostMs = 24 * 3_600_000;
 /**
  * A machine without a good hardware clock gets the correct time within this period after its start. If the clock is set
@@ -33,8 +33,8 @@ const mostLostMs = 24 * 3_600_000;
  */
 const youngMs = 10 * 60_000;
 /**
- * Usually it gets the correct time within this period. Until then, timers wait that are due only according to such a
- * clock.
+ * Such a machine usually gets the correct time within this period. Until then, a timer waits if only the wall clock
+ * says that it is due.
  */
 const doubtedMs = 2 * 60_000;
 
@@ -79,7 +79,8 @@ export class KernelClock {
     this.#monotonicMs = this.#startedAt = this.#since = this.#leadSince = monotonicMs;
     this.#lead = time.wallMs - monotonicMs;
     this.#base = wallMs;
-    let [waitMs, caughtUpMs] = [0, 0];
+    let waitMs = 0;
+    let caughtUpMs = 0;
     if (memory !== undefined) {
       const { stored } = memory;
       const { ms, certainMs, wasSet, aheadMs } = awayFor(wallMs, memory, stored, machine);

@@ -7,13 +7,13 @@
 import type { MachineRun } from "../contract/kernel-input.ts";
 import type { Jump, StoredClock } from "../../turn/state/node-state.ts";
 
-/** From the last record: node time, and how far the wall clock was ahead of it. */
+/** The node time in the last record, and how far the wall clock was ahead of it. */
 export interface RecordedTime {
   readonly now: number;
   readonly skew: number;
 }
 
-/** While node time is ahead of the machine's clock, it leaves out one of this many milliseconds. */
+/** While node time is ahead of the machine's clock, it is slewed: it skips one in this many milliseconds. */
 const slowedBy = 20;
 /**
  * If the wall clock and uptime differ by more than this, the wall clock was set: they do not drift apart so far on

@@ -39,7 +39,7 @@ export class ClockKeeper {
     return () => this.#keep(shift);
   }
 
-  /** The wall clock was set and then left alone for a while: node time follows it, in a turn. */
+  /** Queues a turn in which node time follows the wall clock, which was set and has been steady since. */
   follow(): void {
     const { clock, queue } = this.#ports;
     if (this.#isAsked) return;
@@ -63,7 +63,7 @@ export class ClockKeeper {
     if (clock.stored !== undefined) touch(state).clock = clock.stored;
     if (ms === 0 && olderMs === 0) return;
     for (const timer of state.timers.values()) {
-      // Six o'clock stays six o'clock.
+      // A cron timer is due at a time of the calendar, so it does not move with the clock.
       if (timer.timetable?.cron !== undefined) continue;
       const byMs = timer.id <= this.#olderId ? olderMs : ms;
       if (byMs !== 0) touch(timer).dueAt += byMs;

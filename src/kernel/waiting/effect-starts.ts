@@ -1,6 +1,7 @@
 /**
- * Passes outside effects to the driver when the turns that asked for them are durable (K2, K10), in order. A step passes
- * only so many: a start may find hundreds of thousands, and their descriptions would not fit beside the state.
+ * Passes outside effects to the driver when the turns that asked for them are durable (K2, K10), in order. Each step
+ * passes a limited number, because a start may find hundreds of thousands, and their descriptions would not fit beside
+ * the state.
  */
 import { contextOf } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
@@ -40,13 +41,15 @@ export class EffectStarts {
     this.#emit = emit;
   }
 
-  /** At a start, before its first turn: all effects of the state run again when `turn` is durable. */
+  /**
+   * Queues all effects of the state, which run again when `turn` is durable. Call it before the first turn of a start.
+   */
   restore(turn: number): void {
     this.#waitsFor = turn;
     for (const key of this.#kernel.state.effects.keys()) this.#backlog.push(key);
   }
 
-  /** The turn that asked for this effect is durable. */
+  /** Starts or queues an effect whose turn has become durable. */
   add(key: string): void {
     if (this.#backlog.length === 0 && this.#passedInStep < maxPerStep) this.#pass(key);
     else this.#backlog.push(key);
@@ -58,7 +61,7 @@ export class EffectStarts {
     return this.#backlog.length > 0 && kernel.durable >= this.#waitsFor && !kernel.memory.verdict.isPaused;
   }
 
-  /** Call it once in each step. */
+  /** Passes effects of the backlog to the driver. Call it once in each step. */
   advance(): void {
     while (this.hasReady && this.#passedInStep < maxPerStep) this.#pass(this.#backlog.shift()!);
     this.#passedInStep = 0;

@@ -1,9 +1,9 @@
 /**
- * Inputs that wait to become turns, in lanes: one for each peer's channel, and one each for timers, messages of the
- * node to itself, deferred messages, outcomes of effects, outside requests and system turns. Lanes that have inputs are
- * served one after the other, so a flood in one does not starve the others. Only deferred messages go first, so that no
- * later message for the same method overtakes them. An input that fails steps aside, into a lane of its own
- * (retry-lanes.ts), which pauses until the next try.
+ * Fair, round-robin scheduling of the inputs that wait to become turns. They are in lanes: one for each peer's channel,
+ * and one each for timers, messages of the node to itself, deferred messages, outcomes of effects, outside requests and
+ * system turns. Lanes that have inputs are served one after the other, so a flood in one does not starve the others.
+ * Only deferred messages go first, so that no later message for the same method overtakes them. An input that fails
+ * steps aside, into a lane of its own (retry-lanes.ts), which pauses until the next try.
  */
 import { Queue } from "../../base/queue.ts";
 import type { Channel } from "../../protocol/channel.ts";
@@ -11,7 +11,7 @@ import type { TurnInput } from "../../turn/running/turn-input.ts";
 
 export interface Lane {
   readonly name: string;
-  /** Cheap. May return false although `peek` then finds no input that can run. */
+  /** This check is cheap, but may return false although `peek` then finds no input that can run. */
   isEmpty(): boolean;
   /** The input at the head, which stays there until `take`; undefined when none can run now. */
   peek(): TurnInput | undefined;
@@ -73,7 +73,7 @@ export class Lanes {
     return lane;
   }
 
-  /** Called when the input at the head has failed again. `counts`: this was one of its tries. */
+  /** Called when the input at the head has failed again. `counts`: the try counts towards the input's limit. */
   pause(lane: Lane, until: number, counts: boolean): void {
     if (counts) lane.attempts++;
     lane.pausedUntil = until;

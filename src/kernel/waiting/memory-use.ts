@@ -1,6 +1,7 @@
 /**
- * What a kernel knows about memory: how much its turns have added to the log for a start to load, and whether work has to
- * wait. The kernel measures nothing itself. It asks its gauge after a certain amount of work (driver/memory-guard.ts).
+ * What a kernel knows about memory: how much its turns have added to the log for a start to load, and whether work has
+ * to wait. The kernel measures nothing itself. It polls its gauge after a certain amount of work
+ * (driver/memory-guard.ts).
  */
 import { enoughMemory, type MemoryGauge, type MemoryVerdict } from "../contract/kernel-options.ts";
 import type { Heap } from "../../heap/heap.ts";
@@ -27,7 +28,7 @@ export class MemoryUse {
   readonly #heap: Heap;
   readonly #counters: { readonly sent: number };
   readonly #gauge: MemoryGauge | undefined;
-  /** The gauge is asked next after so many turns, or when `addedBytes` has this value. */
+  /** The gauge is asked next after this many turns, or when `addedBytes` has this value. */
   #turnsLeft = 0;
   #nextCheckBytes = 0;
 
@@ -42,12 +43,13 @@ export class MemoryUse {
     return this.#heap.patchLoadBytes + this.#counters.sent * messageBytes;
   }
 
-  /** Call it after each turn. Returns whether it is time to ask the gauge. */
+  /** Returns whether it is time to poll the gauge. Call it after each turn. */
   isCheckDue(): boolean {
-    return --this.#turnsLeft <= 0 || this.addedBytes >= this.#nextCheckBytes;
+    this.#turnsLeft--;
+    return this.#turnsLeft <= 0 || this.addedBytes >= this.#nextCheckBytes;
   }
 
-  /** Asks the gauge. Without one, the verdict stays. */
+  /** Polls the gauge. Without a gauge, the verdict stays as it is. */
   check(): MemoryVerdict {
     const everyBytes = this.#gauge?.checkEveryBytes ?? Infinity;
     this.#turnsLeft = Math.min(Math.ceil(everyBytes / turnBytes), maxTurns) | 0;

@@ -1,6 +1,7 @@
 /**
- * Describes what happens to inputs that failed or ended the process: when they are tried again, and, if they are given
- * up, the outcome for the caller, the contents of the dead letter, and the notes for people. The kernel acts on it.
+ * The retry policy for inputs that failed or crashed the process (poison messages): the backoff before the next try,
+ * and, if they are given up, the outcome for the caller, the contents of the dead letter, and the notes for people. The
+ * kernel acts on it.
  */
 import { callsIn, firstLine, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -14,21 +15,21 @@ import type { Attempt, Ending } from "../contract/crash-note.ts";
 import type { Lane } from "./lanes.ts";
 import type { NextTurn } from "./turn-queue.ts";
 
-/** How long an input waits that can neither run nor become a dead letter. */
+/** The backoff for an input that can neither run nor become a dead letter. */
 const whileFullMs = 10_000;
-/** How long an input waits whose messages do not fit into a peer's outbox. */
+/** The backoff for an input whose messages do not fit into a peer's outbox. */
 const whileOutboxFullMs = 1_000;
 
 interface Retry {
   readonly delayMs: number;
-  /** False if the cause lies outside of the handler: such a try is not one of those that the input has. */
+  /** Whether the try counts towards the input's limit. It does not if the cause lies outside of the handler. */
   readonly counts: boolean;
   readonly note?: Note;
 }
 
 /**
- * When to try an input again whose handler threw; undefined: not at all. If there is a `note`, it is reported instead
- * of the failure, which people know by then.
+ * Returns when to retry an input whose handler threw, or undefined if it is given up. A `note` in the result is
+ * reported instead of the failure, which was already reported at earlier tries.
  */
 export function retryOf(
   lane: Pick<Lane, "name" | "retries" | "attempts">,
@@ -71,7 +72,10 @@ export function failureNote({ lane, input }: NextTurn, state: NodeState, error: 
   };
 }
 
-/** Reports that a message becomes a dead letter. Call this before. */
+/**
+ * Reports that a message becomes a dead letter. Call this before the input is parked, while the tables still contain
+ * it.
+ */
 export function letterNote({ input }: NextTurn, state: NodeState, holds: boolean): Note {
   return {
     level: "error",
@@ -80,14 +84,14 @@ export function letterNote({ input }: NextTurn, state: NodeState, holds: boolean
   };
 }
 
-/** The handler would send to a peer whose outbox is full. The full outbox was already reported. */
+/** Whether the handler failed because it sent to a peer whose outbox is full. The full outbox was already reported. */
 export function isFullOutbox(error: unknown): boolean {
   return error instanceof MaceKenError && error.code === "MK_OUTBOX_FULL";
 }
 
 /**
- * For an input that ended the process each time it ran. If it is a timer with a period, the timer ends too; otherwise
- * each period would end a process.
+ * Parks a poison message, an input that ended the process each time it ran. If it is a timer with a period, the timer
+ * ends too; otherwise each period would end a process.
  */
 export function parkingOfDeadly({ input, handler }: Attempt, deaths: number): Parking {
   const message = `the process ended ${deaths} times while ${handler} ran`;
@@ -97,12 +101,12 @@ export function parkingOfDeadly({ input, handler }: Attempt, deaths: number): Pa
   };
 }
 
-/** The outcome of an effect that ended the process each time it ran. `last`: how it did so the last time. */
+/** The outcome of an effect that ended the process each time it ran. `last` describes the latest crash. */
 export function deadlyEffect({ input, handler }: Attempt, tries: number, last: Ending | undefined): Outcome<unknown> {
   const why = (last?.input === input ? last.error : undefined) ?? "";
   const message = `the process ended ${tries} times while ${handler} ran${why === "" ? "" : `: ${firstLine(why)}`}`;
   const error = new MaceKenError("MK_OUTSIDE_FAILED", message, { details: { message, tries } });
-  // The lines of the program that ended it, and none of ours.
+  // The stack shows the calls in the program that crashed the process, and none of MaceKen's.
   error.stack = `${nameAndMessageOf(error)}${callsIn(why)}`;
   return { ok: false, error };
 }
@@ -116,7 +120,10 @@ export function deadlyNote(attempt: Attempt, deaths: number): Note {
   };
 }
 
-/** For a start after which this counts as the cause of the last stop. `deaths`: how often it had ended the process before. */
+/**
+ * Reports at a start that this attempt counts as the cause of the last crash. `deaths` is how often it had crashed the
+ * process before.
+ */
 export function deathNote(attempt: Attempt, deaths: number, most: number): Note {
   const times = deaths + 1;
   const message = `the process ended while ${attempt.handler} ran (${attempt.input}): ${times} of ${most} times`;

@@ -1,9 +1,9 @@
 /**
- * Inputs that step aside because their handler failed. Each gets a lane of its own for its further tries, so that it holds
- * up nothing else. Only later messages of the same sender to the same service stay behind it: they follow into its lane,
- * which keeps their order (K4). A peer's message cannot wait outside of its channel, so it first becomes a message of this
- * node to itself, in a turn that runs no handler. Nothing else here is durable: after a restart, an input is where it was
- * before it failed.
+ * Retries without head-of-line blocking. An input whose handler failed steps aside: it gets a lane of its own for its
+ * further tries, so that it holds up nothing else. Only later messages of the same sender to the same service stay
+ * behind it: they follow into its lane, which keeps their order (K4). A peer's message cannot wait outside of its
+ * channel, so it first becomes a message of this node to itself, in a turn that runs no handler. Nothing else here is
+ * durable: after a restart, an input is where it was before it failed.
  */
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
@@ -20,10 +20,15 @@ import {
 } from "../../turn/running/turn-input.ts";
 import { makeLane, type Lane } from "./lanes.ts";
 
-/** What waits in a table of the state. Other inputs are not tried again, or first become a message of the node to itself. */
+/**
+ * An input that waits in a table of the state. Other inputs are not tried again, or first become a message of the node
+ * to itself.
+ */
 type AsideInput = Exclude<TurnInput, { kind: "request" | "outcome" | "system" | "unusable" }>;
 
-/** So many inputs of a node may be aside. When there are more, peers' messages stay in their channels. */
+/**
+ * The maximum number of a node's inputs that may be aside. When there are more, peers' messages stay in their channels.
+ */
 const mostAside = 10_000;
 
 export interface RetryPorts {
@@ -31,16 +36,16 @@ export interface RetryPorts {
   now(): number;
   /** Whether a deferred request may run now. */
   guardHolds(request: { readonly service: string; readonly method: string }): boolean;
-  /** A group has no inputs left: what waits behind it may run. */
+  /** Called when a group has no inputs left, so that the messages behind it may run. */
   emptied(): void;
-  /** How much of peers' messages may be aside. */
+  /** The maximum size of the peers' messages that are aside. */
   readonly maxBytes: number;
 }
 
 interface Group {
   readonly lane: Lane;
   readonly inputs: Queue<AsideInput>;
-  /** What each of these inputs takes in memory. */
+  /** The memory that each of these inputs uses. */
   readonly weights: Queue<number>;
 }
 
@@ -75,7 +80,7 @@ export class RetryLanes {
     return this.isEmpty ? undefined : this.#groups.get(groupOf(input, this.#ports.state(), peer))?.lane;
   }
 
-  /** Makes a lane for a peer's message that will follow. `name`: for people, where the message comes from. */
+  /** Makes a lane for a peer's message that will follow. `name` says in notes where the message comes from. */
   expect(input: TurnInput, name: string, peer: string): Lane {
     return this.#groupOf(input, name, peer).lane;
   }
@@ -131,7 +136,7 @@ export class RetryLanes {
     for (const [key, { inputs }] of this.#groups) if (inputs.length === 0) this.#groups.delete(key);
   }
 
-  /** False for what was cancelled in the meantime, or got another time. */
+  /** Returns false for an input that was cancelled or rescheduled in the meantime. */
   #isPending(input: AsideInput): boolean {
     const { timers, deferred, effects, local } = this.#ports.state();
     switch (input.kind) {
@@ -182,7 +187,7 @@ export function keptFor(message: LocalMessage): string | undefined {
   return origin.kind === "node" ? origin.node : undefined;
 }
 
-/** What a peer's message takes in memory; 0 for the node's own. */
+/** Returns the memory that a peer's message uses, or 0 for the node's own messages. */
 function weightOf(message: LocalMessage): number {
   if (keptFor(message) === undefined) return 0;
   const { args } = "request" in message ? message.request : { args: [valueOf(message.outcome)] };

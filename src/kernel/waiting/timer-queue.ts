@@ -12,7 +12,7 @@ const before = (a: Entry, b: Entry): boolean => a.dueAt < b.dueAt || (a.dueAt ==
 
 export class TimerQueue {
   readonly #entries: Entry[] = [];
-  /** Of the next entry; Infinity if there is none. */
+  /** The due time of the next entry, or Infinity if there is none. */
   dueAt = Infinity;
 
   add(dueAt: number, id: number): void {
@@ -43,7 +43,7 @@ export class TimerQueue {
     return this.#entries.length;
   }
 
-  /** The first entries, in order. They stay in the queue. */
+  /** Returns the first entries in order, without removing them. */
   first(most: number): Entry[] {
     const found: Entry[] = [];
     while (found.length < most && this.#entries.length > 0) found.push(this.shift()!);

@@ -1,8 +1,8 @@
 /**
- * Keeps everything that waits to become a turn, and decides which input is next: messages in peers' inboxes, timers
- * that are due, messages of the node to itself, deferred messages whose guard holds, outcomes of effects, requests from
- * outside, system turns. Each kind has a lane, and so has each peer (lanes.ts). An input stays where it is until its
- * turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
+ * The scheduler: keeps everything that waits to become a turn, and decides which input is next: messages in peers'
+ * inboxes, timers that are due, messages of the node to itself, deferred messages whose guard holds, outcomes of
+ * effects, requests from outside, system turns. Each kind has a lane, and so has each peer (lanes.ts). An input stays
+ * where it is until its turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
  */
 import { Queue } from "../../base/queue.ts";
 import { messageOf } from "../../base/error.ts";
@@ -64,7 +64,10 @@ export class TurnQueue {
   readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
   readonly #channelLanes = new Map<Channel, Lane>();
-  /** The other kinds come only from peers. What a restart leaves waiting goes back into its lane in `restore`. */
+  /**
+   * The lane for each kind of input, except the kinds that only come from peers. After a restart, `restore` refills the
+   * lanes.
+   */
   readonly #laneOf: Readonly<Record<Exclude<TurnInput["kind"], "outcome" | "unusable">, Lane>> = {
     system: makeLane("system", false, {
       isEmpty: () => this.#systemTurns.length === 0,
@@ -158,7 +161,8 @@ export class TurnQueue {
   }
 
   #shiftLocal(): void {
-    if (this.#isInherited(this.#localIds.shift()) && !this.#isInherited(this.#localIds.peek())) this.wakeChannels();
+    const id = this.#localIds.shift();
+    if (this.#isInherited(id) && !this.#isInherited(this.#localIds.peek())) this.wakeChannels();
   }
 
   addRequest(request: ExternalRequest): void {
@@ -183,7 +187,7 @@ export class TurnQueue {
     this.#lanes.wake(this.#laneOf.system);
   }
 
-  /** A message arrived in the channel's inbox. */
+  /** Called when a message has arrived in the channel's inbox. */
   wakeChannel(channel: Channel): void {
     this.#lanes.wake(this.#channelLanes.get(channel) ?? this.#addLane(channel));
   }
@@ -205,8 +209,8 @@ export class TurnQueue {
   }
 
   /**
-   * A message that failed at the head of this channel is gone with the inbox, so the next message gets all of its
-   * tries.
+   * Called when the channel restarts. A message that failed at its head is gone with the inbox, so the next message
+   * gets all of its tries.
    */
   beginAnew(channel: Channel): void {
     const lane = this.#channelLanes.get(channel);
@@ -236,7 +240,10 @@ export class TurnQueue {
       this.#ports.answer(request.request, heldBackOutcome(request, why));
   }
 
-  /** The other lanes keep their places among those that are ready. */
+  /**
+   * Returns the next system turn while all other work is paused. The other lanes keep their positions in the ready
+   * queue.
+   */
   #nextOfSystem(): NextTurn | undefined {
     const first = this.#systemTurns.peek();
     return first && { lane: this.#laneOf.system, input: first.input, channel: undefined, operation: first.operation };
@@ -264,8 +271,8 @@ export class TurnQueue {
   }
 
   /**
-   * Called when the turn has failed and its input is to be tried again: it steps aside until then, if it has not done so
-   * already. `counts`: the try is one of those that the input has.
+   * Called when the turn has failed and its input is to be tried again: it steps aside until then, if it has not done
+   * so already. `counts`: the try counts towards the input's limit.
    */
   retry({ lane, input, channel }: NextTurn, until: number, counts: boolean): void {
     let waiting = lane;
@@ -334,8 +341,8 @@ export class TurnQueue {
   }
 
   /**
-   * A message behind one that has failed steps aside as well, so that the messages for other services go on. While those
-   * aside run, it waits for them in its channel.
+   * A message behind one that has failed steps aside as well, so that the messages for other services go on. While the
+   * messages aside are running, it waits for them in its channel.
    */
   #unlessBehind(channel: Channel, input: TurnInput): TurnInput | undefined {
     const lane = this.#aside.laneFor(input, channel.peer);
@@ -349,7 +356,7 @@ export class TurnQueue {
     const { local } = this.#ports.state();
     for (let id = this.#localIds.peek(); id !== undefined; id = this.#localIds.peek()) {
       const input = { kind: "local", id } as const;
-      // An upgrade may have turned some of them into dead letters.
+      // An upgrade may have turned some of these messages into dead letters.
       if (local.has(id)) {
         const aside = this.#aside.isEmpty ? undefined : this.#aside.laneFor(input);
         if (aside === undefined) return input;

@@ -44,7 +44,10 @@ export class DeferredRequests {
     const request = state.deferred.get(id)!;
     const method = `${request.service}.${request.method}`;
     let ids = this.#byMethod.get(method) ?? this.#lockedOut.get(request.service)?.get(method);
-    if (ids === undefined) this.#byMethod.set(method, (ids = new Queue()));
+    if (ids === undefined) {
+      ids = new Queue();
+      this.#byMethod.set(method, ids);
+    }
     ids.push(id);
   }
 
@@ -85,7 +88,8 @@ export class DeferredRequests {
   #guardHolds(state: NodeState, method: string): boolean {
     // Names of services may hold dots, names of methods do not.
     const dot = method.lastIndexOf(".");
-    const [serviceName, methodName] = [method.slice(0, dot), method.slice(dot + 1)];
+    const serviceName = method.slice(0, dot);
+    const methodName = method.slice(dot + 1);
     const service = findService(state, serviceName);
     if (service === undefined) return true;
     const type = classOfService(service);
