@@ -1,12 +1,17 @@
-/** Goal: a connection that another process has served may stay idle as long as any other, also in a process that forwards. Method: a server with a short limit for first requests. */
+/**
+ * Goal: a connection moves to one other process, unread, and may then stay idle as long as any other, also in a process that forwards.
+ * Method: servers in this process, with a short limit for first requests.
+ */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { test } from "node:test";
+import { setImmediate as nextRound } from "node:timers/promises";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
-import { startHttpServer } from "#maceken/node/server/http-server.js";
-import { interceptConnections } from "#maceken/node/server/socket-internals.js";
+import { type HttpServer, type SendConnection, startHttpServer } from "#maceken/node/server/http-server.js";
+import { interceptConnections, type SocketHandle } from "#maceken/node/server/socket-internals.js";
+import type { HostPort } from "#maceken/transport/transport.js";
 
 test("a new connection that stays silent gets 408, and one that has moved here does not", async (t) => {
   const limits = { ...defaultHttpLimits, headTimeoutMs: 50 };
@@ -60,3 +65,49 @@ test("a connection that is idle when its server begins to forward gets no 408", 
   idle.socket.write(request);
   assert.equal(await answer, "HTTP/1.1 202");
 });
+
+/** A parent may stop a part at any moment of its handover, and the part then returns its connections to the parent. */
+const endsOfHandover: Record<string, (old: HttpServer, successor: HostPort, send: SendConnection) => unknown> = {
+  "ends on another machine": (old, successor) => old.forward(successor),
+  "ends on this machine": (old, successor, send) => old.give(successor, send),
+  "is aborted": (old) => old.resume(),
+};
+
+for (const [how, endHandover] of Object.entries(endsOfHandover))
+  test(`a server that stops gives each connection away once and unread, also if its handover ${how} meanwhile`, async (t) => {
+    const start = async () => {
+      const server = await startHttpServer(
+        { handle: (exchange) => exchange.answer({ status: 200, headers: [], body: "" }) },
+        { host: "127.0.0.1", port: 0, limits: defaultHttpLimits, memory: new BodyMemory(1024) },
+      );
+      t.after(() => server.close(0));
+      return server;
+    };
+    const old = await start();
+    const successor = await start();
+    const open = async () => {
+      const socket = connect(old.address.port, "127.0.0.1").on("error", () => {});
+      t.after(() => socket.destroy());
+      await once(socket, "connect");
+      return socket;
+    };
+    // Loopback delivers at once, so a server that reads has the bytes after a few rounds of the event loop.
+    const letServerRead = async () => {
+      for (let round = 0; round < 5; round++) await nextRound();
+    };
+    const request = "POST /s/m HTTP/1.1\r\nhost: localhost\r\ncontent-length: 2\r\n\r\n[]";
+    const kept = await open();
+    kept.write(request);
+    await once(kept, "data");
+    old.pause();
+    for (const socket of [kept, await open(), await open()]) socket.write(request);
+    await letServerRead();
+
+    const bytesRead: number[] = [];
+    const send = async (_: number, handle: SocketHandle & { bytesRead?: number }) => {
+      await letServerRead();
+      bytesRead.push(handle.bytesRead!);
+    };
+    await Promise.all([old.give(successor.address, send), endHandover(old, successor.address, send)]);
+    assert.deepEqual(bytesRead, [request.length, 0, 0]);
+  });

@@ -78,11 +78,15 @@ export class PartProcesses implements SlotOwner {
     if (this.#launch.options.dev === undefined) this.#sources ??= keepSources(this.#launch);
   }
 
-  /** The state as others should count on it: a standby that hangs, or waits in a deployment, cannot take over. */
+  /**
+   * Returns the state that other machines may rely on. A process does not count as a standby while it hangs or is being deployed:
+   * the old machine would stop the part's owner for it, although that owner still has to forward requests.
+   */
   stateOf(index: number): ProcessState {
     const { state, stage, run } = this.slots[index]!;
-    const isWaiting = stage !== undefined && stage !== "committed";
-    return state === "following" && (isWaiting || this.#hung.has(run!.child)) ? "starting" : state;
+    if (state !== "following") return state;
+    const isDeploying = stage !== undefined && (stage !== "committed" || run!.hasTakenLog === true);
+    return isDeploying || this.#hung.has(run!.child) ? "starting" : state;
   }
 
   /** The indexes of the parts in this state. */

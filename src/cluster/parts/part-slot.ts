@@ -38,6 +38,8 @@ export interface PartRun {
   readonly usesKeptSources: boolean;
   state: Exclude<ProcessState, "none">;
   stage: DeploymentStage;
+  /** Whether the process has taken the log in a deployment. The stage "committed" does not say so, because standbys reach it too. */
+  hasTakenLog?: boolean;
   /** How long its first turn took on a copy. */
   rehearsedMs: number;
   /** Set when it has become the owner. */
@@ -206,6 +208,7 @@ export class PartSlot {
       case "vacant":
       case "prepared":
         if (run.stage !== "committed") run.stage = message.say;
+        run.hasTakenLog = message.say === "prepared";
         break;
       case "following":
         if (run.state !== "owning") run.state = message.isClose ? "following" : "starting";

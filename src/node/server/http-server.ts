@@ -69,6 +69,8 @@ export class HttpServer {
   /** Connections that were idle when they went to Node's server for forwarding, with the bytes that had been read from them by then. */
   readonly #idleAtBytes = new WeakMap<Socket, number>();
   #isForwarding = false;
+  /** Once `give` has begun, paused connections stay paused: a request that is read here would be missing in the other process. */
+  #isGiving = false;
   #isUnbound = false;
   #closing: Promise<void> | undefined;
   #roomMadeMs = -makeRoomEveryMs;
@@ -216,6 +218,7 @@ export class HttpServer {
   }
 
   resume(): void {
+    if (this.#isGiving) return;
     const successor = this.#successor;
     this.#successor = undefined;
     successor?.tell(undefined);
@@ -232,6 +235,7 @@ export class HttpServer {
    * connected to this server any more.
    */
   async give(successor: HostPort, send: SendConnection): Promise<void> {
+    this.#isGiving = true;
     this.#exchanges.isClosing = true;
     const giveConnections = async (): Promise<void> => {
       for (const [i, paused] of this.#paused.entries()) await paused.give((handle) => send(i, handle));
@@ -260,8 +264,10 @@ export class HttpServer {
    */
   forward(successor: HostPort): void {
     this.pause();
-    this.#isForwarding = this.#exchanges.isClosing = true;
     this.#successor!.tell(successor);
+    if (this.#isGiving) return;
+    this.#isForwarding = true;
+    this.#exchanges.isClosing = true;
     for (const paused of this.#paused) paused.resume();
     for (const plain of this.#plain) {
       for (const socket of plain.withoutRequest()) this.#idleAtBytes.set(socket, socket.bytesRead);

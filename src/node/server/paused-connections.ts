@@ -22,6 +22,7 @@ export class PausedConnections {
   /** Opened since `pause`; the server has not seen them. */
   readonly #fresh = new Set<Socket>();
   readonly #idle = new Set<Socket>();
+  readonly #given = new WeakSet<Socket>();
   readonly #plain: PlainConnections;
   #usual: Listener[] | undefined;
 
@@ -83,7 +84,9 @@ export class PausedConnections {
     this.pause();
     for (const socket of [...this.#idle, ...this.#fresh]) {
       const handle = handleOf(socket);
-      if (handle === null) continue;
+      // A part that stops during its handover gives connections to its parent and to its successor at the same time.
+      if (handle === null || this.#given.has(socket)) continue;
+      this.#given.add(socket);
       await send(handle);
       socket.destroy();
     }

@@ -13,6 +13,7 @@ export const storedKey = [..."abcdefgh"].find((key) => partOf(key, 2) === 1)!;
 /**
  * Each file acts on part 1 of version 2. "slow": it does not finish loading. "stall": its first turn does not end once it
  * has paused the old process. "die": it is killed when it may write, and leaves the file "refuse": its upgrade throws.
+ * "dawdle" acts on both parts: they block for two seconds when they may write.
  */
 const tricks = `import { existsSync, rmSync, writeFileSync } from "node:fs";
 const has = (name: string) => process.argv[3] === "1/2" && existsSync(name);
@@ -25,6 +26,7 @@ process.on("message", ({ say }: any) => {
     console.log("stalls");
     process.kill(process.pid, "SIGSTOP");
   }
+  if (say === "commit" && existsSync("dawdle")) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_000);
   if (say !== "commit" || !has("die")) return;
   rmSync("die");
   writeFileSync("refuse", "");

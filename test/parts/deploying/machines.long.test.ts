@@ -78,6 +78,16 @@ describe("deployments on several machines", {
     await runs(second.url, 2, 2);
   });
 
+  test("the old machine does not stop its parts while the first write of the new ones is slow", async (t) => {
+    const { folder, start, old, url } = await running(t);
+    folder.write("dawdle", "");
+    const adders = new Adders(url, keys);
+    const next = await start(2);
+    await next.parent.until(/ready/);
+    assert.doesNotMatch(old.stderr, /moves to/);
+    await adders.check();
+  });
+
   test("a new process that hangs in the pause is replaced, and the old parts go on meanwhile", async (t) => {
     const { folder, start } = await running(t);
     folder.write("stall", "");
