@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { CallHistory } from "#maceken/sim/world/linearizability.js";
+import { type Answer, postUntilAnswered } from "../lib/keyed-requests.ts";
 
 export interface Told {
   readonly id: string;
@@ -33,7 +34,6 @@ export class Clients {
     "a client",
   );
   repeats = 0;
-  attempts = 0;
   readonly #url: string;
   readonly #random: () => number;
   #issued = 0;
@@ -102,26 +102,10 @@ export class Clients {
     });
   }
 
-  /** Until there is an answer that means something: a refused connection or 503 mean "ask again". */
-  async #ask(id: string, amount: number): Promise<{ status: number; body: string } | undefined> {
-    const args = JSON.stringify([id, amount, fillerOf(id)]);
-    while (performance.now() < this.#hurry) {
-      this.attempts++;
-      try {
-        const response = await fetch(`${this.#url}/source/add`, {
-          method: "POST",
-          body: args,
-          signal: AbortSignal.timeout(requestTimeoutMs),
-          headers: { "content-type": "application/json", "idempotency-key": id },
-        });
-        const body = await response.text();
-        if (response.status !== 503) return { status: response.status, body };
-      } catch {
-        // The node is down, or died with the request in hand.
-      }
-      await delay(10);
-    }
-    return undefined;
+  #ask(id: string, amount: number): Promise<Answer | undefined> {
+    const body = JSON.stringify([id, amount, fillerOf(id)]);
+    const request = { url: `${this.#url}/source/add`, key: id, body, timeoutMs: requestTimeoutMs };
+    return postUntilAnswered(request, () => performance.now() < this.#hurry);
   }
 }
 

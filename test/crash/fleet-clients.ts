@@ -1,5 +1,6 @@
 /** Clients of a fleet: each request goes to one node under a key of its own, again and again until it is answered. Measures how long that takes. */
 import { setTimeout as delay } from "node:timers/promises";
+import { postUntilAnswered } from "../lib/keyed-requests.ts";
 
 export interface FleetAnswer {
   readonly id: string;
@@ -59,26 +60,11 @@ export class FleetClients {
   }
 
   async #ask(url: string, id: string): Promise<number | undefined> {
-    const headers = { "content-type": "application/json", "idempotency-key": id };
-    while (performance.now() < this.#hurry) {
-      try {
-        const response = await fetch(`${url}/stage/add`, {
-          method: "POST",
-          body: JSON.stringify([id]),
-          headers,
-          signal: AbortSignal.timeout(requestTimeoutMs),
-        });
-        const body = await response.text();
-        if (response.status === 200) return JSON.parse(body) as number;
-        if (response.status !== 503) {
-          this.violations.push(`${id} was answered ${response.status} ${body.slice(0, 300)}`);
-          return undefined;
-        }
-      } catch {
-        // The node is down, or ended with the request in hand.
-      }
-      await delay(20);
-    }
+    const request = { url: `${url}/stage/add`, key: id, body: JSON.stringify([id]), timeoutMs: requestTimeoutMs };
+    const answer = await postUntilAnswered(request, () => performance.now() < this.#hurry);
+    if (answer === undefined) return undefined;
+    if (answer.status === 200) return JSON.parse(answer.body) as number;
+    this.violations.push(`${id} was answered ${answer.status} ${answer.body.slice(0, 300)}`);
     return undefined;
   }
 }

@@ -10,6 +10,7 @@ import { partOf } from "#maceken/base/part.js";
 import { type Machine, machinesOf } from "#maceken/node/places/machines-table.js";
 import { Folder, type Started } from "../cli/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { type Answer, isFinal, post } from "../lib/keyed-requests.ts";
 import { until } from "../lib/until.ts";
 
 const folder = new Folder();
@@ -114,23 +115,18 @@ export class Machines {
 
   /** Repeats the request at one machine after another, as a client behind a load balancer does. */
   async call(path: string, key: string): Promise<unknown> {
-    const headers = { "content-type": "application/json", "idempotency-key": `"${key}"` };
-    let [tries, answer, last]: [number, unknown, string] = [0, undefined, ""];
+    let tries = 0;
+    let answer: Answer = { status: 0, body: "" };
     const isAnswered = async (): Promise<boolean> => {
       assert.ok(!this.#isOver, "the test is over");
       const living = this.#living();
       const url = living[tries++ % living.length]?.url;
-      const got = await fetch(url + path, { method: "POST", headers, body: "[]" })
-        .then(async (response) => ({ status: response.status, text: await response.text() }))
-        .catch((error: unknown) => ({ status: 503, text: String(error) }));
-      last = got.text;
-      if (got.status === 503) return false;
-      assert.ok(got.status < 300, `${got.status} ${got.text}`);
-      answer = JSON.parse(got.text || "null");
-      return true;
+      answer = await post({ url: url + path, key: `"${key}"`, body: "[]" });
+      return isFinal(answer);
     };
-    await until(`an answer to ${path}`, isAnswered, () => last);
-    return answer;
+    await until(`an answer to ${path}`, isAnswered, () => answer.body);
+    assert.ok(answer.status < 300, `${answer.status} ${answer.body}`);
+    return JSON.parse(answer.body || "null");
   }
 
   /** One client for each part, whose counter must rise by exactly one with each request. */
