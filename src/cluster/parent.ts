@@ -16,7 +16,7 @@ import type { PartFailure } from "./parts/part-slot.ts";
 import { SharedPorts } from "./parts/shared-ports.ts";
 
 export interface ReadyParent extends Omit<ReadyPart, "key"> {
-  /** Null if part 0 is on another machine. */
+  /** The node's key; null if part 0 is on another machine. */
   readonly key: string | null;
   /** The process of each part; null if another machine has the part. Undefined for a node in one piece. */
   readonly pids: readonly (number | null)[] | undefined;
@@ -26,7 +26,7 @@ export interface ParentOptions extends Pick<PartsHost, "count" | "blames" | "onN
   readonly launch: Launch;
   /** Resolves when the node is to stop, with a reason if there is one to print. */
   readonly stopping: Promise<string | undefined>;
-  /** If it is given, a deployment pauses no part before it resolves. */
+  /** If this promise is given, a deployment pauses no part before it resolves. */
   readonly held: Promise<unknown> | undefined;
   onReady(node: ReadyParent): void;
   onDrained(): void;
@@ -47,12 +47,12 @@ class Parent {
   readonly #generations: PartProcesses[] = [];
   /** The processes of the version with which this parent was started. */
   readonly #processes: PartProcesses;
-  /** Only the first call of either counts. */
+  /** Only the first call of `#end` or `#fail` counts. */
   #end: (code: number) => void = () => {};
   #fail: (error: unknown) => void = () => {};
   #isRefused = false;
   #isHeld: boolean;
-  /** The first process of a node in one piece. Later ones take the same ports. */
+  /** What the first process of a node in one piece has reported. Later processes take the same ports. */
   #whole: ReadyPart | undefined;
   #directory: DirectoryParent | undefined;
   #placed: Promise<Placing> | undefined;
@@ -118,7 +118,10 @@ class Parent {
     this.#end(0);
   }
 
-  /** A node in one piece has its lock and its ports itself, so that it takes over from any other process, and is taken over. */
+  /**
+   * A node in one piece holds its lock and its ports itself, so that it can take over from any other process, and hand
+   * over to one.
+   */
   async #startWhole(): Promise<void> {
     const processes = this.#processes;
     const slot = processes.slots[0]!;
@@ -186,7 +189,10 @@ class Parent {
     return text === undefined ? undefined : parseHostPort(text, `--${option}`);
   }
 
-  /** `former`: where the parent listens from which this one takes over. Returns the ports that this one is going to get from it. */
+  /**
+   * Opens the ports. `former` has the addresses of the parent from which this one takes over. Returns the ports that
+   * are inherited from that parent.
+   */
   async #listen(former: HttpAddresses = {}): Promise<HttpPort[]> {
     const inherited: HttpPort[] = [];
     for (const port of httpPorts) {

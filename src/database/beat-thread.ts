@@ -1,7 +1,7 @@
 /**
- * Says in the database that the owner of a log lives, from a thread and on a connection of its own: a turn may keep the
- * main thread busy for longer than a lease. Tells the main thread when a beat was sent that the database has acknowledged
- * as it does commits, and when there is another owner.
+ * The heartbeat of a log's owner. It has its own thread and connection, because a turn may keep the main thread busy
+ * for longer than a lease. The thread tells the main thread when each heartbeat was sent that the database has
+ * acknowledged like a commit, and when the log has another owner.
  */
 import { type Claimed, noteSetBack } from "./claim.ts";
 import type { BothClocks } from "./both-clocks.ts";
@@ -13,7 +13,7 @@ import { isCareful } from "./tables.ts";
 import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
 import type { FileIds } from "./commit-plan.ts";
 
-/** A text, so that it also works in a bundled program. */
+/** The thread's code is a string, so that it also works in a bundled program. */
 const program = `
 const { parentPort, workerData: { path, server, setUpBeats, setUpNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
 const { Client } = require(path);
@@ -57,7 +57,7 @@ async function beats(connectionString) {
   }
 }
 let primary = server;
-// What the main thread is running goes over a connection of its own, whose commits wait for no disk.
+// The crash note has its own connection, whose commits wait for no disk.
 let notes;
 async function connectNotes() {
   const client = new Client({ connectionString: primary, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name: "maceken running", keepAlive: true });
@@ -83,7 +83,11 @@ async function keep({ running, isKept }) {
   Atomics.store(isKept, 0, 1);
   Atomics.notify(isKept, 0);
 }
-parentPort.on("message", (told) => (typeof told === "number" ? begin(told) : typeof told === "string" ? (primary = told) : void keep(told)));
+parentPort.on("message", (told) => {
+  if (typeof told === "number") begin(told);
+  else if (typeof told === "string") primary = told;
+  else void keep(told);
+});
 (async () => {
   for (;;) {
     try {
@@ -97,35 +101,47 @@ parentPort.on("message", (told) => (typeof told === "number" ? begin(told) : typ
 `;
 
 const askMs = 10_000;
-/** The main thread waits no longer for what it has to say of itself, and then says nothing for a while. */
+/**
+ * The main thread waits at most this long for a crash note to be written. After a timeout it writes none for `pauseMs`.
+ */
 const mostWaitMs = 500;
 const pauseMs = 5_000;
 
-/** The name of the crash note. It has no content: what it says is in the place of the id. Earlier versions see an empty file. */
+/**
+ * The file name of the crash note. The note is stored in place of the file's id, so earlier versions see an empty file.
+ */
 const runningName = "maceken.running";
 
-/** Only the owner may write. */
+/** This write is fenced: only the owner can make it. */
 const keepRunning = `INSERT INTO maceken_files (node, name, file) SELECT $1, '${runningName}', $3 FROM maceken_nodes WHERE node = $1 AND owner = $2
   ON CONFLICT (node, name) DO UPDATE SET file = excluded.file`;
 
 export interface BeatEvents {
-  /** A beat was acknowledged that was sent at this time. */
+  /** Called when a heartbeat was acknowledged, with the time at which it was sent. */
   proved(sent: BothClocks): void;
-  /** Why there is none at the moment, for people. */
+  /** Called when a heartbeat has failed, with the reason for the operator. */
   failing(trouble: string): void;
-  /** Another process asks for the log: its word, as in `Claimed`. `at`: what it says about where it can be reached, unchecked. */
+  /**
+   * Called when another process asks for the log. `by` is its owner ID, as in `Claimed`. `at` is its address, which has
+   * not been validated.
+   */
   asked(by: string, at: unknown): void;
-  /** This node has published where it listens, by a message that anybody can send. Undefined: such messages may have been missed. */
+  /**
+   * Called when a node has published its address; anybody can send this notification. `node` is undefined if
+   * notifications may have been missed.
+   */
   placed?(node: string | undefined): void;
-  /** An operator's command may wait in the database. Anybody can send this message. */
+  /** Called when an operator's command may be waiting in the database. Anybody can send this notification. */
   commanded?(): void;
-  /** The database names another owner: a later one, or an earlier one because it was set back to an earlier time. */
+  /** Called when the database names another owner: a later one, or an earlier one because the database was set back. */
   shutOut(why: "taken over" | "set back"): void;
-  /** The thread has ended for another reason than `stop`. */
+  /** Called when the thread has ended for another reason than `stop`. */
   failed(why: unknown): void;
 }
 
-/** Asks the owner for its log. It may not hear it. `at`: where the asking process can be reached, if it can. */
+/**
+ * Asks the owner for its log. The notification may be lost. `at` is the address of the asking process, if it has one.
+ */
 export async function askOwner(session: DatabaseSession, owner: string, by: string, at?: object): Promise<void> {
   await session.query("SELECT pg_notify('maceken', $1)", [JSON.stringify({ to: owner, by, at })], askMs);
 }
@@ -141,7 +157,7 @@ type Told =
   | "set back";
 
 export class BeatThread {
-  /** Whether beats can begin at once. */
+  /** Whether heartbeats can begin at once. */
   isConnected = false;
   isStopped = false;
   readonly #url: LogUrl;
@@ -158,7 +174,8 @@ export class BeatThread {
     this.#server = server;
     const beat = `UPDATE maceken_nodes SET beat = beat + 1, lease_ms = ${leaseMs} WHERE node = $1 AND owner = $2 RETURNING ${isCareful(url.needsReplica)} AS is_careful`;
     const data = { server, beat, noteSetBack, keepRunning, node, owner, everyMs: leaseMs / 5, mostMs: leaseMs * 2 };
-    // Otherwise each statement that the thread gives up would keep a connection of the server for as long as the row is locked.
+    // Without a lock timeout, each statement that the thread gives up would occupy a connection for as long as the row
+    // is locked.
     const brief = `SET lock_timeout = ${data.mostMs}`;
     this.#thread = url.ports.thread(program, {
       ...data,
@@ -170,7 +187,7 @@ export class BeatThread {
     this.#thread.on("exit", (code) => this.#died(new Error(`the thread ended with code ${code}`)));
   }
 
-  /** The log belongs to this process. Returns a function that ends the thread. */
+  /** Starts the heartbeats when this process has claimed the log. Returns a function that ends the thread. */
   begin({ epoch, server }: Claimed, events: BeatEvents): () => void {
     this.#events = events;
     this.#epoch = epoch;
@@ -188,7 +205,7 @@ export class BeatThread {
     while (Atomics.load(isKept, 0) === 0 && ports.nowMs() < untilMs) await ports.delay(5);
   }
 
-  /** Writes what this process is running. `waits`: until the database has it. */
+  /** Writes what this process is running. With `waits`, the call blocks until the database has it. */
   keep(running: string, waits: boolean): void {
     const { ports } = this.#url;
     if (this.isStopped || ports.nowMs() < this.#silentUntilMs) return;
@@ -224,7 +241,7 @@ export class BeatThread {
     this.isStopped = true;
   }
 
-  /** Only here, and not in the thread: which server is the primary must have one answer. */
+  /** Finds the primary. The thread does not do this itself, because both threads must agree on the server. */
   #findPrimary(): void {
     if (this.#isLooking) return;
     this.#isLooking = true;
@@ -239,8 +256,9 @@ export class BeatThread {
 }
 
 /**
- * The crash note of a node whose log is in PostgreSQL: beside the names of its files, because the next process may be
- * on another machine. The thread of the beats writes it, and this one waits for it, for a millisecond or so.
+ * The crash note of a node whose log is in PostgreSQL. It is stored beside the names of the files, because the next
+ * process may be on another machine. The heartbeat thread writes it, and the main thread waits about a millisecond for
+ * that.
  */
 export class RunningNote implements CrashNote {
   readonly isSlow = true;
@@ -251,7 +269,7 @@ export class RunningNote implements CrashNote {
     this.#beats = beats;
     const text = files.get(runningName) ?? "";
     this.found = text === "" ? undefined : (JSON.parse(text) as Ending);
-    // The present process may write nothing more.
+    // The old note is cleared now, because this process may never write one of its own.
     if (this.found !== undefined) this.write(undefined);
   }
 

@@ -1,4 +1,7 @@
-/** The two clocks by which a lease counts, in ms: the monotonic one of some systems stands still while the machine is suspended. */
+/**
+ * The two clocks by which a lease is measured, in ms. Both are needed, because on some systems the monotonic clock
+ * stands still while the machine is suspended.
+ */
 import type { DatabasePorts } from "./ports.ts";
 
 export interface BothClocks {
@@ -8,7 +11,7 @@ export interface BothClocks {
 
 export const longAgo: BothClocks = { steadyMs: -Infinity, wallMs: -Infinity };
 
-/** The faster clock counts. */
+/** Returns the elapsed time by whichever clock has advanced more. */
 export function msSince({ steadyMs, wallMs }: BothClocks, ports: DatabasePorts): number {
   const now = readBoth(ports);
   return Math.max(now.steadyMs - steadyMs, now.wallMs - wallMs);

@@ -1,8 +1,9 @@
 /**
- * Makes this process the owner of a node's log (K1). A node that runs raises the `beat` of its row several times in a
- * lease. So whoever has seen the row unchanged for a whole lease, by its own clock, may take over; a log whose
- * owner has stopped cleanly is free at once. The claim is a write that succeeds only if the row is still as it was seen. It shuts
- * the former owner out, and once it is acknowledged, all that it finds is as durable as itself.
+ * Leader election by lease: makes this process the owner of a node's log (K1). A running owner raises the heartbeat
+ * counter `beat` of its row several times in a lease. So a process that has seen the row unchanged for a whole lease,
+ * by its own clock, may take over; a log whose owner has stopped cleanly is free at once. The claim is a
+ * compare-and-swap on that row. It fences the former owner, and once it is acknowledged, everything that it finds is as
+ * durable as the claim itself.
  */
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
@@ -17,11 +18,11 @@ export interface Claimed {
   readonly node: string;
   /** How many owners there have been. */
   readonly epoch: number;
-  /** The last commit of the owners before. */
+  /** The last commit of the earlier owners. */
   readonly seq: number;
   /** The URL of the server that was the primary. */
   readonly server: string;
-  /** Host and process, for people, and a word that no other owner has. */
+  /** The owner ID: process and host for the operator, and a random token that no other owner has. */
   readonly owner: string;
   /** When the claim was sent. */
   readonly sentAt: BothClocks;
@@ -29,12 +30,15 @@ export interface Claimed {
 
 /** How long an owner may be silent. A shorter time means more writes by idle nodes, and owners that lose the log for a hiccup. */
 export const leaseMs = 1_000;
-/** The same until its first beat. On a busy machine the thread for the beats takes long to start, and others may be waiting. */
+/**
+ * The lease before an owner's first heartbeat. On a busy machine the heartbeat thread is slow to start, and other
+ * processes may be waiting.
+ */
 const firstLeaseMs = 5_000;
 export const lookMs = 50;
 const answerMs = 10_000;
 
-/** The id of a node's log in this database, which the log gets here if it is new. Makes the tables if they are missing. */
+/** Returns the id of a node's log in this database. Creates the log's row and the tables if they are missing. */
 export async function findLogId(session: DatabaseSession, url: LogUrl, node: string): Promise<string> {
   const find = async (): Promise<Row | undefined> => {
     const text = "SELECT format, id FROM maceken_nodes WHERE node = $1";
@@ -70,7 +74,7 @@ function tableError(error: unknown, { shown }: LogUrl): unknown {
   });
 }
 
-/** Of this machine, as far as it is in the word for an owner. */
+/** The name of this machine, shortened as in an owner ID. */
 export const hostName = hostname().slice(0, 30);
 
 /** What the row of a node shows of its owner. */
@@ -80,36 +84,41 @@ export interface OwnerSeen {
   readonly seq: number;
   readonly beat: string;
   readonly owner: string;
-  /** Whether the owner has done anything since the look before this one. */
+  /** Whether the owner has written anything since the previous poll. */
   readonly hasStirred: boolean;
-  /** Why anybody may take the log: its owner has stopped cleanly, or was silent for a lease. Undefined while it lives. */
+  /**
+   * Why any process may take the log: its owner has stopped cleanly, or was silent for a lease. Undefined while the
+   * owner is alive.
+   */
   readonly free: "stopped" | "silent" | undefined;
-  /** False while the database would acknowledge what only one machine has. Nobody can take the log then. */
+  /**
+   * False while the database would acknowledge a commit that only one machine has. No process can take the log then.
+   */
   readonly isCareful: boolean;
 }
 
-/** Watches the owner of a log, and becomes its owner. */
+/** Polls the owner of a log, and claims the log. */
 export class OwnerWatch {
   readonly #url: LogUrl;
   readonly #node: string;
   readonly #acceptsLoss: boolean;
-  /** The word for this process. */
+  /** The owner ID of this process. */
   readonly own = `${process.pid}@${hostName} ${randomBytes(6).toString("hex")}`;
   readonly #look: string;
   readonly #take: string;
   #sign = "";
-  /** Since when the row is as it is. */
+  /** The time since which the row has not changed. */
   #sinceMs = 0;
   #lookedAt = longAgo;
   /** Why this process has claimed the log, if it is not certain that the claim is durable. */
   #claimedAs: OwnerSeen["free"];
   /**
-   * Whatever was durable at this time was there at the last look. The owner has written since, so it was not a server that is cut off from the
-   * others.
+   * The last poll saw everything that was durable at this time. The owner has written since then, so the server was not
+   * cut off from the others.
    */
   currentAt = longAgo;
 
-  /** `acceptsLoss`: also if the database has lost commits. */
+  /** With `acceptsLoss`, the log can be claimed even if the database has lost commits. */
   constructor(url: LogUrl, node: string, acceptsLoss = false) {
     this.#url = url;
     this.#node = node;
@@ -126,8 +135,11 @@ export class OwnerWatch {
     const beginMs = ports.nowMs();
     const beginAt = readBoth(ports);
     const row = (await session.query(this.#look, [this.#node], answerMs, "maceken_look")).rows[0]!;
-    const [epoch, seq, beat, owner] = [Number(row["epoch"]), Number(row["seq"]), String(row["beat"]), row["owner"]];
-    const seen = { epoch, seq, beat, owner: String(owner), hasStirred: false, free: undefined };
+    const epoch = Number(row["epoch"]);
+    const seq = Number(row["seq"]);
+    const beat = String(row["beat"]);
+    const owner = String(row["owner"]);
+    const seen = { epoch, seq, beat, owner, hasStirred: false, free: undefined };
     // After a failover the new primary may get its replica later.
     if (row["is_careful"] !== true) return { ...seen, isCareful: false };
     if (Number(row["lost"]) > 0 && !this.#acceptsLoss) throw rolledBack(this.#node, this.#url);
@@ -143,12 +155,18 @@ export class OwnerWatch {
     return { ...seen, hasStirred, free, isCareful: true };
   }
 
-  /** Call it after a time in which the database could not be asked: the owner could not write either. */
+  /**
+   * Restarts the wait for the lease. Call this after an outage of the database, during which the owner could not write
+   * either.
+   */
   lookAnew(): void {
     this.#sign = "";
   }
 
-  /** Undefined if somebody was faster, or if it is not certain that the claim is durable: look again. */
+  /**
+   * Returns undefined if another process was faster, or if the claim is not certainly durable. The caller then polls
+   * again.
+   */
   async claim(session: DatabaseSession, { epoch, seq, beat, free }: OwnerSeen): Promise<Claimed | undefined> {
     this.#claimedAs = free;
     const sentAt = readBoth(this.#url.ports);
@@ -162,8 +180,9 @@ export class OwnerWatch {
 }
 
 /**
- * Takes over as soon as nobody else owns the log, and waits for that until `untilMs` on the clock of `nowMs`.
- * `acceptsLoss`: also if the database has lost commits. Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY, MK_LOG_ROLLED_BACK.
+ * Claims the log as soon as no other process owns it, and waits for that until `untilMs` on the clock of `nowMs`. With
+ * `acceptsLoss`, it does so even if the database has lost commits. Errors: MK_DIRECTORY_LOCKED, MK_LOG_ONE_COPY,
+ * MK_LOG_ROLLED_BACK.
  */
 export async function claimLog(
   session: DatabaseSession,
@@ -174,7 +193,7 @@ export async function claimLog(
 ): Promise<Claimed> {
   const { ports } = url;
   const watch = new OwnerWatch(url, node, acceptsLoss);
-  // What a killed owner had sent may still arrive. Only later changes show that there is a living one.
+  // The last writes of a killed owner may still arrive, so only later changes show that an owner is alive.
   const livesMs = Math.max(untilMs, ports.nowMs() + leaseMs / 2);
   for (;;) {
     const seen = await watch.look(session);
@@ -186,18 +205,18 @@ export async function claimLog(
   }
 }
 
-/** The owner has stopped cleanly: the next one need not wait for its lease. */
+/** Records a clean stop, so that the next owner need not wait for the lease. */
 export async function releaseLog(session: DatabaseSession, { node, owner }: Claimed): Promise<void> {
   await session.query("UPDATE maceken_nodes SET beat = -1 WHERE node = $1 AND owner = $2", [node, owner], answerMs);
 }
 
 /**
- * For an owner whom the row does not name any more. If the row has had fewer owners, the database was set back to an
- * earlier time: notes that, so that nobody continues from there unasked, and returns a row.
+ * A fenced owner runs this statement. If the row has had fewer owners, the database was set back. The statement then
+ * marks the row, so that no process continues from there by accident, and returns it.
  */
 export const noteSetBack = "UPDATE maceken_nodes SET lost = seq + 1 WHERE node = $1 AND epoch < $2 RETURNING seq";
 
-/** The node may continue from what the database still has. */
+/** Allows the node to continue from the commits that the database still has. */
 export async function acceptLoss(session: DatabaseSession, { node, owner }: Claimed): Promise<void> {
   await session.query("UPDATE maceken_nodes SET lost = 0 WHERE node = $1 AND owner = $2", [node, owner], answerMs);
 }
@@ -209,7 +228,7 @@ export function rolledBack(node: string, { shown }: LogUrl): MaceKenError {
   );
 }
 
-/** The process in the word for an owner. */
+/** Returns the process that an owner ID names. */
 export function processOf(owner: string): { readonly pid: number; readonly host: string } {
   const [pid, host = ""] = owner.split(/[@ ]/);
   return { pid: Number(pid), host };
@@ -240,7 +259,10 @@ export function oneCopy({ shown }: LogUrl): MaceKenError {
   );
 }
 
-/** Runs `action` with a connection, and with another one if the database goes away, until `untilMs` and as long as `goesOn` says so. */
+/**
+ * Runs `action` with a connection. After an outage it retries with a new connection, until `untilMs` and for as long as
+ * `goesOn` returns true.
+ */
 export async function withSession<T>(
   url: LogUrl,
   untilMs: number,

@@ -1,6 +1,6 @@
 /**
- * Turns changes of files into what one statement does to the tables. A file has an id of its own, which is never used
- * again: so a rename moves no content, and the content of a removed file can go later. Pure.
+ * Turns changes of files into the plan for one statement. Each file has an id that is never reused, so a rename moves
+ * no content, and the content of a removed file can be deleted later. This file performs no I/O.
  */
 import type { FileChange } from "../log/disk/mirrored-disk.ts";
 
@@ -14,23 +14,23 @@ export interface FilePiece {
 }
 
 export interface CommitPlan {
-  /** As it is afterwards. */
+  /** The files after the commit. */
   readonly files: FileIds;
   readonly removed: readonly string[];
-  /** New names and those that have other content now, with the ids. */
+  /** The names that are new or have other content now, with their ids. */
   readonly named: readonly (readonly [string, string])[];
   readonly pieces: readonly FilePiece[];
   /** Ids of content that nothing names any more. */
   readonly dead: readonly string[];
 }
 
-/** Long writes are cut, so that whoever reads them can do so in small portions. */
+/** Long writes are cut into pieces, so that a reader can fetch them in small portions. */
 const pieceBytes = 256 * 1024;
 
 export function planCommit(changes: readonly FileChange[], before: FileIds, seq: number): CommitPlan {
   const [change] = changes;
   const id = change?.kind === "write" && changes.length === 1 ? before.get(change.name) : undefined;
-  // Nearly all commits append to the log, and a caller waits for each.
+  // This is the fast path: nearly all commits append to the log, and a caller waits for each.
   if (change?.kind === "write" && id !== undefined && change.bytes.length <= pieceBytes) {
     const { buffer, byteOffset, byteLength } = change.bytes;
     const piece = { file: id, position: change.position, bytes: Buffer.from(buffer, byteOffset, byteLength) };

@@ -1,10 +1,13 @@
-/** Asks the server why statements wait, and what else an operator should know. Only for people: nothing here decides what is durable. */
+/**
+ * Asks the server why statements wait, and what else an operator should know. The results are only reported, and never
+ * decide what is durable.
+ */
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { DatabaseSession } from "./session.ts";
 
 const answerMs = 2_000;
 
-/** Locks that keep writers out, of sessions that are not those of a node. */
+/** Finds locks that block writers and are held by other sessions than those of a node. */
 const locks = `SELECT 'process ' || pid || ' has locked ' || relation::regclass::text FROM pg_locks JOIN pg_stat_activity USING (pid)
   WHERE granted AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
     AND relation IN (to_regclass('maceken_nodes'), to_regclass('maceken_files'), to_regclass('maceken_pieces'))
@@ -15,7 +18,7 @@ const waits = `SELECT (${locks} LIMIT 1) AS locked, current_setting('synchronous
 
 export const noReplicaNamed = "synchronous_standby_names is empty, so a commit would be on one machine only";
 
-/** Why the statements of a log do not end, or do not count; empty if the server shows no reason. */
+/** Returns why the statements of a log hang or are not durable. The text is empty if the server shows no reason. */
 export async function whyWaiting(session: DatabaseSession, needsReplica: boolean): Promise<string> {
   const row = (await session.query(waits, [], answerMs)).rows[0]!;
   if (row["lacks_replica"] === true) return "commits wait for a replica, which is missing or slow";
@@ -37,7 +40,7 @@ const risks = `SELECT current_setting('log_parameter_max_length') <> '0' AND (cu
   (SELECT holder FROM (${holders}) holders WHERE age > ${manyVersions}
     AND pg_stat_get_dead_tuples('maceken_nodes'::regclass) > ${manyVersions} ORDER BY age DESC LIMIT 1) AS holder`;
 
-/** What harms a node although everything works. */
+/** Returns warnings about settings and sessions that harm a node without causing errors. */
 export async function cautions(session: DatabaseSession): Promise<Note[]> {
   const row = (await session.query(risks, [], answerMs)).rows[0]!;
   const notes: Note[] = [];

@@ -1,4 +1,4 @@
-/** What the errors of PostgreSQL, of `pg` and of the network mean for a log: whether to try again, and what an operator can do. */
+/** Classifies the errors of PostgreSQL, `pg` and the network: whether to retry, and what an operator can do. */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import type { LogUrl } from "./log-url.ts";
 
@@ -7,14 +7,14 @@ function codeOf(error: unknown): string {
   return typeof code === "string" ? code : "";
 }
 
-/** The SQLSTATE of an error that the server has sent; empty for others. */
+/** Returns the SQLSTATE of an error that the server has sent, and an empty string for any other error. */
 export function errorStateOf(error: unknown): string {
   return /^(?!E)[0-9A-Z]{5}$/.test(codeOf(error)) ? codeOf(error) : "";
 }
 
 /**
- * Whether the same statement may succeed later, on this server or another: anything but a mistake in the statement, the
- * tables or the permissions.
+ * Returns whether the same statement may succeed later, on this server or another. That holds for anything but a
+ * mistake in the statement, the tables or the permissions.
  */
 export function isOutage(error: unknown): boolean {
   return !(error instanceof MaceKenError) && !/^(?:0A|2[236]|3F|42|54)/.test(errorStateOf(error));
@@ -27,7 +27,10 @@ export function troubleOf(error: unknown): string {
 export const poolerRemedy =
   "Connect to the database directly, or through a pooler in session mode. A pooler in transaction mode does not work: PgBouncer with pool_mode = transaction, Supabase's port 6543, Neon's hosts with -pooler.";
 
-/** By the code of an error, followed by its message, for those of `pg` and of this room, which have none. */
+/**
+ * Each pattern is matched against an error's code and message. The message is needed because errors of `pg` and of this
+ * room have no code.
+ */
 const remedies: readonly (readonly [RegExp, string])[] = [
   [/^(?:26000|42P05) /, poolerRemedy],
   [
@@ -72,7 +75,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/^55P03 |^ .*has locked/, "End the transaction that has the lock. With --wait the node waits for that."],
 ];
 
-/** Errors that an operator can do something about. */
+/** Wraps an error in MK_DATABASE_UNAVAILABLE, with the remedy that fits it. */
 export function unavailable(error: unknown, { shown }: LogUrl): unknown {
   if (error instanceof MaceKenError) return error;
   const text = `${codeOf(error)} ${messageOf(error)}`;

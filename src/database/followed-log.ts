@@ -1,6 +1,6 @@
 /**
- * A node's log in PostgreSQL while another process owns it: keeps a copy of its files up to date, and takes the log over.
- * Decides neither when nor whether: node/moving/new-database-standby.ts does.
+ * Log replication for a standby: keeps a copy of the files of a log in PostgreSQL up to date while another process owns
+ * it, and claims the log in a failover. node/moving/new-database-standby.ts decides whether and when.
  */
 import { askOwner } from "./beat-thread.ts";
 import type { BothClocks } from "./both-clocks.ts";
@@ -11,7 +11,9 @@ import { noReplicaNamed } from "./diagnosis.ts";
 import { isOutage, troubleOf, unavailable } from "./failures.ts";
 import { DatabaseSession } from "./session.ts";
 
-/** The database is not a continuation of what was read from it before: everything has to be read again. */
+/**
+ * Thrown if the database does not continue the history that was read from it, so that everything has to be read again.
+ */
 export class HistoryChanged extends Error {}
 
 export class FollowedLog {
@@ -32,7 +34,9 @@ export class FollowedLog {
     this.#files = new FileCopy(found.node, found.directory);
   }
 
-  /** Why the database cannot be asked at the moment, or the log cannot be taken over, for people; empty if both can. */
+  /**
+   * Why the database cannot be reached or the log cannot be claimed, for the operator; empty if there is no problem.
+   */
   get trouble(): string {
     return this.#lookTrouble || this.#claimTrouble;
   }
@@ -42,14 +46,14 @@ export class FollowedLog {
     return this.#session?.localAddress;
   }
 
-  /** Whatever was durable at this time is in the files. */
+  /** The files have everything that was durable at this time. */
   get currentAt(): BothClocks {
     return this.#watch.currentAt;
   }
 
   /**
-   * Looks at the owner, and then copies what it has written. Undefined while the database cannot be asked. Throws HistoryChanged. Errors:
-   * MK_LOG_ROLLED_BACK, MK_DATABASE_TABLE.
+   * Polls the owner, and then copies what it has written. Returns undefined while the database cannot be reached.
+   * Throws HistoryChanged. Errors: MK_LOG_ROLLED_BACK, MK_DATABASE_TABLE.
    */
   look(): Promise<OwnerSeen | undefined> {
     return this.#ask(async (session) => {
@@ -62,24 +66,34 @@ export class FollowedLog {
     });
   }
 
-  /** Asks the living owner for the log. `at`: where it can reach this process, to hand it over; otherwise it stops. */
+  /**
+   * Asks the living owner for the log. `at` is where the owner can reach this process for a handover. Without it, the
+   * owner just stops.
+   */
   async askFor(seen: OwnerSeen, at?: object): Promise<void> {
     await this.#ask((session) => askOwner(session, seen.owner, this.#watch.own, at));
   }
 
-  /** Call it before this process asks for the log, and until it returns true: then answers will not have to wait for the first beat. */
+  /**
+   * Starts the heartbeat thread early, so that answers will not wait for it. Call this before asking for the log, until
+   * it returns true.
+   */
   prepare(log: OwnedLog): boolean {
     return this.#session !== undefined && log.prepare(this.#watch.own, this.#session.server);
   }
 
-  /** Call it when `look` has said that the log is free. False if it is not certain that it belongs to this process now: look again. */
+  /**
+   * Call this when `look` has found the log free. Returns false if the claim is not certain; the caller then polls
+   * again.
+   */
   async claim(seen: OwnerSeen, log: OwnedLog): Promise<boolean> {
     const claimed = await this.#ask((session) => this.#watch.claim(session, seen));
     this.#claimTrouble = this.#lookTrouble;
     if (claimed === undefined) return false;
     await log.own(claimed, async () => {
-      // What the former owner had sent last.
-      while ((await this.#ask((session) => this.#files.update(session).then(() => true))) === undefined);
+      // The last commits of the former owner are copied, however long the database is away.
+      let isUpdated: boolean | undefined;
+      while (isUpdated !== true) isUpdated = await this.#ask((session) => this.#files.update(session).then(() => true));
       const session = this.#session;
       this.#session = undefined;
       return { files: this.#files, session };

@@ -1,35 +1,36 @@
 /**
- * The time for which this process certainly owns its log. No fence stops what writes nothing: a process that was paused
- * while another took over could answer from its old state. So answers wait until the lease holds. It counts from when the
- * last acknowledged beat was sent; whoever wants to take over counts from when it saw that beat, which is later.
+ * The lease: the time for which this process certainly owns its log. Fencing only stops writes, so a process that was
+ * paused while another took over could answer reads from its old state. Answers therefore wait until the lease is
+ * valid. The owner counts from when it sent its last acknowledged heartbeat. A standby counts from when it saw that
+ * heartbeat, which is later.
  */
 import type { BeatEvents } from "./beat-thread.ts";
 import { type BothClocks, msSince } from "./both-clocks.ts";
 import type { DatabasePorts } from "./ports.ts";
 
-/** A bit shorter than what others wait for, because clocks differ. */
+/** The owner's lease is a little shorter than the time that others wait, because clocks drift. */
 const ownShare = 0.8;
 
 export class Lease {
   readonly #ports: DatabasePorts;
   readonly #mostMs: number;
   readonly #stopBeats: () => void;
-  /** When the last acknowledged beat was sent. */
+  /** When the last acknowledged heartbeat was sent. */
   #sentAt: BothClocks;
-  /** Until when the lease holds, on the monotonic clock and the wall clock: both are read for each answer. */
+  /** When the lease expires, on the monotonic clock and on the wall clock. Both are read for each answer. */
   #steadyEndMs = -Infinity;
   #wallEndMs = -Infinity;
   readonly #waiting: (() => void)[] = [];
-  /** Why the last beat failed, for people; empty if it did not. */
+  /** Why the last heartbeat failed, for the operator; empty if it did not. */
   trouble = "";
-  /** Whether a beat has been acknowledged since the claim. */
+  /** Whether a heartbeat has been acknowledged since the claim. */
   hasBeaten = false;
   #lost: { readonly error: unknown } | undefined;
   #whenLost: ((error: unknown) => void) | undefined;
 
   /**
-   * `startBeats` returns what ends them. `shutOut` makes the error for a beat that met another owner. `claimed`: when the claim was sent, which counts
-   * like a beat.
+   * `startBeats` returns the function that ends the heartbeats. `shutOut` makes the error for a heartbeat that met
+   * another owner. `claimed` is when the claim was sent, which counts as a heartbeat.
    */
   constructor(
     ports: DatabasePorts,
@@ -46,14 +47,16 @@ export class Lease {
         this.hasBeaten = true;
         this.#proved(sent);
       },
-      failing: (trouble) => void (this.trouble = trouble),
+      failing: (trouble) => {
+        this.trouble = trouble;
+      },
       shutOut: (why) => this.lose(shutOut(why)),
       failed: (error) => this.lose(error),
     });
     this.#proved(claimed);
   }
 
-  /** How long ago the last acknowledged beat was sent. */
+  /** How long ago the last acknowledged heartbeat was sent. */
   get silentMs(): number {
     return msSince(this.#sentAt, this.#ports);
   }
@@ -62,7 +65,7 @@ export class Lease {
     return this.#ports.nowMs() < this.#steadyEndMs && this.#ports.wallMs() < this.#wallEndMs;
   }
 
-  /** Whether it holds, and nothing waits for it. */
+  /** Whether the lease is valid, and no action is waiting for it. */
   get isOurs(): boolean {
     return this.#waiting.length === 0 && this.#isInTime();
   }
@@ -71,15 +74,16 @@ export class Lease {
     if (this.#lost !== undefined) return;
     this.#sentAt = sent;
     this.trouble = "";
-    // Read first: if the process is suspended just now, the lease must not begin when it goes on.
-    const [steadyNowMs, wallNowMs] = [this.#ports.nowMs(), this.#ports.wallMs()];
+    // The clocks are read first, so that a suspension at this point cannot extend the lease.
+    const steadyNowMs = this.#ports.nowMs();
+    const wallNowMs = this.#ports.wallMs();
     const leftMs = this.#mostMs - this.silentMs;
     this.#steadyEndMs = steadyNowMs + leftMs;
     this.#wallEndMs = wallNowMs + leftMs;
     if (this.#isInTime()) for (const action of this.#waiting.splice(0)) action();
   }
 
-  /** Runs the action while the lease holds: now, when it holds again, or never. */
+  /** Runs the action while the lease is valid: now, after its renewal, or never. */
   whenOurs(action: () => void): void {
     if (this.isOurs) action();
     else if (this.#lost === undefined) this.#waiting.push(action);
@@ -89,7 +93,7 @@ export class Lease {
     return this.#lost !== undefined;
   }
 
-  /** The lease is over for good. Only the first reason counts. */
+  /** Ends the lease for good. Only the first reason counts. */
   lose(error: unknown): void {
     if (this.#lost !== undefined) return;
     this.#lost = { error };
@@ -104,7 +108,7 @@ export class Lease {
     if (this.#lost !== undefined) callback(this.#lost.error);
   }
 
-  /** Ends the beats of an owner that gives the log up by itself. */
+  /** Ends the heartbeats of an owner that gives the log up voluntarily. */
   stop(): void {
     this.#whenLost = undefined;
     this.lose(undefined);

@@ -1,7 +1,7 @@
 /**
- * Reads the URL of a log in PostgreSQL, as given to --log. It may name several servers, of which one is the primary:
- * `postgres://db1,db2:5433/app`. As in libpq, so may `host` and `port` among its parameters, or PGHOST and PGPORT.
- * `copies` is ours. Most other parameters are for the package `pg`.
+ * Parses the URL of a log in PostgreSQL, as given to --log. It may name several servers, of which one is the primary:
+ * `postgres://db1,db2:5433/app`. As in libpq, so may `host` and `port` among its parameters, or PGHOST and PGPORT. The
+ * parameter `copies` is MaceKen's own; most others are for the package `pg`.
  */
 import { isIPv6 } from "node:net";
 import { MaceKenError } from "../base/error.ts";
@@ -11,9 +11,9 @@ import type { DatabasePorts } from "./ports.ts";
 export interface LogUrl {
   /** For each server a URL that `pg` understands. */
   readonly servers: readonly string[];
-  /** A commit counts only once the primary waits for a replica. Not with `copies=1`. */
+  /** Whether a commit counts only if the primary waits for a replica. `copies=1` switches this off. */
   readonly needsReplica: boolean;
-  /** Without user and password, for messages. */
+  /** The URL without user and password, for messages. */
   readonly shown: string;
   /** How this process reaches the database. */
   readonly ports: DatabasePorts;
@@ -21,7 +21,10 @@ export interface LogUrl {
 
 const form = /^(postgres(?:ql)?:\/\/)((?:[^@/?]*@)?)([^/?]*)(\/[^?]*)?(?:\?(.*))?$/;
 
-/** With these, `pg` would overrule what a session relies on. By its `application_name` an owner finds the connections that it has lost. */
+/**
+ * These parameters are dropped, because `pg` would overrule settings that a session relies on. An owner finds its lost
+ * connections by their `application_name`.
+ */
 const ignored = ["application_name", "binary", "query_timeout", "statement_timeout", "replication"];
 
 /** Errors: MK_USAGE. */
@@ -43,7 +46,10 @@ export function parseLogUrl(text: string, ports = nodePorts): LogUrl {
   return { servers, needsReplica: copies === null, shown: `${scheme}${listed ?? hosts}${path}`, ports };
 }
 
-/** Each as `host:port`, if several are named elsewhere than before the path: `pg` would take them for one. */
+/**
+ * Returns each server as `host:port` if a parameter or a variable lists several, because `pg` would take the list for
+ * one host.
+ */
 function listedHosts(inFront: string, parameters: URLSearchParams): string[] | undefined {
   const { PGHOST = "", PGPORT = "" } = process.env;
   const front = inFront.split(",").map((each) => /^(.*?)(?::(\d*))?$/s.exec(each)!);
@@ -59,7 +65,7 @@ function listedHosts(inFront: string, parameters: URLSearchParams): string[] | u
   return hosts.map((host, at) => `${host || "localhost"}:${ports[at] ?? ports[0]}`.replace(/:$/, ""));
 }
 
-/** Never shows the URL itself, which may have a password. */
+/** The error never shows the URL itself, which may contain a password. */
 function notUrl(what: string): MaceKenError {
   return new MaceKenError("MK_USAGE", what, {
     remedy:

@@ -1,6 +1,7 @@
 /**
- * A node's log in PostgreSQL, while this process owns it: takes it over, lays its files out, and is the disk and the lease
- * of the node from then on. Ends the node when another process has taken over. The working directory is locked by the caller.
+ * A node's log in PostgreSQL while this process owns it. This file claims the log, writes its files into the working
+ * directory, and then serves as the node's disk and lease. It ends the node when another process has taken over. The
+ * caller locks the working directory.
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
@@ -31,7 +32,7 @@ import { PostgresStore } from "./postgres-store.ts";
 import { CauseHistory, maxSilenceMs, sampleMs, type SilenceCause, SilenceClock } from "./silence.ts";
 import { workingDirectory } from "./working-directory.ts";
 
-/** How often the server is asked for what an operator should know. */
+/** How often the server is checked for things that an operator should know. */
 const cautionsMs = 60_000;
 /** How long a node that stops waits for the database. */
 const lastMs = 2_000;
@@ -39,7 +40,7 @@ const lastMs = 2_000;
 export interface FoundDatabase {
   readonly url: LogUrl;
   readonly node: string;
-  /** Of this log, wherever it is read. */
+  /** The id of this log, which is the same on every machine. */
   readonly id: string;
   /** Until when to wait for the database, and for another owner to end; on the clock of `nowMs`. */
   readonly untilMs: number;
@@ -49,9 +50,9 @@ export interface FoundDatabase {
 }
 
 /**
- * Connects for the first time, and makes the working directory. Errors: MK_USAGE, MK_PACKAGE_MISSING,
- * MK_DATABASE_UNAVAILABLE, MK_DATABASE_TABLE, MK_DIRECTORY_FORMAT, MK_DIRECTORY_UNUSABLE. `goesOn`: whether to wait for the database beyond `waitMs`.
- * `check` runs first, in the same session, and may refuse the start.
+ * Connects for the first time, and creates the working directory. `goesOn` says whether to wait for the database beyond
+ * `waitMs`. `check` runs first, in the same session, and may refuse the start. Errors: MK_USAGE, MK_PACKAGE_MISSING,
+ * MK_DATABASE_UNAVAILABLE, MK_DATABASE_TABLE, MK_DIRECTORY_FORMAT, MK_DIRECTORY_UNUSABLE.
  */
 export async function findDatabase(
   text: string,
@@ -70,7 +71,7 @@ export async function findDatabase(
   return { url, node, id, untilMs, directory: workingDirectory(id), localAddress };
 }
 
-/** The names of the nodes that have files in the database. */
+/** Returns the names of the nodes that have files in the database. */
 export async function nodesOf(text: string): Promise<string[]> {
   const url = parseLogUrl(text);
   const { rows } = await withSession(url, 0, (session) =>
@@ -92,9 +93,9 @@ export class OwnedLog implements Ownership {
   readonly found: FoundDatabase;
   readonly #onNote: (note: Note) => void;
   #own: Ownings | undefined;
-  /** Started before the claim. */
+  /** A heartbeat thread that was started before the claim. */
   #beats: BeatThread | undefined;
-  /** With which this process would claim the log again after `letGo`. */
+  /** The watch with which this process would claim the log again after `letGo`. */
   #watch: OwnerWatch | undefined;
   #whenLost: ((error: unknown) => void) | undefined;
   #whenAsked: ((by: string, at: unknown) => void) | undefined;
@@ -107,7 +108,7 @@ export class OwnedLog implements Ownership {
   readonly #causes = new CauseHistory();
   /** See `SilenceFacts`. */
   #diagnosis: string | undefined;
-  /** When to ask the server again for each; never while it is being asked. */
+  /** When the next diagnosis and the next check for warnings are due. No diagnosis is due while one is running. */
   #diagnosisDueMs = 0;
   #cautionsDueMs = 0;
   #cautioned: readonly string[] = [];
@@ -126,27 +127,33 @@ export class OwnedLog implements Ownership {
     return log;
   }
 
-  /** The log belongs to nobody, or to another process, until `own` is called. */
+  /** The log does not belong to this process until `own` is called. */
   constructor(found: FoundDatabase, onNote: (note: Note) => void) {
     this.found = found;
     this.#onNote = onNote;
   }
 
-  /** This process is going to claim the log with this word, and this server is the primary. True if the beats could begin at once. */
+  /**
+   * Starts the heartbeat thread for a claim with this owner ID at this primary. Returns whether heartbeats could begin
+   * at once.
+   */
   prepare(owner: string, server: string): boolean {
     const { url, node } = this.found;
     if (this.#beats?.isStopped !== false) this.#beats = new BeatThread(url, { node, owner, server }, leaseMs);
     return this.#beats.isConnected;
   }
 
-  /** This process is going to let go of the log, and perhaps takes it back. */
+  /** Prepares for a handover, after which this process may have to take the log back. */
   prepareToLetGo(): void {
     const { url, node } = this.found;
     this.#watch ??= new OwnerWatch(url, node);
     this.prepare(this.#watch.own, this.#owned.claimed.server);
   }
 
-  /** This process has claimed the log. `complete` brings its files into the directory. `session`: for the commits, if there is one already. */
+  /**
+   * Call this when the log is claimed. `complete` brings its files into the directory, and may return an open session
+   * for the commits.
+   */
   async own(
     claimed: Claimed,
     complete: () => Promise<{ readonly files: LaidOut; readonly session?: DatabaseSession | undefined }>,
@@ -155,7 +162,7 @@ export class OwnedLog implements Ownership {
     const { node, url } = found;
     const beats = this.#beats?.isStopped === false ? this.#beats : new BeatThread(url, claimed, leaseMs);
     this.#beats = undefined;
-    // The beats begin now, because to lay out many files may take longer than a lease.
+    // The heartbeats begin now, because writing many files may take longer than a lease.
     const lease = new Lease(
       url.ports,
       leaseMs,
@@ -174,7 +181,7 @@ export class OwnedLog implements Ownership {
       const store = new PostgresStore(url, claimed, files.ids, (error) => lease.lose(error), session);
       const commit: FileStore["commit"] = (changes, callback) =>
         store.commit(changes, (isTakenOver) => {
-          // First the true reason: to the log it is a failed sync.
+          // The true reason is reported first, because the log would only see a failed sync.
           if (isTakenOver) lease.lose(takenOver(found));
           callback(isTakenOver);
         });
@@ -187,7 +194,7 @@ export class OwnedLog implements Ownership {
     }
     if (this.#whenLost !== undefined) this.whenLost(this.#whenLost);
     this.#whenPlaced?.(undefined);
-    // Not while clients wait for the first turn.
+    // The check for warnings is postponed, because clients are waiting for the first turn.
     this.#cautionsDueMs = url.ports.nowMs() + sampleMs;
     this.#look();
   }
@@ -196,7 +203,7 @@ export class OwnedLog implements Ownership {
     return this.#own !== undefined;
   }
 
-  /** The word for this process, as the row of the log has it. */
+  /** The owner ID of this process, as in the row of the log. */
   get owner(): string {
     return this.#owned.claimed.owner;
   }
@@ -210,7 +217,7 @@ export class OwnedLog implements Ownership {
     return this.#own;
   }
 
-  /** What it finds is known once the log belongs to this process. */
+  /** The note of the previous process is only known once the log belongs to this process. */
   readonly crashNote: CrashNote = ((log) => ({
     isSlow: true,
     get found() {
@@ -237,12 +244,15 @@ export class OwnedLog implements Ownership {
     });
   }
 
-  /** Calls back when another process asks for the log: with its word, and what it says about where it can be reached. */
+  /** Calls back when another process asks for the log, with its owner ID and the address that it has sent. */
   whenAsked(callback: (by: string, at: unknown) => void): void {
     this.#whenAsked = callback;
   }
 
-  /** Calls back when a node has published where it listens. Without a node: any place may have changed, also that of this one. */
+  /**
+   * Calls back when a node has published its address. If no node is named, any address may have changed, including that
+   * of this node.
+   */
   whenPlaced(callback: (node: string | undefined) => void): void {
     this.#whenPlaced = callback;
   }
@@ -252,7 +262,10 @@ export class OwnedLog implements Ownership {
     this.#whenCommanded = callback;
   }
 
-  /** Every request asks for it, so the clocks are read only now and then while the database answers. */
+  /**
+   * Why requests are refused (backpressure). Every request reads this, so the clocks are only sampled while the
+   * database answers.
+   */
   get lack(): string | undefined {
     if (this.#cause !== undefined) this.#cause = this.#findCause();
     return this.#cause?.text;
@@ -281,7 +294,7 @@ export class OwnedLog implements Ownership {
     silence.sample(ports.nowMs(), this.#unconfirmedMs);
     this.#cause = this.#findCause();
     if (lease.isLost) return;
-    // Early enough for the first request that is refused.
+    // The diagnosis begins at half the limit, so that it is ready for the first request that is refused.
     if (silence.silenceMs(this.#unconfirmedMs) < maxSilenceMs / 2) {
       this.#diagnosis = undefined;
       if (ports.nowMs() >= this.#cautionsDueMs) void this.#noteCautions();
@@ -313,7 +326,7 @@ export class OwnedLog implements Ownership {
     this.#diagnosisDueMs = url.ports.nowMs() + maxSilenceMs / 4;
   }
 
-  /** Each is noted once for as long as it lasts. */
+  /** Reports each warning once for as long as its cause lasts. */
   async #noteCautions(): Promise<void> {
     const { url } = this.found;
     this.#cautionsDueMs = url.ports.nowMs() + cautionsMs;
@@ -331,14 +344,14 @@ export class OwnedLog implements Ownership {
     });
   }
 
-  /** Call it when the node was told to continue from what the database still has. */
+  /** Call this when the node was told to continue from the commits that the database still has. */
   acceptLoss(): Promise<void> {
     return withSession(this.found.url, 0, (session) => acceptLoss(session, this.#owned.claimed));
   }
 
   /**
-   * Waits until everything is durable. If the database is away for long, gives up what is not, so that the log can be
-   * closed.
+   * Waits until everything is durable. If the database stays away, the pending changes are abandoned, so that the log
+   * can be closed.
    */
   async settle(): Promise<void> {
     const isFlushed = await new Promise<boolean>((resolve) => {
@@ -351,14 +364,15 @@ export class OwnedLog implements Ownership {
   }
 
   /**
-   * Call it when the log is closed. Afterwards this process neither writes nor answers, and another one may claim the log though its lease has not run
-   * out. Nobody but that one knows, so that no standby is faster. The files stay in the directory, for `takeBack`.
+   * Call this when the log is closed. Afterwards this process neither writes nor answers, and its successor may claim
+   * the log before the lease expires. Only the successor knows that, so no standby can be faster. The files stay in the
+   * directory for `takeBack`.
    */
   async letGo(): Promise<void> {
     const { lease, store, disk } = this.#owned;
     this.#stopLooking();
     await new Promise<void>((done) => disk.flush(() => done()));
-    // Answers that waited for the lease have left when it holds.
+    // Answers that are waiting for the lease must leave before it ends.
     await new Promise<void>((done) => {
       lease.whenOurs(done);
       lease.whenLost((error) => {
@@ -371,8 +385,9 @@ export class OwnedLog implements Ownership {
   }
 
   /**
-   * Claims the log again after `letGo`, also from a process that has not written a turn: it cannot write any more then, and has answered nothing.
-   * `isOurs`: whether the files, which may have changed, still end with the last turn of this process. False if they do not.
+   * Claims the log again after `letGo`. A successor that has not written a turn is fenced by this, and has answered
+   * nothing. `isOurs` says whether the files, which may have changed, still end with the last turn of this process.
+   * Returns false if they do not.
    */
   async takeBack(isOurs: () => boolean): Promise<boolean> {
     const { url, node, directory } = this.found;
@@ -380,7 +395,7 @@ export class OwnedLog implements Ownership {
     const files = new FileCopy(node, directory, { ...last, sizes: this.disk.sizes });
     const watch = this.#watch ?? new OwnerWatch(url, node);
     this.#watch = undefined;
-    // Segments in reserve are only here, and the other process may have used their names.
+    // Reserve segments are removed, because they exist only here and the other process may have used their names.
     for (const name of url.ports.disk.list(directory))
       if (name.startsWith("log-") && !last.ids.has(name)) url.ports.disk.unlink(pathIn(directory, name));
     let { seq } = last;
@@ -393,7 +408,7 @@ export class OwnedLog implements Ownership {
           if (!isOurs()) return undefined;
           seq = seen.seq;
         }
-        // It fails if anything was written since the look.
+        // The claim fails if anything was written since the poll.
         const taken = seen.isCareful ? await watch.claim(session, seen) : await url.ports.delay(lookMs);
         if (taken !== undefined) return taken;
       }
@@ -402,7 +417,10 @@ export class OwnedLog implements Ownership {
     return claimed !== undefined;
   }
 
-  /** Call it when the log is closed. The next owner then need not wait. `isWanted`: another process waits to take it back, and is to be the next. */
+  /**
+   * Releases the closed log, so that the next owner need not wait. `isWanted` says that another process is waiting to
+   * take the log back, and must be the next owner.
+   */
   async release(isWanted = false): Promise<void> {
     const { url, directory } = this.found;
     this.#beats?.stop();

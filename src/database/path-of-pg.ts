@@ -15,7 +15,7 @@ export function pathOfPg(): string {
       cause: error,
     });
   }
-  // Earlier ones wait for ever when they connect, since Node 14.
+  // Earlier versions of `pg` hang when they connect on Node 14 and later.
   const version = versionBeside(path, require);
   if (!/^(?:[0-7]\.|8\.0\.[0-2]$)/.test(version)) return path;
   throw new MaceKenError(
@@ -27,7 +27,7 @@ export function pathOfPg(): string {
   );
 }
 
-/** Empty if the package is laid out differently. */
+/** Returns the version of `pg`, or an empty string if the package is laid out differently. */
 function versionBeside(path: string, require: NodeJS.Require): string {
   try {
     const { name, version } = require(join(path, "../../package.json")) as Record<string, string>;

@@ -1,26 +1,26 @@
 /**
- * What a log in a database needs of its process: time, connections, a thread, and a disk for the working copy. In
- * production they are Node's (node-ports.ts). A simulated world has its own, and runs the rest of this room as it is.
+ * What a log in a database needs from its process: time, connections, a thread, and a disk for the working copy. In
+ * production these are Node's (node-ports.ts). A simulated world has its own, and runs the rest of this room unchanged.
  */
 import type * as Pg from "pg";
 import type { Disk } from "../log/disk/disk.ts";
 
 export interface DatabasePorts {
-  /** Monotonic, in ms. */
+  /** Returns monotonic time in ms. */
   nowMs(): number;
-  /** Monotonic, in ms, and the same in all threads of the process. */
+  /** Returns monotonic time in ms that is the same in all threads of the process. */
   sharedMs(): number;
-  /** In ms since 1970. */
+  /** Returns the time in ms since 1970. */
   wallMs(): number;
-  /** Does not keep the process alive. Returns a function that cancels the action. */
+  /** Sets a timer that does not keep the process alive. Returns a function that cancels it. */
   after(delayMs: number, action: () => void): () => void;
-  /** Keeps the process alive. */
+  /** This timer keeps the process alive. */
   delay(delayMs: number): Promise<void>;
   /** Errors: MK_PACKAGE_MISSING. */
   client(config: Pg.ClientConfig): DatabaseClient;
   /** Runs the text of a CommonJS module in a thread. Errors: MK_PACKAGE_MISSING. */
   thread(program: string, data: object): DatabaseThread;
-  /** Has the working directory. */
+  /** The disk that has the working directory. */
   readonly disk: Disk;
   /** Removes everything in the working directory but locks. */
   clear(directory: string): void;
@@ -30,9 +30,9 @@ export type DatabaseResult = Pg.QueryResult<Record<string, unknown>>;
 
 /** A client of the package `pg`, as far as it is used. */
 export interface DatabaseClient {
-  /** Truthy if it uses TLS. */
+  /** Truthy if the client uses TLS. */
   readonly ssl?: unknown;
-  /** The server's process, or what a pooler has made up. */
+  /** The ID of the server's process, or one that a pooler has made up. */
   readonly processID?: number;
   readonly connection?: {
     readonly stream: { readonly bytesRead?: number; readonly localAddress?: string | undefined };

@@ -1,12 +1,11 @@
 /**
- * Commits a node's files to PostgreSQL, as their one owner (K1). Each commit is one statement, which changes something only
- * if the row of the node still names this owner and the number before this commit's. The lock of that row puts the
- * commits and claims of a node in one order: a commit before a claim is found by the new owner, one after it changes
- * nothing.
+ * Commits a node's files to PostgreSQL, with fencing (K1). Each commit is one statement, which changes something only
+ * if the node's row still names this owner and the previous commit. The lock of that row puts the commits and claims of
+ * a node in one order: the new owner finds a commit before its claim, and a commit after the claim changes nothing.
  *
- * After an error, a success with a warning, or a time without an answer the outcome is unknown, and what a SELECT shows may
- * be on one machine only. Then another write to the row asks: it waits for a commit that still hangs, and once it is
- * durable so is everything before it.
+ * After an error, a success with a warning, or a timeout, the outcome is unknown, and what a SELECT shows may be on one
+ * machine only. A further write to the row settles it: that write waits for a commit that still hangs, and once it is
+ * durable, so is everything before it.
  */
 import { assert } from "../base/assert.ts";
 import type { FileChange, FileStore } from "../log/disk/mirrored-disk.ts";
@@ -19,7 +18,7 @@ import { DatabaseSession } from "./session.ts";
 import { Sweeper } from "./sweeper.ts";
 import { isCareful } from "./tables.ts";
 
-/** How long the first try may take before another connection is tried, and the longest for later ones. */
+/** The timeout of the first attempt, and the maximum to which it grows. Each retry uses a new connection. */
 const firstMs = 2_000;
 const longestMs = 30_000;
 /** A large commit gets more time, as for a slow network. A lost server is noticed all the same. */
@@ -39,12 +38,15 @@ export class PostgresStore implements FileStore {
   #session: DatabaseSession | undefined;
   #hasReconnected = false;
   #isOver = false;
-  /** When the commit under way has begun; undefined if there is none. */
+  /** When the current commit began; undefined if there is none. */
   #begunMs: number | undefined;
-  /** Why the last try failed, for people; empty if it did not. */
+  /** Why the last attempt failed, for the operator; empty if it did not. */
   trouble = "";
 
-  /** `onFailed`: the commits cannot go on, for another reason than that the database is away. `session`: one that is open already. */
+  /**
+   * `onFailed` is called if commits fail for another reason than an outage. `session` is a session that is already
+   * open.
+   */
   constructor(
     url: LogUrl,
     own: Claimed,
@@ -80,12 +82,12 @@ export class PostgresStore implements FileStore {
     return { seq: this.#seq, ids: this.#files };
   }
 
-  /** How long the commit under way takes already; 0 if there is none. */
+  /** How long the current commit has taken so far; 0 if there is none. */
   get busyMs(): number {
     return this.#begunMs === undefined ? 0 : this.#url.ports.nowMs() - this.#begunMs;
   }
 
-  /** Ends the commit under way without a word. */
+  /** Abandons the current commit without calling its callback. */
   stop(): void {
     this.#isOver = true;
     this.#session?.close();
@@ -122,7 +124,10 @@ export class PostgresStore implements FileStore {
     return false;
   }
 
-  /** Also ends what a lost connection has left on the server, where it would hold the row until the replica is back. */
+  /**
+   * Connects, and terminates the sessions of lost connections, which would keep the row locked until the replica is
+   * back.
+   */
   async #connect(): Promise<DatabaseSession> {
     const session = await DatabaseSession.open(this.#url, this.#own.owner);
     if (!this.#hasReconnected) return session;
@@ -132,7 +137,7 @@ export class PostgresStore implements FileStore {
     return session;
   }
 
-  /** True if the commit is certainly durable; false says nothing. */
+  /** Returns true if the commit is certainly durable. False means that the outcome is unknown. */
   async #try(session: DatabaseSession, seq: number, plan: CommitPlan, mostMs: number): Promise<boolean> {
     const { node, owner } = this.#own;
     const values: unknown[] = [node, owner, seq];
@@ -144,7 +149,7 @@ export class PostgresStore implements FileStore {
     return count === 1 && isCertain;
   }
 
-  /** Whether the commit of this number is durable; undefined if there is another owner. */
+  /** Returns whether the commit with this number is durable, or undefined if there is another owner. */
   async #isDone(session: DatabaseSession, seq: number, mostMs: number): Promise<boolean | undefined> {
     const { node, owner } = this.#own;
     const { rows, isCertain } = await session.write(this.#ask, [node, owner], mostMs);
@@ -167,7 +172,10 @@ export class PostgresStore implements FileStore {
   }
 }
 
-/** The statement and, for the usual one, its name, by which the server knows it again. Adds what it needs to `values`. */
+/**
+ * Returns the statement, and appends its parameters to `values`. A plain append also gets a name, so that the server
+ * prepares it once.
+ */
 function statementOf(
   append: string,
   { removed, named, pieces }: CommitPlan,

@@ -1,4 +1,4 @@
-/** A copy of a node's log in PostgreSQL, for commands that only read. Nobody is kept from writing meanwhile. */
+/** A copy of a node's log in PostgreSQL, for commands that only read. Making the copy blocks no writer. */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -20,14 +20,15 @@ export interface ReadCopy {
 const answerMs = 10_000;
 
 /**
- * Where the node runs on this machine, its own working directory, so that the node can be asked. `orStandby`: or else that of a standby. Errors:
- * those of a start, and MK_FILE_NOT_FOUND if the database has no log of this node.
+ * If the node runs on this machine, this returns its own working directory, so that the node can be asked. With
+ * `orStandby`, that of a standby will also do. Errors: those of a start, and MK_FILE_NOT_FOUND if the database has no
+ * log of this node.
  */
 export function readCopy(text: string, node: string, orStandby = false): Promise<ReadCopy> {
   return copyUnless(text, node, (id, owner) => directoryInUse(id, owner, orStandby));
 }
 
-/** Never a working directory, which is emptied when its node moves. Errors: those of `readCopy`. */
+/** Always makes a copy, because a working directory is emptied when its node moves. Errors: those of `readCopy`. */
 export function privateCopy(text: string, node: string): Promise<ReadCopy> {
   return copyUnless(text, node, async () => undefined);
 }
@@ -68,13 +69,13 @@ export interface LogOwner {
   readonly pid: number;
   readonly host: string;
   readonly hasStopped: boolean;
-  /** Changes several times in a lease while the process lives. */
+  /** A text that changes several times in a lease while the process is alive. */
   readonly sign: string;
-  /** Its working directory, if it runs on this machine. */
+  /** The working directory of the process, if it runs on this machine. */
   readonly directory: string | undefined;
 }
 
-/** By the names of those of the nodes that have a log. Copies nothing. Errors: those of a start. */
+/** Returns the owner of each of these nodes that has a log, without copying any files. Errors: those of a start. */
 export async function ownersOfLogs(text: string, nodes: readonly string[]): Promise<Map<string, LogOwner>> {
   const query = "SELECT node, id, owner, beat, epoch, seq FROM maceken_nodes WHERE node = ANY($1)";
   const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], answerMs));
@@ -89,7 +90,7 @@ export async function ownersOfLogs(text: string, nodes: readonly string[]): Prom
   return owners;
 }
 
-/** The directory in which a process on this machine works that has the node. */
+/** Returns the working directory of the node's process, if that runs on this machine. */
 async function directoryInUse(id: string, owner: string, orStandby: boolean): Promise<string | undefined> {
   const { pid, host } = processOf(owner);
   const isHere = host === hostName;

@@ -1,6 +1,7 @@
 /**
- * A connection to the primary among the servers of a log. Knows when a success is none: the server acknowledges a commit
- * whose wait for the replica was cancelled, with a warning. Tells a server that is slow from one that is lost.
+ * A connection to the primary among the servers of a log, also after a failover. A session detects a false success: the
+ * server acknowledges a commit with only a warning if its wait for the replica was cancelled. It also tells a slow
+ * server from a lost one.
  */
 import type * as Pg from "pg";
 import { MaceKenError } from "../base/error.ts";
@@ -13,32 +14,44 @@ import { plainly, setUp } from "./settings.ts";
 const connectMs = 2_000;
 /** How long to wait for other servers once there is a primary. */
 const othersMs = 100;
-/** Firewalls forget idle connections, and the next commit would find out after seconds. */
+/**
+ * Keep-alive probes are sent because firewalls forget idle connections, which the next commit would notice only after
+ * seconds.
+ */
 const keepAliveMs = 5_000;
-/** A wait for the replica that takes longer may have ended because the server was told to wait no longer. */
+/**
+ * After a slower commit the settings are checked, because the wait may have ended when an operator switched replication
+ * off.
+ */
 const quickMs = 100;
 /** After this time without a byte of an answer, another connection asks what has become of the statement. */
 const slowMs = 1_000;
 /** An answer that keeps arriving may take so many times as long as a silent one. */
 const arrivingFactor = 10;
 
-/** Added to the URL of a server that refuses connections without TLS, if the URL says nothing about TLS. */
+/** This parameter is added for a server that refuses connections without TLS, if the URL says nothing about TLS. */
 const unverified = "sslmode=no-verify";
-/** Such servers, by their URL. */
+/** The URLs of the servers that have refused connections without TLS. */
 const needTls = new Set<string>();
-/** Logs whose connections have turned out to keep their sessions. */
+/** The logs whose connections are known not to pass through a pooler that shares sessions. */
 const notShared = new WeakSet<LogUrl>();
 
 export class DatabaseSession {
   /** The URL of the one server to which this connection leads. */
   readonly server: string;
   readonly ports: DatabasePorts;
-  /** The connection is encrypted only because the server insists, and nobody has checked who the server is. */
+  /**
+   * Whether the connection is encrypted only because the server insists, so that the server's certificate was not
+   * checked.
+   */
   isUnverified = false;
   readonly #client: DatabaseClient;
   readonly #url: LogUrl;
   #isWarned = false;
-  /** The process and the name by which the server knows this session; undefined as long as slow statements are not looked into. */
+  /**
+   * The process ID and the name by which the server knows this session. Slow statements are not diagnosed while this is
+   * undefined.
+   */
   #backend: readonly unknown[] | undefined;
 
   private constructor(server: string, url: LogUrl, application: string) {
@@ -55,15 +68,15 @@ export class DatabaseSession {
     this.ports = ports;
     this.#client = client;
     this.#url = url;
-    // A lost connection is an event, which would end the process; the next statement reports it.
+    // A lost connection emits an event that would end the process. The next statement reports the error instead.
     client.on("error", () => {});
-    // By its code, because its severity is a word in the server's language.
+    // A warning is recognized by its code, because its severity is a word in the server's language.
     client.on("notice", ({ code }) => (this.#isWarned ||= code?.startsWith("01") === true));
   }
 
   /**
-   * Connects to the primary. A former one that has come back after a failover may believe that it still is: then the one
-   * that was promoted last counts. Throws the error of a server that is no replica, if there is one.
+   * Connects to the primary. A former primary that has come back after a failover may believe that it still is one, so
+   * the server that was promoted last is chosen. Throws the error of a server that is not a replica, if there is one.
    */
   static async open(url: LogUrl, application: string): Promise<DatabaseSession> {
     const primaries: DatabaseSession[] = [];
@@ -87,19 +100,24 @@ export class DatabaseSession {
       session?.close();
     });
     const all = Promise.all(asked);
-    // A machine that is lost does not even refuse: the others are not waited for as long as that takes.
+    // The other servers get little time once a primary has answered, because a lost machine does not even refuse the
+    // connection.
     await Promise.race([all, first]);
     await Promise.race([all, url.ports.delay(othersMs)]);
     isChosen = true;
     let latest: DatabaseSession | undefined = primaries[0];
-    if (primaries.length > 1) latest = await lastPromoted(primaries).catch((error: unknown) => void (failure = error));
+    if (primaries.length > 1)
+      latest = await lastPromoted(primaries).catch((error: unknown) => {
+        failure = error;
+        return undefined;
+      });
     for (const session of primaries) if (session !== latest) session.close();
     if (latest === undefined) throw failure;
     notShared.add(url);
     return latest;
   }
 
-  /** Like libpq, uses TLS where the server insists on it. */
+  /** Connects with TLS if the server insists on it, as libpq does. */
   static async #connect(server: string, url: LogUrl, application: string): Promise<DatabaseSession> {
     const withTls = `${server}${server.includes("?") ? "&" : "?"}${unverified}`;
     const isUnverified = needTls.has(server);
@@ -111,7 +129,7 @@ export class DatabaseSession {
     } catch (error) {
       session.close();
       if (isUnverified) needTls.delete(server);
-      // The second is PgBouncer's.
+      // PgBouncer refuses with the second code.
       const isRefused = ["28000", "08P01"].includes(errorStateOf(error));
       const isChoice = Boolean(session.#client.ssl || process.env["PGSSLMODE"]) || /[?&]ssl\w*=/.test(server);
       if (!isRefused || isChoice) throw error;
@@ -122,7 +140,7 @@ export class DatabaseSession {
     }
   }
 
-  /** False for a replica. Errors: MK_DATABASE_TABLE. */
+  /** Applies the settings, and returns false if the server is a replica. Errors: MK_DATABASE_TABLE. */
   async #setUp(application: string, isWatched = true): Promise<boolean> {
     const row = (await this.query(setUp(application), [], connectMs)).rows[0]!;
     if (typeof row["schemas"] === "string")
@@ -136,8 +154,8 @@ export class DatabaseSession {
   }
 
   /**
-   * Finds a pooler that shares the server's sessions between its clients, before this one changes their settings. Some keep a session for a
-   * client once it has set anything. Errors: MK_DATABASE_UNAVAILABLE.
+   * Detects a pooler that shares the server's sessions between its clients, before this client changes their settings.
+   * Some poolers pin a session once a client has set anything. Errors: MK_DATABASE_UNAVAILABLE.
    */
   async #refuseSharing(): Promise<void> {
     const text = `${plainly}; SET maceken.session = on; SELECT pg_backend_pid() AS pid`;
@@ -162,8 +180,8 @@ export class DatabaseSession {
   }
 
   /**
-   * For statements that change something: says whether they are durable. What was committed may be on one machine only if
-   * the server has warned, or if its settings have changed during a long wait.
+   * Runs a statement that changes something, and reports whether it is durable. The commit may be on one machine only
+   * if the server has warned, or if its settings have changed during a long wait.
    */
   async write(text: string, values: unknown[], mostMs: number, name?: string): Promise<Written> {
     const sentMs = this.ports.nowMs();
@@ -176,15 +194,17 @@ export class DatabaseSession {
   }
 
   /**
-   * Rejects after `mostMs` of silence, and sooner if the server is lost. Then nobody knows what became of the statement. Of several statements in
-   * one text, returns the answer to the last.
+   * Runs a statement, and rejects after `mostMs` of silence, or sooner if the server is lost. The statement's outcome
+   * is unknown then. If the text has several statements, the result is that of the last.
    */
   async query(text: string, values: unknown[], mostMs: number, name?: string): Promise<QueryAnswer> {
     this.#isWarned = false;
     let cancel = (): void => {};
     const late = new Promise<never>((_, reject) => {
       const firstMs = Math.min(slowMs, mostMs);
-      cancel = this.ports.after(firstMs, () => (cancel = this.#watch(firstMs, mostMs, reject)));
+      cancel = this.ports.after(firstMs, () => {
+        cancel = this.#watch(firstMs, mostMs, reject);
+      });
     });
     try {
       const asked = this.#client.query({ text, values, ...(name === undefined ? {} : { name }) });
@@ -196,13 +216,21 @@ export class DatabaseSession {
     }
   }
 
-  /** Watches a statement that has taken `waitedMs`. Returns a function that ends this. */
+  /** Watches a statement that has taken `waitedMs`. Returns a function that ends the watch. */
   #watch(waitedMs: number, mostMs: number, giveUp: (error: Error) => void): () => void {
     const bytesRead = (): number | undefined => this.#client.connection?.stream.bytesRead;
-    let [read, silentMs, misses, why, isAsking] = [bytesRead(), waitedMs, 0, "", false];
+    let read = bytesRead();
+    let silentMs = waitedMs;
+    let misses = 0;
+    let why = "";
+    let isAsking = false;
     let cancel = (): void => {};
     const look = (): void => {
-      if (bytesRead() !== read) [read, silentMs, misses] = [bytesRead(), 0, 0];
+      if (bytesRead() !== read) {
+        read = bytesRead();
+        silentMs = 0;
+        misses = 0;
+      }
       if (silentMs >= mostMs || waitedMs >= arrivingFactor * mostMs)
         return giveUp(new Error(`the database has not answered for ${waitedMs} ms${why === "" ? "" : `: ${why}`}`));
       if (silentMs > 0 && !isAsking && this.#backend !== undefined) {
@@ -225,7 +253,10 @@ export class DatabaseSession {
     return () => cancel();
   }
 
-  /** What another connection to the same address finds of this session. The address may lead to another machine by now. */
+  /**
+   * Asks about this session over another connection to the same address. The address may lead to another machine by
+   * now.
+   */
   async #askAbout(backend: readonly unknown[]): Promise<"unreachable" | "gone" | { readonly why: string }> {
     let other: DatabaseSession | undefined;
     try {
@@ -241,23 +272,23 @@ export class DatabaseSession {
   }
 
   /**
-   * Changes when a replica becomes the primary, and when the database is restored to an earlier time: then commits that were visible may be gone. Empty
-   * where it cannot be asked.
+   * Returns the server's timeline, or an empty string if it cannot be read. The timeline changes in a failover and in a
+   * restore to an earlier time, after which commits that were visible may be gone.
    */
   async timeline(onError?: (error: unknown) => void): Promise<string> {
     const text = "SELECT pg_walfile_name(pg_current_wal_lsn()) AS file";
     const answer = await this.query(text, [], connectMs).catch((error: unknown) => void onError?.(error));
-    // The name of a file of the log begins with eight digits of the timeline.
+    // The name of a WAL file begins with the eight digits of the timeline.
     return String(answer?.rows[0]?.["file"] ?? "").slice(0, 8);
   }
 
-  /** Does not wait for a statement that is under way. */
+  /** Closes the connection without waiting for a running statement. */
   close(): void {
     this.#client.end().catch(() => {});
   }
 }
 
-/** Of the errors of several servers, that of one which has answered says most. */
+/** Ranks the errors of several servers. An error from a server that has answered is the most informative. */
 function weightOf(error: unknown): number {
   if (error instanceof MaceKenError) return 3;
   if (errorStateOf(error) !== "") return 2;
@@ -274,7 +305,10 @@ async function lastPromoted(sessions: readonly DatabaseSession[]): Promise<Datab
   let failure: unknown;
   for (const session of sessions) {
     const timeline = await session.timeline((error) => (failure = error));
-    if (timeline > highest) [highest, latest] = [timeline, session];
+    if (timeline > highest) {
+      highest = timeline;
+      latest = session;
+    }
   }
   if (latest !== undefined) return latest;
   if (errorStateOf(failure) === "") throw failure ?? new Error("no primary has named its timeline");
@@ -282,7 +316,7 @@ async function lastPromoted(sessions: readonly DatabaseSession[]): Promise<Datab
   throw new Error(`several servers may be the primary, and their timelines cannot be compared: ${troubleOf(failure)}`);
 }
 
-/** Two servers do not start in the same microsecond. */
+/** Compares the start times of the servers, because two servers do not start in the same microsecond. */
 async function isOneServer(sessions: readonly DatabaseSession[]): Promise<boolean> {
   const text = "SELECT extract(epoch FROM pg_postmaster_start_time())::text AS started";
   const answers = await Promise.all(
@@ -292,7 +326,10 @@ async function isOneServer(sessions: readonly DatabaseSession[]): Promise<boolea
   return starts.size === 1 && !starts.has(undefined);
 }
 
-/** The program may have told `pg` to read some types differently, for all connections. Numbers of 64 bits stay texts. */
+/**
+ * Sessions use their own type parsers, because the program may have changed those of `pg` for all connections. 64-bit
+ * numbers stay strings.
+ */
 const ownTypes = {
   getTypeParser(oid: number): (text: string) => unknown {
     if (oid === 16) return (text) => text === "t";
@@ -309,7 +346,7 @@ export interface QueryAnswer {
 }
 
 export interface Written extends QueryAnswer {
-  /** False if it is not known whether a replica has it too. */
+  /** False if it is not known whether a replica has the commit too. */
   readonly isCertain: boolean;
 }
 

@@ -1,15 +1,17 @@
 /**
- * What each session says before its first statement, so that no default of the server, the database, the role or the URL
- * matters. These are statements, because poolers refuse settings that come with the connection.
+ * The settings that each session applies before its first statement, so that no default of the server, the database,
+ * the role or the URL matters. They are sent as statements, because poolers refuse settings that come with the
+ * connection.
  *
- * One default is obeyed: `default_transaction_read_only` is how operators and providers stop all writes, as before a migration.
- * No statement returns a date or a fraction, has a backslash, or depends on the language of messages.
+ * One default is obeyed: `default_transaction_read_only` is how operators and providers stop all writes, as before a
+ * migration. No statement returns a date or a fraction, has a backslash, or depends on the language of messages.
  */
 
 const everywhere: Readonly<Record<string, string>> = {
-  // When statements and sessions end. The first one also counts for the rest of this list.
+  // These settings decide when statements and sessions end. The first one also applies to the rest of this list.
   statement_timeout: "0",
-  // Longer than the client ever waits. The server does not notice that a client has gone while it waits for a lock.
+  // The lock timeout is longer than the client ever waits. It is needed because the server does not notice a lost
+  // client during a wait for a lock.
   lock_timeout: "2min",
   idle_in_transaction_session_timeout: "2min",
   exit_on_error: "off",
@@ -17,16 +19,16 @@ const everywhere: Readonly<Record<string, string>> = {
   tcp_keepalives_interval: "1",
   tcp_keepalives_count: "10",
   tcp_user_timeout: "0",
-  // How they lock and commit: an update that has waited for the row must look at it again, and not fail.
+  // An update that has waited for the row must read it again instead of failing, and a commit must wait for the disks.
   default_transaction_isolation: "read committed",
   synchronous_commit: "on",
-  // What they return. A warning is the only sign that a commit has not reached the replica.
+  // These settings decide what statements return. A warning is the only sign that a commit has not reached the replica.
   client_min_messages: "warning",
   client_encoding: "UTF8",
   bytea_output: "hex",
   row_security: "on",
   default_table_access_method: "heap",
-  // How long they take.
+  // These settings keep the plans of statements fast.
   plan_cache_mode: "auto",
   jit: "off",
   max_parallel_workers_per_gather: "0",
@@ -34,7 +36,7 @@ const everywhere: Readonly<Record<string, string>> = {
   enable_nestloop: "on",
   enable_sort: "on",
   enable_tidscan: "on",
-  // What the server's log gets of a node's data.
+  // These settings keep a node's data out of the server's log.
   log_parameter_max_length_on_error: "0",
   debug_print_plan: "off",
 };
@@ -50,9 +52,9 @@ const wherePossible = [
 const isOurs = "IN (SELECT oid FROM pg_roles WHERE rolname IN (current_user, session_user))";
 
 /**
- * The schemas in which the tables may be. The search path says where they are made. If it changes later, a node must not
- * begin again with new tables: it keeps those that its role owns or was granted by name. A path in the URL or in PGOPTIONS is a choice, not
- * a default.
+ * Finds the schemas that may have the tables. The search path says where they are created. If it changes later, a node
+ * must not start over with new tables, so it keeps those that its role owns or was granted by name. A path in the URL
+ * or in PGOPTIONS is an explicit choice, and is obeyed.
  */
 const schemas = `SELECT relnamespace::regnamespace::text AS name FROM pg_class WHERE oid = to_regclass('maceken_nodes')
   UNION ALL SELECT relnamespace::regnamespace::text FROM pg_class, path
@@ -66,10 +68,13 @@ const leaveRole = `SELECT set_config('role', 'none', false) WHERE current_user <
     SELECT FROM pg_class WHERE relname = 'maceken_nodes' AND pg_get_userbyid(relowner) = session_user),
   false)`;
 
-/** Begins a text of several statements, which are one transaction, so that it depends on no default itself. */
+/** This prefix makes a text of several statements, which run as one transaction, independent of defaults. */
 export const plainly = "SET LOCAL statement_timeout = 0; SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
-/** Several statements. The last returns one row; `schemas` is null unless the tables are in several and it is not known which is meant. */
+/**
+ * Returns the statements that set a session up. The last returns one row, in which `schemas` is null unless several
+ * schemas have the tables and none was chosen.
+ */
 export function setUp(application: string): string {
   return `${plainly};
 ${Object.entries(everywhere)

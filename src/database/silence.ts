@@ -1,6 +1,6 @@
 /**
- * Measures for how long the commits or heartbeats of a log have gone unconfirmed, and says who is to blame: the database or this process. Only
- * for backpressure and for people: whether an answer may leave is decided by the lease.
+ * Measures for how long the commits or heartbeats of a log have gone unconfirmed, and says whether the database or this
+ * process is to blame. The result serves only backpressure and notes: the lease decides whether an answer may leave.
  */
 
 /** After this time without a confirmation, requests are refused. */
@@ -9,8 +9,8 @@ export const maxSilenceMs = 2_000;
 export const sampleMs = 250;
 
 /**
- * Leaves out the time in which the main thread could not listen, because it was in a long turn or the process was suspended. The
- * confirmations of that time may be waiting unread.
+ * This clock leaves out the time in which the main thread could not listen, because it was in a long turn or the
+ * process was suspended. The confirmations of that time may be waiting unread.
  */
 export class SilenceClock {
   #sampledAtMs: number;
@@ -20,7 +20,7 @@ export class SilenceClock {
     this.#sampledAtMs = nowMs;
   }
 
-  /** Call it every `sampleMs`. `unconfirmedMs` is the age of the oldest thing that is not confirmed. */
+  /** Call this every `sampleMs`. `unconfirmedMs` is the age of the oldest unconfirmed commit or heartbeat. */
   sample(nowMs: number, unconfirmedMs: number): void {
     const stepMs = Math.min(nowMs - this.#sampledAtMs, 2 * sampleMs);
     this.#sampledAtMs = nowMs;
@@ -49,7 +49,7 @@ export interface SilenceCause {
   readonly text: string;
   /** The note for the end of the silence. */
   readonly recovery: string;
-  /** A cause is noted when this changes. The errors of single tries do not change it. */
+  /** A cause is reported when this text changes. The errors of single attempts do not change it. */
   readonly kind: string;
   readonly blamesDatabase: boolean;
 }

@@ -1,18 +1,21 @@
 /**
- * Removes the content of files that no longer exist, on a connection of its own: a large file would hold up the commits.
- * Nothing depends on it. What a lost machine has left is removed by the next owner.
+ * Garbage collection: removes the content of files that no longer exist. It has its own connection, because a large
+ * file would delay the commits. Nothing depends on it, and the next owner removes what a lost machine has left.
  */
 import type { LogUrl } from "./log-url.ts";
 import { withSession } from "./claim.ts";
 import type { DatabaseSession } from "./session.ts";
 
 const mostMs = 60_000;
-/** Commits reach the replica behind whatever was removed before them, so there is only a little at a time. */
+/**
+ * The sweeper removes a little at a time and pauses, because commits reach the replica only after the deletions before
+ * them.
+ */
 const pauseMs = 10;
 
 const nameless = `SELECT DISTINCT file FROM maceken_pieces piece WHERE node = $1
   AND NOT EXISTS (SELECT FROM maceken_files file WHERE file.node = piece.node AND file.file = piece.file)`;
-/** Thousands of commits to the log, or a few pieces of a snapshot. */
+/** One statement removes about a megabyte: thousands of commits to the log, or a few pieces of a snapshot. */
 const removeSome = `DELETE FROM maceken_pieces WHERE ctid = ANY(ARRAY(
   SELECT ctid FROM (
     SELECT ctid, sum(length(bytes)) OVER (ROWS UNBOUNDED PRECEDING) - length(bytes) AS before
@@ -30,7 +33,10 @@ export class Sweeper {
     this.#node = node;
   }
 
-  /** Removes what no name leads to. A file and its content are committed together, so this is safe at any time. */
+  /**
+   * Removes all content that has no file name. A file and its content are committed together, so this is safe at any
+   * time.
+   */
   sweepAll(): void {
     this.#work(async (session) => {
       const { rows } = await session.query(nameless, [this.#node], mostMs);
@@ -38,7 +44,7 @@ export class Sweeper {
     });
   }
 
-  /** Ids of files that are gone. */
+  /** Removes the content with these ids. */
   sweep(files: readonly string[]): void {
     this.#dead.push(...files);
     if (this.#isSweeping || this.#dead.length === 0) return;

@@ -1,20 +1,24 @@
 /**
- * The tables of logs in PostgreSQL, and the condition under which the database may acknowledge a commit. Whoever changes
- * these tables changes what a commit means: postgres-store.ts and claim.ts say why they are safe.
+ * The tables of logs in PostgreSQL, and the condition under which the database may acknowledge a commit. A change to
+ * these tables changes what a commit means; postgres-store.ts and claim.ts say why they are safe.
  */
 
-/** A later version that stores something else gives it another number, and refuses those that it does not know. */
+/**
+ * A version that stores something else must raise this number. Each version refuses the formats that it does not know.
+ */
 export const tablesFormat = 1;
 
 /**
- * `maceken_nodes` has one row for each node: who may write (`owner`, a word that is never used again; `epoch` counts them),
- * how far the log has come (`seq`), and that the owner lives though it writes nothing (`beat`; -1 after a clean
- * stop). `lost` is a commit that an owner remembers and the database does not. The pages of this table are mostly empty,
- * so that updates stay in them. `maceken_pieces` has the content of files, which `maceken_files` names; one name has no content, but says what a process in a
- * crash loop is running (beat-thread.ts). Names compare by their bytes.
+ * `maceken_nodes` has one row for each node. `owner` is the fencing token, which is never reused, and `epoch` counts
+ * the owners. `seq` is the last commit. `beat` is the owner's heartbeat counter, or -1 after a clean stop. `lost` is a
+ * commit that an owner remembers and the database does not. The pages of this table are mostly empty, so that updates
+ * stay in them.
  *
- * The content is compressed if the server has LZ4: a log has much that repeats itself, and a commit waits until all of it is on two disks. The other
- * method of PostgreSQL takes longer than it saves.
+ * `maceken_pieces` has the content of files, and `maceken_files` their names. One name has no content, but says what a
+ * process in a crash loop is running (beat-thread.ts). Names compare by their bytes.
+ *
+ * The content is compressed if the server has LZ4, because a log is repetitive and a commit waits until all of it is on
+ * two disks. PostgreSQL's other method takes more time than it saves.
  */
 export const logTables = `CREATE TABLE IF NOT EXISTS maceken_nodes (
   node text COLLATE "C" PRIMARY KEY,
@@ -49,8 +53,8 @@ EXCEPTION WHEN OTHERS THEN
 END $$;`;
 
 /**
- * True in a session whose commits are acknowledged only when they are on the disks that they need. Part of each statement
- * that counts, because an operator, a failover manager or a pooler between node and server can change it at any time.
+ * Returns an SQL condition that holds if the session's commits are acknowledged only when they are on all required
+ * disks. Each write checks it, because an operator, a failover manager or a pooler can change the settings at any time.
  */
 export function isCareful(needsReplica: boolean): string {
   const syncs = "current_setting('synchronous_commit') IN ('on', 'remote_apply')";

@@ -1,4 +1,4 @@
-/** Finds out whether a log could be claimed now, for a dry run. Changes nothing in the database. */
+/** Finds out for a dry run whether a log could be claimed now, without changing the database. */
 import { inUse, leaseMs, lookMs, oneCopy, OwnerWatch, stopFirst, withSession } from "./claim.ts";
 import { parseLogUrl } from "./log-url.ts";
 import { errorStateOf } from "./failures.ts";
@@ -21,7 +21,7 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
     });
     if (known.length === 0) return [];
     const watch = new OwnerWatch(url, node, true);
-    // What a killed owner had sent may still arrive.
+    // The last writes of a killed owner may still arrive.
     const livesMs = url.ports.nowMs() + leaseMs / 2;
     for (let seen = await watch.look(session); seen.free === undefined; seen = await watch.look(session)) {
       if (!seen.isCareful) throw oneCopy(url);
@@ -32,7 +32,10 @@ export async function tryClaim(text: string, node: string): Promise<string[]> {
   });
 }
 
-/** Whether a node has found that the database lacks commits of one of these logs. At least one of the logs must exist. */
+/**
+ * Returns whether a node has found that the database lacks commits of one of these logs. At least one of the logs must
+ * exist.
+ */
 export async function hasLostCommits(text: string, nodes: readonly string[]): Promise<boolean> {
   const query = "SELECT 1 FROM maceken_nodes WHERE node = ANY($1) AND lost > 0";
   const { rows } = await withSession(parseLogUrl(text), 0, (session) => session.query(query, [nodes], answerMs));

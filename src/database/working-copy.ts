@@ -1,6 +1,6 @@
 /**
- * Writes the files of a log in PostgreSQL into a directory, as they were after a commit, and later what has changed since.
- * Changes nothing in the database.
+ * Writes the files of a log in PostgreSQL into a directory, as they were after a commit, and updates them
+ * incrementally. The database is only read.
  */
 import { messageOf } from "../base/error.ts";
 import { type Disk, type DiskFile, pathIn } from "../log/disk/disk.ts";
@@ -12,16 +12,19 @@ export interface LaidOut {
   readonly sizes: ReadonlyMap<string, number>;
 }
 
-/** How many pieces the server looks at: twice as many as the last answer had, within these bounds. */
+/** A query scans twice as many pieces as the last answer had, within these bounds. */
 const firstPieces = 32;
 const mostPieces = 4096;
 /** An answer ends with the piece that reaches this size. Pieces have 256 KiB at most. */
 const portionBytes = 4 * 1024 * 1024;
 const answerMs = 10_000;
-/** No commit has so many. */
+/** This bound is higher than the number of pieces in any commit. */
 const mostParts = 2 ** 31 - 1;
 
-/** The names of all files, and the next pieces of their content in the order in which they were written. One statement sees one commit. */
+/**
+ * Reads the names of all files, and the next pieces of their content in the order in which they were written. A single
+ * statement sees a consistent commit.
+ */
 const text = `SELECT name, file, NULL::bigint AS seq, NULL::int AS part, NULL::bigint AS position, NULL::bytea AS bytes FROM maceken_files WHERE node = $1
   UNION ALL (SELECT NULL, file, seq, part, position, bytes FROM (
     SELECT *, sum(length(bytes)) OVER (ORDER BY seq, part ROWS UNBOUNDED PRECEDING) - length(bytes) AS before FROM (
@@ -31,7 +34,7 @@ const text = `SELECT name, file, NULL::bigint AS seq, NULL::int AS part, NULL::b
     ) found
   ) counted WHERE before < $5 ORDER BY seq, part)`;
 
-/** Nobody may change the log meanwhile: own it, or read within one transaction. */
+/** The log must not change during the call, so the caller has to own it or to read within one transaction. */
 export async function layOut(session: DatabaseSession, node: string, directory: string): Promise<LaidOut> {
   const copy = new FileCopy(node, directory);
   await copy.update(session);
@@ -47,7 +50,10 @@ export class FileCopy implements LaidOut {
   #most = firstPieces;
   ids: ReadonlyMap<string, string> = new Map();
 
-  /** `known`: what the directory has after commit `seq`. Without it, it must have no files of a log. */
+  /**
+   * `known` describes the files that the directory has after commit `seq`. Without it, the directory must have no files
+   * of a log.
+   */
   constructor(node: string, directory: string, known?: LaidOut & { readonly seq: number }) {
     this.#node = node;
     this.#directory = directory;
@@ -61,7 +67,7 @@ export class FileCopy implements LaidOut {
     return new Map(Array.from(this.ids, ([name, file]) => [name, this.#sizes.get(file)!]));
   }
 
-  /** Afterwards the files are as they were after the last commit, or after one during the call. Errors: MK_DIRECTORY_UNUSABLE. */
+  /** Brings the files to the state of the last commit, or of one during the call. Errors: MK_DIRECTORY_UNUSABLE. */
   async update(session: DatabaseSession): Promise<void> {
     for (;;) {
       const asked = this.#most;
@@ -112,8 +118,8 @@ export class FileCopy implements LaidOut {
     let written = 0;
     try {
       for (const { file, seq, part, position, bytes } of pieces as readonly (Row & { readonly file: string })[]) {
-        let to = open.get(file);
-        if (to === undefined) open.set(file, (to = disk.open(pathIn(this.#directory, names.get(file)!), "write")));
+        const to = open.get(file) ?? disk.open(pathIn(this.#directory, names.get(file)!), "write");
+        open.set(file, to);
         const content = bytes as Buffer;
         disk.write(to, Number(position), content, 0, content.length);
         this.#sizes.set(file, Math.max(this.#sizes.get(file)!, Number(position) + content.length));

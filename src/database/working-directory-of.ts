@@ -7,13 +7,13 @@ import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync, 
 import { dirname, isAbsolute, join } from "node:path";
 import { workingNames } from "./working-directory.ts";
 
-/** A node opens its log before it has many connections. */
+/** Only the first descriptors are examined, because a node opens its log before it has many connections. */
 const mostOpenFiles = 1_000;
 
-/** The directories in which the process may work on this log, by paths that are valid in this process. */
+/** Returns the directories in which the process may work on this log, as paths that are valid in this process. */
 export function workingDirectoriesOf(pid: number, logId: string): string[] {
   const name = new RegExp(`/maceken-\\d+-${logId}(?:-\\d+)?$`);
-  // A program may have set TMPDIR after its start. Then only its open files show it.
+  // The open files are examined too, because a program may have set TMPDIR after its start.
   const open = orNone(() => readdirSync(`/proc/${pid}/fd`))
     .slice(0, mostOpenFiles)
     .flatMap((fd) => orNone(() => [dirname(readlinkSync(`/proc/${pid}/fd/${fd}`))]));
@@ -21,7 +21,10 @@ export function workingDirectoriesOf(pid: number, logId: string): string[] {
   return [...all].flatMap((path) => orNone(() => [fromHere(pid, path)]));
 }
 
-/** The same for all processes, as far as their environment shows it: the database does not name standbys. */
+/**
+ * Returns the working directories of all processes, as far as their environments show them, because the database does
+ * not name standbys.
+ */
 export function allWorkingDirectories(logId: string): string[] {
   const pids = orNone(() => readdirSync("/proc").filter((name) => /^\d+$/.test(name))).map(Number);
   const paths = pids.flatMap((pid) =>
@@ -30,7 +33,9 @@ export function allWorkingDirectories(logId: string): string[] {
   return [...new Set(paths)];
 }
 
-/** By real paths, as that process sees them. */
+/**
+ * Returns the working directories in the process's temporary directory, as real paths that are valid in that process.
+ */
 function inTemporaryDirectory(pid: number, logId: string): string[] {
   return orNone(() => {
     const variables = readFileSync(`/proc/${pid}/environ`, "utf8").split("\0");
@@ -51,7 +56,7 @@ function inTemporaryDirectory(pid: number, logId: string): string[] {
   });
 }
 
-/** The path itself if it means the same in both processes. */
+/** Translates a path of another process. The path stays as it is if it means the same in both processes. */
 function fromHere(pid: number, path: string): string {
   const there = `/proc/${pid}/root${path}`;
   const { dev, ino } = statSync(there, { bigint: true });
@@ -59,7 +64,7 @@ function fromHere(pid: number, path: string): string {
   return here?.dev === dev && here.ino === ino ? path : there;
 }
 
-/** Processes end, close their files, and belong to others. */
+/** Errors are ignored, because a process may end, close its files, or belong to another user. */
 function orNone<T>(look: () => T[]): T[] {
   try {
     return look();

@@ -1,6 +1,6 @@
 /**
- * The directory on this machine in which a node works whose log is in a database. It is only a copy: the next start, here
- * or elsewhere, makes it anew. Commands on this machine find the node by its name.
+ * The local working directory of a node whose log is in a database. It is only a copy, which the next start makes
+ * again, here or elsewhere. Commands on this machine find the node by the directory's name.
  */
 import { lstatSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,18 +8,18 @@ import { join, resolve } from "node:path";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { isLockFile } from "../log/disk/data-directory.ts";
 
-/** More processes than this on one machine cannot have or follow a node. */
+/** At most this many processes on one machine can own or follow a node. */
 export const mostWorkingDirectories = 16;
 
-/** All names that a user's working directories for this log may have. */
+/** Returns all names that a user's working directories for this log may have. */
 export function workingNames(logId: string, user = process.getuid?.()): string[] {
   const first = `maceken-${user ?? "log"}-${logId}`;
   return Array.from({ length: mostWorkingDirectories }, (_, number) => (number === 0 ? first : `${first}-${number}`));
 }
 
 /**
- * Creates it if it is missing. Standbys on the machine of the node have others, with higher numbers.
- * It holds the node's state and key, so it must be this user's alone. Errors: MK_DIRECTORY_UNUSABLE.
+ * Returns the working directory, and creates it if it is missing. Standbys on the same machine use higher numbers. The
+ * directory holds the node's state and key, so no other user may have access. Errors: MK_DIRECTORY_UNUSABLE.
  */
 export function workingDirectory(logId: string, number = 0): string {
   const user = process.getuid?.();
@@ -41,7 +41,7 @@ export function unusable(path: string, why: string, cause?: unknown): MaceKenErr
   });
 }
 
-/** Call it when the directory is locked. */
+/** The caller must have locked the directory. */
 export function clearWorkingDirectory(path: string): void {
   for (const name of readdirSync(path)) if (!isLockFile(name)) rmSync(join(path, name), { recursive: true });
 }

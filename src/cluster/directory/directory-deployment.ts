@@ -1,4 +1,7 @@
-/** Brings all parts of a directory to the processes of one version: at a start, with --take-over, or to finish the deployment of a parent that has ended. */
+/**
+ * Runs a deployment in a directory: brings all parts to the processes of one version. That happens at a start, with
+ * --take-over, and when the deployment of a parent that has ended must be finished.
+ */
 import { Deployer } from "../parts/deployer.ts";
 import type { Launch } from "../parts/launch.ts";
 import type { PartProcesses } from "../parts/part-processes.ts";
@@ -11,11 +14,11 @@ import {
 import { mixedVersionsRemedy } from "../rules/mixed-versions.ts";
 import { readNotedVersion, writeNotedVersion } from "./version-file.ts";
 
-/** Whoever runs the parts until they have moved. */
+/** The parent that runs the parts until they have moved. */
 export interface OldVersion extends OldParentState {
-  /** The first part is about to change. */
+  /** Tells the old parent that the first part is about to change its version. */
   commit(launch: Launch): void;
-  /** It is not to start this part again. */
+  /** Tells the old parent not to restart this part. */
   take(index: number): void;
 }
 
@@ -24,7 +27,7 @@ export interface DirectoryDeploymentOptions {
   readonly processes: PartProcesses;
   /** Undefined if no process runs the node. */
   readonly old: OldVersion | undefined;
-  /** Another parent has changed some parts already. */
+  /** Whether another parent has already changed some parts. */
   readonly isResumed: boolean;
   isHeld(): boolean;
 }
@@ -60,7 +63,7 @@ export class DirectoryDeployment {
     writeNotedVersion(directory, { version: processes.launched.version!, isMixed: false });
   }
 
-  /** For each part that has no new process. */
+  /** Starts a new process for each part that has none. */
   startProcesses(): void {
     const { processes, old } = this.#options;
     const { takeBack } = processes.launched.options;

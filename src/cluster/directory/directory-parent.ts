@@ -1,6 +1,7 @@
 /**
- * What the parent of `maceken run --parts --data` does beyond keeping its children: it locks the directory, so that a second
- * parent is refused or takes over (two-parents.ts), and it finishes the deployment of a second parent that ends halfway.
+ * The parent of `maceken run --parts --data`, apart from supervising its children. It locks the directory, so that a
+ * second parent is refused or asks for a handover (two-parents.ts). If that parent ends halfway, this one finishes its
+ * deployment.
  */
 import { resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
@@ -18,20 +19,28 @@ import { DirectoryDeployment, type OldVersion } from "./directory-deployment.ts"
 import { awaitNewParent, FormerParent } from "./two-parents.ts";
 import { readNotedVersion, writeNotedVersion } from "./version-file.ts";
 
-/** How long a part waits for a process that is left of an earlier parent, and a new parent for the old one's lock. */
+/**
+ * How long a part waits for a leftover process of an earlier parent, and how long a new parent waits for the old one's
+ * lock.
+ */
 const leftOverMs = 30_000;
 /** The old parent stays for this time after the last part has moved, in case the new one ends just then. */
 const probationMs = 1_000;
 
 export interface DirectoryHost {
-  /** The processes of each version that this parent runs, the newest last. There are several only while it finishes a deployment. */
+  /**
+   * The processes of each version that this parent runs, the newest last. There are several only while the parent
+   * finishes a deployment.
+   */
   readonly generations: readonly PartProcesses[];
   readonly ports: SharedPorts;
   isHeld(): boolean;
   addGeneration(launch: Launch): PartProcesses;
   removeGeneration(processes: PartProcesses): Promise<void>;
   onNote(note: Note): void;
-  /** Listens, except at the ports that this process is going to get from the former parent. Returns those. */
+  /**
+   * Opens the ports, except those that this process will inherit from the former parent. Returns the inherited ports.
+   */
   listen(former?: HttpAddresses): Promise<HttpPort[]>;
   takenOver(): void;
 }
@@ -44,7 +53,7 @@ export class DirectoryParent {
   /** Whether the directory had no parts before this process began, and its first part has not begun yet. */
   #isNew: boolean;
   #control: ControlSocket | undefined;
-  /** Set until this parent has told the former one that it has everything. */
+  /** Set until this parent has told the former one that the handover is complete. */
   #takeOver: { readonly former: FormerParent; readonly deployment: DirectoryDeployment } | undefined;
   /** Set while this parent finishes the deployment of another one. */
   #resumed: DirectoryDeployment | undefined;
@@ -78,7 +87,7 @@ export class DirectoryParent {
 
   async #create(processes: PartProcesses): Promise<void> {
     await this.#host.listen();
-    // Part 0 makes the directory, or finds that it is not for this node.
+    // Part 0 starts first, because it creates the directory or finds that the directory belongs to another node.
     processes.slots[0]!.start();
     await processes.until(() => processes.stateOf(0) === "owning");
     this.#isNew = false;
@@ -134,7 +143,7 @@ export class DirectoryParent {
     }
   }
 
-  /** Only one process at a time can take a part over. */
+  /** Stops this parent's own deployment, because only one process at a time can take a part over. */
   #suspendDeployment(): void {
     for (const slot of this.#host.generations.at(-1)!.slots)
       if (slot.stage !== undefined && slot.stage !== "committed") void slot.stop();
@@ -147,7 +156,10 @@ export class DirectoryParent {
     }
   }
 
-  /** The new parent has ended, and has left no launch: no part has changed, or it is of another release. */
+  /**
+   * Called when the new parent has ended without sending its launch. Either no part has changed, or that parent is of
+   * another release.
+   */
   #goOn(): void {
     const { generations, onNote } = this.#host;
     if (generations.at(-1)!.isLeaving) return;
@@ -159,7 +171,10 @@ export class DirectoryParent {
     for (const slot of processes.slots) slot.start();
   }
 
-  /** The new parent has ended after the first part had changed. There is no way back, so this one runs the new code. */
+  /**
+   * Called when the new parent has ended after the first part had changed. There is no way back, so this parent runs
+   * the new code.
+   */
   async #finishDeployment(launch: Launch): Promise<void> {
     const { generations, addGeneration, removeGeneration, onNote } = this.#host;
     const earlier = [...generations];
@@ -201,11 +216,11 @@ export class DirectoryParent {
     await this.#lock.release();
   }
 
-  /** Call it when all children have ended. `isRefused`: one of them has refused its start. */
+  /** Call this when all children have ended. `isRefused` says that one of them has refused to start. */
   async close(isRefused: boolean): Promise<void> {
     if (this.#takeOver !== undefined) this.#noteUnfinished(this.#takeOver.former, this.#takeOver.deployment, isRefused);
     await this.#release();
-    // Otherwise the next start could not choose another number of parts.
+    // The claim is undone so that the next start can choose another number of parts.
     if (isRefused && this.#isNew) await unclaimParts(this.#directory);
   }
 

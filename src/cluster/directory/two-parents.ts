@@ -1,8 +1,8 @@
 /**
- * `--take-over` with `--data`: what the old parent and the new one say to each other. Each part is handed over as any node is.
- * Between the parents the ports change hands: both accept connections until the new one is done. Before the first part changes,
- * the new parent says how its version is launched, so that the old one can finish the deployment if the new one ends.
- * Released versions speak these messages too, and take any that they do not know for "done".
+ * The handover between two parents, for `--take-over` with `--data`. Each part is handed over like any node, so the
+ * parents only pass on the ports: both accept connections until the new one is done. Before the first part changes, the
+ * new parent says how its version is launched, so that the old one can finish the deployment if the new one ends.
+ * Released versions use these messages too, and treat any unknown message as "done".
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
@@ -25,15 +25,17 @@ import type { SharedPorts } from "../parts/shared-ports.ts";
 import type { OldVersion } from "./directory-deployment.ts";
 
 const command = "take over parts";
-/** The old parent has nothing else to do, unless it is suspended. */
+/**
+ * The timeout for the old parent's answer. That parent has nothing else to do, so it is only late if it is suspended.
+ */
 const answerMs = 10_000;
 
 type FromOldParent =
-  /** With their handles. */
+  /** These messages carry a handle. */
   | { readonly say: "listener" | "connection"; readonly port: HttpPort }
   /** A parent of 0.3.0 names no protocol. */
   | { readonly say: "ports"; readonly addresses: HttpAddresses; readonly childProtocol?: number }
-  /** From the control socket. */
+  /** The control socket itself sends this answer. */
   | { readonly say?: undefined; readonly error?: SentError };
 
 type FromNewParent =
@@ -43,17 +45,22 @@ type FromNewParent =
 
 export interface OldParent {
   readonly ports: SharedPorts;
-  /** A new parent has connected. */
+  /** Called when a new parent has connected. */
   began(): void;
-  /** This part is not to be started again. */
+  /** Called when the new parent takes this part, which must not be restarted here. */
   take(index: number): void;
-  /** The new parent has all parts. `given`: resolves when it has all connections too. */
+  /** Called when the new parent has all parts. `given` resolves when it has all connections too. */
   takenOver(given: () => Promise<void>): void;
-  /** The new parent has ended before that. `launch`: its version, if parts may have it already. */
+  /**
+   * Called when the new parent has ended before it had all parts. `launch` describes its version, if parts may already
+   * have that version.
+   */
   leftAlone(launch: Launch | undefined): void;
 }
 
-/** Only for the process that has the lock of the directory. Errors: MK_LISTEN_FAILED. */
+/**
+ * Opens the control socket for a new parent. The caller must have the lock of the directory. Errors: MK_LISTEN_FAILED.
+ */
 export function awaitNewParent(directory: string, old: OldParent): Promise<ControlSocket> {
   let isBusy = false;
   return startControlSocket(directory, async (request) => {
@@ -67,7 +74,7 @@ export function awaitNewParent(directory: string, old: OldParent): Promise<Contr
   });
 }
 
-/** Resolves when the new parent has ended, or has everything. */
+/** Resolves when the new parent has ended, or when the handover is complete. */
 async function handOver(socket: Socket, old: OldParent): Promise<void> {
   const { ports } = old;
   let launch: Launch | undefined;
@@ -109,7 +116,7 @@ export class FormerParent implements OldVersion {
   #childProtocol: number | undefined;
   #refusal: SentError | undefined;
 
-  /** Undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_USAGE. */
+  /** Returns undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_USAGE. */
   static async reach(directory: string, ports: SharedPorts): Promise<FormerParent | undefined> {
     if (process.platform === "win32")
       throw new MaceKenError("MK_USAGE", "a process can take over from another one on Linux and macOS only", {
@@ -130,7 +137,7 @@ export class FormerParent implements OldVersion {
   private constructor(socket: Socket, ports: SharedPorts) {
     this.#channel = new HandleChannel(socket, (message, handle) => {
       if (message.say === undefined) {
-        // Its answer may also be that it runs another directory, of which this one is a copy.
+        // The parent may also answer that it runs another directory, of which this one is a copy.
         this.#refusal = message.error;
         if ("elsewhere" in message) this.#channel.close();
       } else if (message.say === "ports") {
@@ -156,7 +163,7 @@ export class FormerParent implements OldVersion {
     return this;
   }
 
-  /** Where it listens. */
+  /** The addresses at which the old parent listens. */
   get addresses(): HttpAddresses {
     return this.#addresses!;
   }
@@ -177,14 +184,17 @@ export class FormerParent implements OldVersion {
     this.#channel.onClose(action);
   }
 
-  /** Starts to accept connections at these of its ports. */
+  /** Starts to accept connections at the inherited ports. */
   async listen(ports: SharedPorts, inherited: readonly HttpPort[]): Promise<void> {
     for (const [port, listener] of this.#listeners.splice(0))
       if (inherited.includes(port)) await ports.listenWith(port, listener);
       else listener.close();
   }
 
-  /** Only the owner of the directory can connect to its control socket, so the environment stays with one user. */
+  /**
+   * Sends the launch with its environment. Only the owner of the directory can connect to the control socket, so no
+   * other user sees it.
+   */
   commit(launch: Launch): void {
     const { execPath, execArgv, env } = process;
     const runtime = { execPath, execArgv, env, cwd: process.cwd() };
@@ -195,7 +205,7 @@ export class FormerParent implements OldVersion {
     this.#channel.send({ say: "take", index });
   }
 
-  /** It releases the directory, and ends when its children have. */
+  /** Tells the old parent to release the directory, and to end after its children. */
   done(): void {
     this.#channel.send({ say: "done" });
   }

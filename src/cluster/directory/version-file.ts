@@ -27,6 +27,6 @@ export function writeNotedVersion(directory: string, { version, isMixed }: Noted
   try {
     writeFileSync(join(directory, versionName), `${isMixed ? "deploying " : ""}${version}\n`, { flush: true });
   } catch {
-    // The parts report a disk that fails.
+    // The file is only a hint, and the parts report a failing disk themselves.
   }
 }

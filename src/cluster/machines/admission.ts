@@ -1,6 +1,6 @@
 /**
- * Whether a machine may join a node with its version of the app. An upgrade is tried on a copy of each part first, so
- * that the other machines never count on a version that is certain to be refused.
+ * Admission control: decides whether a machine may join a node with its version of the app. An upgrade is tried on a
+ * copy of each part first, so that the other machines never count on a version that is certain to be refused.
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -15,7 +15,7 @@ import { remedyOfVersions, remedyWhileMixed } from "../rules/mixed-versions.ts";
 export interface Applicant {
   readonly url: string;
   readonly name: string;
-  /** Of the app. */
+  /** The version of the app. */
   readonly version: number;
   readonly takeBack: boolean;
   /** Aborted when this machine is told to stop. */
@@ -32,7 +32,7 @@ export async function admit(applicant: Applicant, count: number, table: Machines
   const { name, version: own, takeBack, signal, onNote } = applicant;
   await assertNoNewer(applicant, table);
   const { machines, versions } = await table.read();
-  // The machine that begins a node may not have noted its version yet.
+  // The machine that creates a node may not have recorded its version yet.
   const usual = machines.some(({ version, isLost }) => version === own && !isLost) ? own : undefined;
   const doubtful = Array.from({ length: count }, (_, index) => index).filter(
     (index) => takeBack || (versions.get(index) ?? usual) !== own,
@@ -45,13 +45,16 @@ export async function admit(applicant: Applicant, count: number, table: Machines
     const version = await rehearse(applicant, index, remedyOfVersions(versions.values()));
     if (version !== undefined) found.set(index, version);
   }
-  // After a restore the table may be wrong.
+  // The table is corrected, because it may be wrong after a restore.
   for (const [index, version] of found)
     if (version !== versions.get(index)) await table.noteVersion([index], version, true);
   return [...found.values()].some((version) => version > own);
 }
 
-/** A machine that was killed looks alive for some seconds. */
+/**
+ * Refuses to join beside a newer version. With --take-back this waits first, because a killed machine looks alive for
+ * some seconds.
+ */
 async function assertNoNewer({ name, version: own, takeBack }: Applicant, table: MachinesTable): Promise<void> {
   const isNewer = ({ version, owns, isLost }: Machine): boolean =>
     version > own && !isLost && (takeBack || owns.length > 0);
@@ -70,7 +73,7 @@ async function assertNoNewer({ name, version: own, takeBack }: Applicant, table:
   }
 }
 
-/** Returns the version of the part's data; undefined if it has none yet. */
+/** Tries the app on a copy of the part. Returns the version of the part's data, or undefined if it has none yet. */
 async function rehearse(
   { url, name, tryOn }: Applicant,
   index: number,

@@ -1,4 +1,4 @@
-/** Tells the operator when machines come and go, and when parts cannot run. Decides nothing. */
+/** Tells the operator when machines come and go, and when parts cannot run. This file makes no decisions. */
 import { nameOfProcess } from "../../database/claim.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { MachineState } from "../../node/places/machines-table.ts";
@@ -7,7 +7,7 @@ import type { Steps, MachinesView } from "../rules/stepper.ts";
 export class MachineNotes {
   readonly #name: string;
   readonly #onNote: (note: Note) => void;
-  /** Undefined before the first view. */
+  /** The other machines in the last view; undefined before the first view. */
   #others: readonly MachineState[] | undefined;
   #stranded = "";
 
@@ -38,7 +38,8 @@ export class MachineNotes {
         this.#info(`a machine has joined ${this.#name}: ${named(machine)}`);
     for (const machine of before) {
       if (others.some(({ id }) => id === machine.id)) continue;
-      // A machine removes its row when it leaves. That may be over between two views, above all after an outage of the database.
+      // A machine removes its row when it leaves. It may do all of that between two views, especially after an outage
+      // of the database.
       if (!rows.some(({ id }) => id === machine.id)) this.#info(`a machine has left ${this.#name}: ${named(machine)}`);
       else this.#onNote({ level: "warn", message: `a machine of ${this.#name} is lost: ${named(machine)}` });
     }

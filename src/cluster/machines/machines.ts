@@ -1,7 +1,7 @@
 /**
- * Makes this `maceken run --parts` one of the machines of a node whose log is in a database: publishes what it has, reads what the others
- * have, and starts and stops processes as the tables in rules/ say. While the database is away it does nothing.
- * Failures do not wait for it: a standby takes over by itself.
+ * Cluster membership for a node whose log is in a database. This `maceken run --parts` publishes its state with each
+ * heartbeat, reads that of the other machines, and starts and stops processes as the tables in rules/ say. It does
+ * nothing while the database is away. Failover does not depend on it, because a standby takes over by itself.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
@@ -18,33 +18,39 @@ import { admit, type Applicant } from "./admission.ts";
 import { MachineNotes } from "./machines-notes.ts";
 
 const beatMs = 500;
-/** While parts are on their way. */
+/** The heartbeat interval while parts are moving. */
 const busyBeatMs = 150;
-/** While this machine waits for others in a deployment, and requests wait too. */
+/** The heartbeat interval while a deployment has paused parts, because requests wait for each round. */
 const pausedBeatMs = 25;
-/** How long a machine that leaves waits for others to load its parts. Supervisors kill after 30 s, and its processes still have to stop. */
+/**
+ * How long a leaving machine waits for others to load its parts. Supervisors kill after 30 s, and the machine's
+ * processes still have to stop.
+ */
 const handOverMs = 20_000;
-/** How long a machine that leaves waits for the database. If its row stays, the others take it for lost. */
+/** How long a leaving machine waits for the database. If its row stays, the others consider the machine lost. */
 const lastWordMs = 2_000;
 
 export interface PlacingOptions extends Applicant {
   readonly processes: PartProcesses;
   isHeld(): boolean;
-  /** Gets the other machines that own parts, as people name them. */
+  /** Called with the names of the other machines that own parts, for use in messages. */
   onOwners(names: readonly string[]): void;
 }
 
 export interface Placing {
-  /** Gives this machine's parts to others, as far as there are any that can have them. Its remaining processes go on. */
+  /** Gives this machine's parts to other machines that can run them. The remaining processes keep running. */
   handOver(): Promise<void>;
-  /** Call it when all processes have ended. */
+  /** Call this when all processes have ended. */
   close(): Promise<void>;
 }
 
-/** Resolves when this machine has joined. Errors: those of `admit`, MK_PARTS_DIFFER, MK_DATABASE_UNAVAILABLE; then it has started nothing. */
+/**
+ * Resolves when this machine has joined. No process has been started if it fails. Errors: those of `admit`,
+ * MK_PARTS_DIFFER, MK_DATABASE_UNAVAILABLE.
+ */
 export async function placeParts(options: PlacingOptions): Promise<Placing> {
   const { url, name, processes } = options;
-  // The first part would refuse too, but by then the other machines would count on this one.
+  // The first part would refuse a wrong number of parts too, but by then the other machines would count on this one.
   const stored = await partsInDatabase(url, name);
   if (stored !== undefined) await claimPartsInDatabase(url, name, processes.count);
   const table = new MachinesTable(url, name);
@@ -60,7 +66,10 @@ export async function placeParts(options: PlacingOptions): Promise<Placing> {
   }
 }
 
-/** So that a machine that was restarted need not wait until its former row counts as lost. In a container it has the same pid again. */
+/**
+ * Recognizes the former row of a restarted machine, which then need not wait until that row counts as lost. In a
+ * container the process has the same pid again.
+ */
 function hasEndedHere({ host, pid }: Machine): boolean {
   if (host !== hostName) return false;
   try {
@@ -85,7 +94,7 @@ class OwnMachine implements Placing {
   #beatMs = beatMs;
   #hasChanged = false;
   #trouble = "";
-  /** Undefined if it has not joined. */
+  /** The loop of heartbeats; undefined if this machine has not joined. */
   #running: Promise<void> | undefined;
   #wake: () => void = () => {};
   #stepped: () => void = () => {};
@@ -113,7 +122,7 @@ class OwnMachine implements Placing {
     this.#changed();
     const untilMs = performance.now() + handOverMs;
     const left = (): number[] => (this.#hasSuccessor ? this.#options.processes.having("owning") : []);
-    // A machine may have joined a moment ago.
+    // One more round is needed, because another machine may have joined a moment ago.
     await Promise.race([
       new Promise<void>((resolve) => (this.#stepped = resolve)),
       delay(lastWordMs, undefined, { ref: false }),
@@ -147,12 +156,12 @@ class OwnMachine implements Placing {
             resolve();
           };
         });
-      // Also after the end, so that the versions of its parts are noted.
+      // A last round runs after the end, so that the versions of this machine's parts are recorded.
       await this.#round().catch((error: unknown) => this.#failed(error));
     } while (!this.#isOver);
   }
 
-  /** The parts report an outage themselves. */
+  /** Reports an error of a round, except an outage, which the parts report themselves. */
   #failed(error: unknown): void {
     this.#beatMs = beatMs;
     if (!(error instanceof MaceKenError)) throw error;
@@ -175,7 +184,7 @@ class OwnMachine implements Placing {
     const signs = await table.signsOf(ownerless);
     this.#trouble = "";
     const nowMs = performance.now();
-    // The answer may have been on its way for long.
+    // The time of the query counts as silence, because its answer may have been delayed.
     const machines = published.machines.map((each) => ({ ...each, silentMs: each.silentMs + nowMs - askedMs }));
     const view = {
       ...published,
@@ -196,7 +205,7 @@ class OwnMachine implements Placing {
 
   async #noteVersions({ machines, versions }: Published, ownerless: readonly number[]): Promise<void> {
     const { version, processes } = this.#options;
-    // A machine may have died between the upgrade of a part and its next beat.
+    // A machine may have died between the upgrade of a part and its next heartbeat.
     const outdated = processes.takeOutdated().filter((index) => ownerless.includes(index));
     // A version that is too low is corrected by the next refusal. One that is too high would skip a deployment.
     const higher = machines.map((each) => each.version).filter((each) => each > version);

@@ -1,9 +1,15 @@
-/** Carries out what rules/deployment-rules.ts says for the new processes of one parent, and tells the operator. */
+/**
+ * The coordinator of the two-phase commit: carries out what rules/deployment-rules.ts says for the new processes of one
+ * parent, and informs the operator.
+ */
 import type { DeploymentStage } from "../../node/places/machines-table.ts";
 import { type DeploymentStep, deploymentSteps, type DeploymentView } from "../rules/deployment-rules.ts";
 import type { PartProcesses } from "./part-processes.ts";
 
-/** Beside the time that the first turns took on copies. The old processes wait a little longer (node/moving/old-process.ts). */
+/**
+ * How long old processes may be paused, in addition to the time that the first turns took on copies. The old processes
+ * wait a little longer (node/moving/old-process.ts).
+ */
 const pauseTimeoutMs = 8_000;
 const allowanceMs = 1_000;
 /** A first turn may take this many times as long as on a copy. */
@@ -30,7 +36,7 @@ export class Deployer {
     return new Map(entries.filter((entry): entry is [number, DeploymentStage] => entry[1] !== undefined));
   }
 
-  /** Call it after each change. `beforeCommit` is called with each part that is about to change. */
+  /** Call this after each change. `beforeCommit` is called with each part that is about to change. */
   step(view: Omit<DeploymentView, "isOverdue">, beforeCommit: (index: number) => void = () => {}): void {
     if (![...view.own.values()].some((stage) => stage === "pausing" || stage === "prepared")) this.#endPause();
     const steps = deploymentSteps({ ...view, isOverdue: this.#isOverdue });

@@ -1,27 +1,30 @@
 /**
- * Notices by their heartbeats that children hang, and kills them, so that they are replaced. Missed heartbeats are counted
- * and no clock is read, so a machine that was suspended as a whole loses no process.
+ * A failure detector for children: notices missed heartbeats, and kills hung children so that they are replaced. It
+ * counts heartbeats and reads no clock, so a machine that was suspended as a whole loses no process.
  */
 import { readFileSync } from "node:fs";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { PartChild } from "./part-child.ts";
 import { heartbeatMs } from "./part-messages.ts";
 
-/** In missed heartbeats. */
+/** Both thresholds count missed heartbeats. */
 const noteAfter = 4;
 const killSuspendedAfter = 8;
-/** A child ends a turn that is too long by itself, and says which one it was. It gets this much time for that. */
+/**
+ * A child's own watchdog ends a turn that is too long, and names the turn. The child gets this much extra time for
+ * that.
+ */
 const watchdogMarginMs = 5_000;
 /** A large heap or a slow disk may block a process for longer than its turns may take. */
 const minBusyMs = 30_000;
 
 export interface WatchedChild {
   readonly child: PartChild;
-  /** Such as "part 3". */
+  /** The child's name in notes, such as "part 3". */
   readonly title: string;
-  /** Loading blocks a process for as long as it takes, so only an owner has to answer. */
+  /** Only an owner has to send heartbeats, because loading blocks a process for as long as it takes. */
   readonly isOwner: boolean;
-  /** Another part of this parent reports it (node/parts/part-watch.ts). */
+  /** Whether another part of this parent reports the hang (node/parts/part-watch.ts). */
   readonly isReported: boolean;
 }
 
@@ -30,7 +33,7 @@ export class HungParts {
   readonly #killBusyAfter: number;
   readonly #onNote: (note: Note) => void;
 
-  /** `maxTurnMs`: 0 if turns may take any time. */
+  /** `maxTurnMs` is 0 if turns may take any time. */
   constructor(maxTurnMs: number, onNote: (note: Note) => void) {
     const isDebugged = [...process.execArgv, process.env["NODE_OPTIONS"] ?? ""].some((text) =>
       text.includes("--inspect"),
@@ -44,7 +47,7 @@ export class HungParts {
     return this.#hung.has(child);
   }
 
-  /** Call it for each child, once for each heartbeat that is due. Returns whether `has` has changed. */
+  /** Call this for each child, once in each heartbeat interval. Returns whether the result of `has` has changed. */
   check(watched: WatchedChild): boolean {
     const { child, title, isOwner, isReported } = watched;
     const missed = child.missedHeartbeats++;
@@ -79,7 +82,7 @@ function seconds(heartbeats: number): number {
   return Math.ceil((heartbeats * heartbeatMs) / 1000);
 }
 
-/** Only Linux tells. Elsewhere a suspended process counts as a blocked one. */
+/** Only Linux shows that a process is suspended. Elsewhere such a process counts as blocked. */
 function isStopped(pid: number | undefined): boolean {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");

@@ -8,10 +8,10 @@ import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { isCompilable } from "../../compile/text/module-format.ts";
 import type { Launch } from "./launch.ts";
 
-/** By the path of each module. */
+/** The text of each module, by its path. */
 export type KeptSources = Readonly<Record<string, string>>;
 
-/** Empty if the files cannot be read. */
+/** Reads the program's modules. The result is empty if the files cannot be read. */
 export function keepSources({ file, runtime }: Launch): KeptSources {
   try {
     const modules = [...programFiles(realpathSync(resolve(runtime?.cwd ?? "", file)))].filter(isCompilable);

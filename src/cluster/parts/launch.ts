@@ -1,9 +1,12 @@
-/** What is needed to run one version of a node. JSON can represent all of it, so a parent can give it to its children, and to another parent. */
+/**
+ * Everything that is needed to run one version of a node. JSON can represent all of it, so a parent can give it to its
+ * children, and to another parent.
+ */
 import type { DevAccess } from "../../node/http/admin-access.ts";
 import type { NodeOptions } from "../../node/running/node-options.ts";
 import type { ChildRuntime } from "../process/child.ts";
 
-/** The command line has converted their units. */
+/** The command line has already converted the units of these options. */
 type NumericOption =
   | "httpKeepAliveMs"
   | "maxTurnMs"

@@ -21,9 +21,9 @@ import {
 } from "./part-messages.ts";
 
 const standbyPollMs = 50;
-/** How long requests may take when the whole node stops; a node in one piece gives them as long. */
+/** How long requests may take when the whole node stops. A node in one piece gives them the same time. */
 const closeTimeoutMs = 1_000;
-/** The same when only this part stops. */
+/** How long requests may take when only this part stops. */
 const leaveTimeoutMs = 5_000;
 
 /** Resolves when the message is on its way, or the parent is gone. */
@@ -64,7 +64,7 @@ export class ParentLink {
   #stop!: (why: undefined) => void;
   #http: NodeHttp | undefined;
   #isReady = false;
-  /** No more connections are accepted. */
+  /** Once this is set, no more connections are accepted. */
   #isClosing = false;
   #lastOffer = 0;
   /** Set while a connection waits for the parent's confirmation. */
@@ -91,7 +91,7 @@ export class ParentLink {
     whenParentEnds(() => this.#orphaned());
   }
 
-  /** Call it when the app is loaded. Errors: MK_FILES_CHANGED. */
+  /** Call this when the app is loaded. Errors: MK_FILES_CHANGED. */
   loadedApp(version: number): void {
     const { file, version: expected = version } = this.#order;
     if (version !== expected)
@@ -115,7 +115,7 @@ export class ParentLink {
     void tellParent({ say: "ready", part });
   }
 
-  /** Resolves when this process has no connection that it still has to return. Call it before the process exits. */
+  /** Resolves when this process has no connection left to return. Call this before the process exits. */
   async settled(): Promise<void> {
     await Promise.race([this.#lastConnection, delay(closeTimeoutMs)]);
   }
@@ -142,7 +142,10 @@ export class ParentLink {
     }
   }
 
-  /** Reads only after the parent's confirmation: if this process hangs or dies before, another one gets the connection. */
+  /**
+   * Takes an offered connection. It is read only after the parent's confirmation, so that another child can get it if
+   * this one hangs or dies.
+   */
   async #take({ id, port, isContinued }: OfferedConnection, handle: SocketHandle | undefined): Promise<void> {
     this.#lastOffer = id;
     const isTaken = handle !== undefined && !this.#isClosing;
@@ -171,11 +174,12 @@ export class ParentLink {
     void this.#leave();
   }
 
-  /** Other parts go on with the connections of this one. */
+  /** Stops this part, and returns its connections to the parent, which gives them to other parts. */
   async #leave(): Promise<void> {
-    // The start then fails in the ordinary way, and gives the log back to the old process.
+    // An aborted start fails in the ordinary way, and gives the log back to the old process.
     if (this.gate?.abort() === true) return;
-    // A start may take long, or never end. Nothing is lost, but a standby has a copy of the data to remove.
+    // A start may never end, and exiting loses nothing. Only a standby stops cleanly, because it has a copy of the data
+    // to remove.
     if (!this.#isReady && this.#following === undefined) process.exit();
     if (this.#isReady && !this.#isClosing) {
       const given = this.#http?.give(this.#order.addresses, (port, _, connection) => this.#return(port, connection));
@@ -227,7 +231,7 @@ class ParentGate implements DeploymentGate {
     this.#decide = undefined;
   }
 
-  /** Returns whether a first turn was waiting, and is given up. */
+  /** Aborts the deployment. Returns whether a first turn was waiting to be written. */
   abort(): boolean {
     this.#abortion = new MaceKenError("MK_TAKE_OVER_FAILED", "the deployment was aborted");
     this.#decide?.reject(this.#abortion);

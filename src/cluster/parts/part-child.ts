@@ -17,7 +17,10 @@ import {
 } from "./part-messages.ts";
 
 const stopTimeoutMs = 20_000;
-/** A process that has no descriptor left gets neither a connection nor the message with it. */
+/**
+ * An offer is repeated after this time, because a process without free descriptors gets neither the connection nor its
+ * message.
+ */
 const askAgainMs = 5_000;
 
 export interface PartChildEnd extends ChildEnd {
@@ -50,11 +53,11 @@ export class PartChild {
     this.#listener = listener;
     this.#child = new Child({
       module: entry,
-      // The arguments are only for those who read `ps`.
+      // The arguments only identify the process in `ps`.
       args: [order.options.name, order.do === "run" ? `${order.index}/${order.count}` : order.do],
       runtime,
       env: { [orderVariable]: JSON.stringify({ ...order, protocol: childProtocol }) },
-      // What the app prints in a trial would be printed again in the start.
+      // The output of a trial is discarded, because the real start prints it again.
       output: order.do === "try" ? "errors" : "inherit",
       onMessage: (message, handle) => this.#hear(message, handle),
       onEnd: (end) => {
@@ -79,7 +82,7 @@ export class PartChild {
     return this.#child.ended;
   }
 
-  /** Whether it has answered the last offer, and can get another one. */
+  /** Whether the child has answered the last offer, and can get another one. */
   get isFree(): boolean {
     return this.#offer === undefined && this.#child.isConnected;
   }
@@ -89,8 +92,8 @@ export class PartChild {
   }
 
   /**
-   * Resolves when the process has answered, or has ended. If it wants the connection, `claim` is called, and says whether that
-   * is still to be had. Otherwise the process never reads from it.
+   * Offers a connection, and resolves when the process has answered or ended. If the process wants the connection,
+   * `claim` is called and returns whether it is still available. Otherwise the process never reads from it.
    */
   offer(port: HttpPort, handle: SocketHandle, isContinued: boolean, claim: () => boolean): Promise<void> {
     const message = { say: "connection", id: ++this.#offers, port, isContinued } as const;
@@ -110,7 +113,7 @@ export class PartChild {
   }
 
   #hear(message: FromChild | null, handle: SocketHandle | undefined): void {
-    // The program may send messages too, as for PM2.
+    // The program may send messages of its own, for example for PM2.
     if (message?.say === undefined) return;
     this.missedHeartbeats = 0;
     if (message.say === "refused") this.#refusal = message.error;
@@ -133,8 +136,8 @@ export class PartChild {
 }
 
 /**
- * Loads the app in a process of its own, and tries its first turn on a copy of the data in the directory. Changes nothing.
- * Errors: those of a start.
+ * Loads the app in a separate process, and tries its first turn on a copy of the data in the directory. The data are
+ * not changed. Errors: those of a start.
  */
 export function tryApp(launch: Launch, directory?: string): Promise<TriedApp> {
   const { file, json, options } = launch;

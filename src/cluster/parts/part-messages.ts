@@ -1,4 +1,4 @@
-/** What the parent of `maceken run --parts` and its children say to each other. */
+/** The IPC protocol between the parent of `maceken run --parts` and its children. */
 import { MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
@@ -6,12 +6,13 @@ import type { HostPort } from "../../transport/transport.ts";
 import type { KeptSources } from "./kept-sources.ts";
 import type { RunSettings } from "./launch.ts";
 
-/** The variable of the environment in which a child finds its order, as JSON. */
+/** The environment variable in which a child finds its order, as JSON. */
 export const orderVariable = "MACEKEN_PART_ORDER";
 
 /**
- * Raise it with any change of this file or of launch.ts that an earlier release would misread. A child may be of another
- * release than its parent: if the package was replaced, or if the parent finishes the deployment of another one.
+ * Raise this number with any change of this file or of launch.ts that an earlier release would misread. A child may be
+ * of another release than its parent if the package was replaced, or if the parent finishes the deployment of another
+ * parent.
  */
 export const childProtocol = 1;
 
@@ -21,23 +22,23 @@ export interface RunOrder extends RunSettings {
   readonly do: "run";
   readonly index: number;
   readonly count: number;
-  /** Where the parent listens. */
+  /** The addresses at which the parent listens. */
   readonly addresses: HttpAddresses;
-  /** Refuse an app of any other version. */
+  /** The child refuses an app of any other version. */
   readonly version: number | undefined;
-  /** Wait for "open" and "commit" (node/moving/deployment-gate.ts). */
+  /** Whether the child waits for "open" and "commit" (node/moving/deployment-gate.ts). */
   readonly deploys: boolean;
-  /** Wait for "sources", and load those. They may be too long for the environment. */
+  /** Whether the child loads the modules from the message "sources". They may be too long for the environment. */
   readonly usesKeptSources: boolean;
 }
 
-/** Load the app, and try its first turn on the data in the directory, if there is one. */
+/** The child loads the app, and tries its first turn on the data in the directory, if there is one. */
 export interface TrialOrder extends RunSettings {
   readonly do: "try";
   readonly directory: string | undefined;
 }
 
-/** Load the app, and wait for a RunOrder. */
+/** The child loads the app, and waits for a RunOrder. */
 export interface SpareOrder extends RunSettings {
   readonly do: "wait";
 }
@@ -55,20 +56,26 @@ export interface ReadyPart {
   readonly turn: number;
   readonly isNew: boolean;
   readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
-  /** For `maceken dev`. */
+  /** A description of the node for `maceken dev`. */
   readonly description: object | undefined;
 }
 
 export type ToChild =
-  /** With its handle; without one it asks whether the connection has arrived. */
+  /**
+   * Offers the connection whose handle comes with it. Without a handle, the message asks whether the connection has
+   * arrived.
+   */
   | { readonly say: "connection"; readonly id: number; readonly port: HttpPort; readonly isContinued: boolean }
-  /** Whether the child may read the connection that it has taken. If it was late, another child has got it. */
+  /**
+   * Says whether the child may read the connection that it has taken. If the child was late, another one has the
+   * connection.
+   */
   | { readonly say: "confirmed"; readonly isConfirmed: boolean }
-  /** The parent has the connection that was returned. */
+  /** The parent has received the connection that the child returned. */
   | { readonly say: "received" }
-  /** The whole node stops: answer the requests that have come, and accept no more. */
+  /** The whole node is stopping, so the child answers the requests that it has, and accepts no more. */
   | { readonly say: "close" }
-  /** To a spare process. */
+  /** Gives a spare process its part. */
   | { readonly say: "run"; readonly order: RunOrder }
   | { readonly say: "sources"; readonly sources: KeptSources }
   | { readonly say: "open"; readonly firstTurnsMs: number }
@@ -78,17 +85,17 @@ export type FromChild =
   /** The version of the app that the child has loaded. */
   | { readonly say: "version"; readonly version: number }
   | { readonly say: "following"; readonly isClose: boolean }
-  /** The stages of a deployment. */
+  /** These messages report the stages of a deployment. */
   | { readonly say: "loading" | "vacant" | "prepared" }
   | { readonly say: "loaded"; readonly rehearsedMs: number }
   | { readonly say: "ready"; readonly part: ReadyPart }
   | { readonly say: "refused"; readonly error: ChildRefusal }
   | ({ readonly say: "tried" } & TriedApp)
   | { readonly say: "taken"; readonly id: number; readonly isTaken: boolean }
-  /** With the handle of a connection on which no request is under way. */
+  /** Returns a connection on which no request is under way. The message carries its handle. */
   | { readonly say: "returned"; readonly port: HttpPort }
   | { readonly say: "moved"; readonly forwards: boolean }
-  /** "signalled": somebody has asked the child to stop, and perhaps the parent too. */
+  /** "signalled" means that a signal has asked the child to stop. The parent may have got the signal too. */
   | { readonly say: "signalled" | "closed" | "drained" | "waiting" | "heartbeat" };
 
 /** The error with which a start has ended. The parent prints it, so that a mistake is printed once. */
@@ -97,7 +104,7 @@ export interface ChildRefusal {
   readonly message: string;
   readonly remedy: string;
   readonly details: unknown;
-  /** The stack of its cause, in the program. */
+  /** The stack trace of the error's cause in the program. */
   readonly stack: string | undefined;
 }
 
@@ -105,7 +112,7 @@ export function refusalOfError({ code, message, remedy, details, cause }: MaceKe
   return { code, message, remedy, details, stack: cause instanceof Error ? cause.stack : undefined };
 }
 
-/** `index`: of the part, if the message is to name it. */
+/** `index` is the part that the message should name, if any. */
 export function errorOfRefusal({ code, message, remedy, details, stack }: ChildRefusal, index?: number): MaceKenError {
   const cause = stack === undefined ? undefined : Object.assign(new Error(), { stack });
   const text = index === undefined ? message : `part ${index}: ${message}`;

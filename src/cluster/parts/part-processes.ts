@@ -1,6 +1,6 @@
 /**
- * The processes that run one version of the app under one parent, a slot for each part. Until one has loaded its part, no
- * other starts, so that a mistake is made once. The caller decides which parts are wanted.
+ * The processes that run one version of the app under one parent, with a slot for each part. No second process starts
+ * until the first has loaded its part, so that a mistake is reported once. The caller decides which parts are wanted.
  */
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
@@ -14,24 +14,24 @@ import { type FromChild, heartbeatMs, type RunOrder } from "./part-messages.ts";
 import { type HowToStart, type PartFailure, PartSlot, type ProcessState, type SlotOwner } from "./part-slot.ts";
 import { Spare } from "./spare.ts";
 
-/** Requests that have come get a second for their answers. */
+/** This timeout exceeds the second that a child gives its open requests. */
 const closeTimeoutMs = 2_000;
 const defaultMaxTurnMs = 30_000;
 
 /** These messages say that a process has loaded its part, or has found nothing wrong before it has to wait. */
 const signsOfWork: ReadonlySet<FromChild["say"]> = new Set(["following", "loaded", "vacant", "prepared", "ready"]);
 
-/** What the processes need of their parent. */
+/** What the processes need from their parent. */
 export interface PartsHost {
   readonly count: number;
   readonly addresses: HttpAddresses;
-  /** The options that a child gets differently from its launch. */
+  /** Returns the options in which a child differs from its launch. */
   childOptions(): Partial<RunOptions>;
   blames(exitCode: number): PartEnd["blames"];
   onNote(note: Note): void;
-  /** A connection that a part does not serve any more. */
+  /** Called with a connection that a part no longer serves. */
   returned(port: HttpPort, handle: SocketHandle): void;
-  /** A part is not started again, and the node has to stop. */
+  /** Called when a part will not be restarted, so that the node has to stop. */
   failed(failure: PartFailure): void;
 }
 
@@ -41,7 +41,7 @@ export class PartProcesses implements SlotOwner {
   /** See `PartEnd.mayGiveUp`. */
   mayGiveUp = true;
   remedyIfMixed: string | undefined;
-  /** While it is set, the parent decides when a process stops that has got a signal. */
+  /** While this is set, a process that has got a signal keeps running until the parent stops it. */
   isLeaving = false;
   #launch: Launch;
   readonly #host: PartsHost;
@@ -66,7 +66,7 @@ export class PartProcesses implements SlotOwner {
     this.slots = Array.from({ length: host.count }, (_, index) => new PartSlot(index, this));
   }
 
-  /** With the version of the app, as soon as a process has loaded it. */
+  /** The launch, which includes the version of the app as soon as a process has loaded it. */
   get launched(): Launch {
     return this.#launch;
   }
@@ -74,7 +74,7 @@ export class PartProcesses implements SlotOwner {
   /** From now on, a process that finds another version of the app refuses to start. */
   keepVersion(version: number): void {
     this.#launch = { ...this.#launch, version };
-    // `maceken dev` starts the whole node again when a file changes.
+    // `maceken dev` needs no kept sources, because it restarts the whole node when a file changes.
     if (this.#launch.options.dev === undefined) this.#sources ??= keepSources(this.#launch);
   }
 
@@ -89,7 +89,7 @@ export class PartProcesses implements SlotOwner {
     return isDeploying || this.#hung.has(run!.child) ? "starting" : state;
   }
 
-  /** The indexes of the parts in this state. */
+  /** Returns the indexes of the parts in this state. */
   having(state: ProcessState): number[] {
     return this.slots.map(({ index }) => index).filter((index) => this.stateOf(index) === state);
   }
@@ -105,7 +105,10 @@ export class PartProcesses implements SlotOwner {
     return standbys.some(({ stage }) => stage === "pausing" || stage === "prepared" || stage === "committed");
   }
 
-  /** Lets all answer the requests that they have, for which they need each other. No process starts any more. */
+  /**
+   * Lets all parts answer their open requests before any part stops, because they need each other for that. No more
+   * processes start.
+   */
   async closeHttp(): Promise<void> {
     this.#close();
     const closed = this.slots.map(({ run }) => {
@@ -128,7 +131,7 @@ export class PartProcesses implements SlotOwner {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Resolves when `holds` does, which is asked now and after each change. */
+  /** Resolves when `holds` returns true. It is called now and after each change. */
   until(holds: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       const check = (): void => {
@@ -141,7 +144,7 @@ export class PartProcesses implements SlotOwner {
     });
   }
 
-  /** The parts that were found since the last call to have data of a higher version. */
+  /** Returns the parts whose data were found to have a higher version since the last call. */
   takeOutdated(): number[] {
     const parts = [...this.#outdated];
     this.#outdated.clear();

@@ -1,4 +1,7 @@
-/** The process of one part under one parent: starts it again when it ends, and knows its state from its messages. */
+/**
+ * Supervises the process of one part under one parent: restarts it with backoff, and tracks its state from its
+ * messages.
+ */
 import { MaceKenError } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { DeploymentStage } from "../../node/places/machines-table.ts";
@@ -14,21 +17,27 @@ import { errorOfRefusal, type FromChild, type ReadyPart } from "./part-messages.
 const minBackoffMs = 50;
 const maxBackoffMs = 10_000;
 const steadyMs = 10_000;
-/** A start that finds the wrong files costs little, and requests wait for the next one. */
+/**
+ * The backoff stays short after a start with the wrong files, because such a start costs little and requests wait for
+ * the next one.
+ */
 const maxWrongFilesBackoffMs = 2_000;
 /** A terminal or a supervisor signals all processes at once. Within this time the parent has got its signal too. */
 const ownSignalMs = 50;
 
-/** "following": a standby that has loaded the state and could take over at once. "starting" includes the backoff after a crash. */
+/**
+ * "following" is a standby that has loaded the state and could take over at once. "starting" includes the backoff after
+ * a crash.
+ */
 export type ProcessState = "none" | "starting" | "following" | "owning" | "stopping";
 
-/** These count until a process has become the owner. */
+/** These options apply until a process has become the owner. */
 export interface HowToStart {
   readonly takeOver?: boolean | undefined;
   readonly takeBack?: boolean | undefined;
   /** The process takes part in a deployment, and waits for `open` and `commit`. */
   readonly deploys?: boolean;
-  /** See kept-sources.ts. */
+  /** Whether the process loads the modules as they were at the node's start (kept-sources.ts). */
   readonly usesKeptSources?: boolean;
 }
 
@@ -40,13 +49,13 @@ export interface PartRun {
   stage: DeploymentStage;
   /** Whether the process has taken the log in a deployment. The stage "committed" does not say so, because standbys reach it too. */
   hasTakenLog?: boolean;
-  /** How long its first turn took on a copy. */
+  /** How long the first turn of the process took on a copy. */
   rehearsedMs: number;
-  /** Set when it has become the owner. */
+  /** Set when the process has become the owner. */
   ready?: ReadyPart;
-  /** It has handed its part over, and passes requests on. */
+  /** Whether the process has handed its part over, and forwards requests. */
   forwards?: boolean;
-  /** The deployment was too slow, and has stopped it. */
+  /** Whether the process was stopped because the deployment was too slow. */
   isOverdue?: boolean;
   isDrained?: boolean;
   closed?(): void;
@@ -57,11 +66,11 @@ export interface PartFailure {
   readonly code: number;
   /** Undefined if the process has printed its error itself, or had none. */
   readonly error?: MaceKenError;
-  /** What the operator has to be told if there is no error. */
+  /** The note for the operator if there is no error. */
   readonly message?: string;
 }
 
-/** What a slot needs of all parts together (part-processes.ts). */
+/** What a slot needs from the set of all parts (part-processes.ts). */
 export interface SlotOwner {
   readonly count: number;
   readonly isLeaving: boolean;
@@ -74,7 +83,7 @@ export interface SlotOwner {
   circumstances(exitCode: number): Pick<PartEnd, "blames" | "mayGiveUp" | "hasWorked">;
   heard(index: number, message: FromChild): void;
   returned(port: HttpPort, handle: SocketHandle): void;
-  /** The data of the part have a higher version than this parent's. */
+  /** Called when the data of the part have a higher version than this parent's. */
   outdated(index: number): void;
   giveUp(failure: PartFailure): void;
   onNote(note: Note): void;
@@ -83,7 +92,7 @@ export interface SlotOwner {
 
 export class PartSlot {
   readonly index: number;
-  /** "part 3", or "the node" if it is in one piece. */
+  /** The part's name in notes: "part 3", or "the node" if the node is in one piece. */
   readonly title: string;
   readonly #owner: SlotOwner;
   readonly #supervisor: Supervisor<PartRun, PartChildEnd>;
@@ -91,7 +100,7 @@ export class PartSlot {
   #deploymentFailures = 0;
   /** Whether the next process loads the files although they have changed. */
   #triesFiles = false;
-  /** What has been noted since the part last ran, and is not noted again. */
+  /** The notes that were printed since the part last ran. They are not repeated. */
   readonly #noted = new Set<string>();
 
   constructor(index: number, owner: SlotOwner) {
@@ -122,7 +131,7 @@ export class PartSlot {
     return this.run === undefined || this.run.state === "stopping" ? "loading" : this.run.stage;
   }
 
-  /** Keeps a process, also after a crash, until `release` or until another process has taken the part over from it. */
+  /** Keeps a process running, also after a crash, until `release` is called or another process takes the part over. */
   start(how: HowToStart = {}): void {
     if (this.#supervisor.isWanted) return;
     this.#how = how;
@@ -147,7 +156,7 @@ export class PartSlot {
     await this.restart();
   }
 
-  /** The same, but another process starts if the part is wanted. */
+  /** Stops the process cleanly. Another one starts if the part is still wanted. */
   async restart(): Promise<void> {
     const { run } = this;
     if (run === undefined) return;
@@ -237,7 +246,7 @@ export class PartSlot {
     const wasSteady = run.ready !== undefined && performance.now() - run.startedMs > steadyMs;
     if (wasSteady) this.#supervisor.resetBackoff();
     if (run.state === "stopping" && run.isOverdue !== true) return 0;
-    // The start of a process that was stopped ends with an error that says no more than that.
+    // The error of a stopped process is replaced, because it says only that the start was stopped.
     const { code, how, refusal } = run.state === "stopping" ? overdueEnd : end;
     if (this.#how.takeOver === true && this.#how.deploys === true) this.#deploymentFailures++;
     const restarts = restartsPart({
@@ -262,7 +271,7 @@ export class PartSlot {
 
   #failure({ code, how, refusal }: Omit<PartChildEnd, "signal">): PartFailure {
     const { mayGiveUp, hasWorked } = this.#owner.circumstances(code);
-    // The mistake of the first process is that of the whole command.
+    // An error of the first process concerns the whole command, so its message names no part.
     const index = hasWorked && this.#owner.count > 1 ? this.index : undefined;
     if (refusal !== undefined)
       return { code, error: errorOfRefusal({ ...refusal, remedy: this.#remedyFor(refusal) }, index) };

@@ -1,6 +1,7 @@
 /**
- * The ports for HTTP of a node in parts. The parent accepts connections, reads nothing from them, and gives them in turn to the children
- * that own a part. A child gets no second connection before it has answered for the first, which is offered to another child too if that takes long.
+ * The HTTP ports of a node in parts, with round-robin load balancing. The parent accepts connections, reads nothing
+ * from them, and offers them to the children that own a part. A child gets one offer at a time. If it is slow to
+ * answer, the connection is offered to another child too.
  */
 import { createServer, type AddressInfo, type ListenOptions, type Server } from "node:net";
 import type { MaceKenError } from "../../base/error.ts";
@@ -13,7 +14,7 @@ import type { PartChild } from "./part-child.ts";
 import type { PartProcesses } from "./part-processes.ts";
 import type { PartRun } from "./part-slot.ts";
 
-/** How long a connection waits for a part that starts. Then its request is refused with 503. */
+/** How long a connection waits for a starting part before its request is refused with 503. */
 const waitTimeoutMs = 10_000;
 /** After this time a connection is offered to one more child. The first to answer gets it. */
 const slowOfferMs = 250;
@@ -27,7 +28,7 @@ interface Waiting {
   readonly handle: SocketHandle;
   readonly isContinued: boolean;
   readonly untilMs: number;
-  /** "gone": a child, the other parent or the refusing server has it. */
+  /** "gone" means that a child, the other parent or the refusing server has the connection. */
   state: "queued" | "offered" | "gone";
 }
 
@@ -41,11 +42,11 @@ export class SharedPorts {
   #timer: NodeJS.Timeout | undefined;
   #refusing: Promise<Accept> | undefined;
   #isClosed = false;
-  /** Gets the connections when no part is here. */
+  /** This function gets the connections while no part runs here. */
   elsewhere: Accept | undefined;
-  /** While it is set, connections wait although no part is starting yet. */
+  /** While this is set, connections wait although no part is starting yet. */
   isEarly = true;
-  /** The parents on other machines that have parts, as people name them. */
+  /** The names of the parents on other machines that have parts, for use in messages. */
   otherOwners: readonly string[] = [];
 
   /** The list of generations may change later. */
@@ -54,12 +55,15 @@ export class SharedPorts {
     this.#generations = generations;
   }
 
-  /** Returns the errors for further addresses of the host. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
+  /**
+   * Listens at all addresses of the host, and returns the errors of those that could not be bound. Errors:
+   * MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
+   */
   async listen(port: HttpPort, at: HostPort): Promise<readonly MaceKenError[]> {
     return (await listenAtAll(at, (each) => this.listenWith(port, { ...each, exclusive: true }))).refused;
   }
 
-  /** At one address, or with a listener that another process has given. Resolves with the port's number. */
+  /** Listens at one address, or with a listener that another process has passed on. Resolves with the port's number. */
   listenWith(port: HttpPort, where: ListenOptions | SocketHandle): Promise<number> {
     const server = createServer();
     return new Promise((resolve, reject) => {
@@ -73,12 +77,12 @@ export class SharedPorts {
     });
   }
 
-  /** For another process, which then accepts connections beside this one. */
+  /** The listening sockets. Another process that gets them accepts connections beside this one. */
   get listeners(): (readonly [HttpPort, SocketHandle])[] {
     return this.#servers.map(([port, server]) => [port, handleOf(server)!]);
   }
 
-  /** `isContinued`: another process has served the connection. */
+  /** Queues a connection. `isContinued` says that another process has already served it. */
   accept(port: HttpPort, handle: SocketHandle, isContinued = true): void {
     if (this.#waiting.length >= maxWaiting) return handle.close();
     this.#waiting.push({ port, handle, isContinued, untilMs: performance.now() + waitTimeoutMs, state: "queued" });
@@ -92,7 +96,7 @@ export class SharedPorts {
     this.distribute();
   }
 
-  /** Gives the connections that wait to children. Call it when those have changed. */
+  /** Offers the waiting connections to children. Call this when the children have changed. */
   distribute(): void {
     clearTimeout(this.#timer);
     if (this.#waiting.length === 0) return;

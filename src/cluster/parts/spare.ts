@@ -1,10 +1,13 @@
-/** `maceken run --spare`: keeps one more child, which has loaded the code and takes the place of the next one that dies. */
+/**
+ * The warm spare of `maceken run --spare`: one more child, which has loaded the code and replaces the next child that
+ * dies.
+ */
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { Supervisor } from "../process/supervisor.ts";
 import type { Launch } from "./launch.ts";
 import { PartChild, type PartChildEnd } from "./part-child.ts";
 
-/** After a start, the first requests get the processors. */
+/** The spare starts with a delay, so that the node's first requests get the processors. */
 const minDelayMs = 200;
 const maxBackoffMs = 60_000;
 
@@ -37,12 +40,15 @@ export class Spare {
     return this.#isReady;
   }
 
-  /** Starts one soon, unless there is one. Call it when a node has started, so that a failing start is not repeated at once. */
+  /**
+   * Starts a spare soon, unless there is one. Call this when a node has started, so that a failing start is not
+   * repeated at once.
+   */
   keep(): void {
     if (!this.#isClosed && !this.#supervisor.isWanted) this.#supervisor.start(minDelayMs);
   }
 
-  /** Undefined if none is ready. */
+  /** Returns the spare, or undefined if none is ready. */
   take(): PartChild | undefined {
     if (!this.#isReady) return undefined;
     this.#isReady = false;

@@ -3,10 +3,13 @@ import { type ChildProcess, fork } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { SocketHandle } from "../../node/server/socket-internals.ts";
 
-/** A program that the child has started may keep its channel and its output open for ever. */
+/**
+ * The wait for a child's last messages is limited, because a program that the child has started may keep its channel
+ * and output open for ever.
+ */
 const lastMessagesMs = 500;
 
-/** What a child otherwise inherits from this process. */
+/** The settings that a child inherits from this process by default. */
 export interface ChildRuntime {
   readonly execPath: string;
   readonly execArgv: readonly string[];
@@ -15,11 +18,11 @@ export interface ChildRuntime {
 }
 
 export interface ChildOptions<Heard> {
-  /** The path of its module. */
+  /** The path of the child's module. */
   readonly module: string;
   readonly args: readonly string[];
   readonly runtime?: ChildRuntime | undefined;
-  /** Further variables of its environment. */
+  /** Additional environment variables. */
   readonly env?: NodeJS.ProcessEnv;
   /** A function gets each line of stdout and stderr. "errors" discards stdout. */
   readonly output: "inherit" | "errors" | ((line: string) => void);
@@ -32,7 +35,7 @@ export interface ChildEnd {
   /** The exit code; 128 + N after signal N. */
   readonly code: number;
   readonly signal: NodeJS.Signals | null;
-  /** Such as "was killed (SIGKILL)". */
+  /** The end as notes describe it, such as "was killed (SIGKILL)". */
   readonly how: string;
 }
 
@@ -77,7 +80,7 @@ export class Child<Sent, Heard> {
     return this.#process.connected;
   }
 
-  /** Ignores errors, because the process may end at any moment. */
+  /** Sends a message and ignores errors, because the process may end at any moment. */
   send(message: Sent, handle?: SocketHandle): void {
     if (this.#process.connected) this.#process.send(message as never, handle as never, () => {});
   }

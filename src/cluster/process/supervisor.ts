@@ -7,7 +7,7 @@ import type { ChildEnd } from "./child.ts";
 export interface RestartPolicy<Process, End = ChildEnd> {
   readonly minBackoffMs: number;
   readonly maxBackoffMs: number;
-  /** Whether a process may start now. Call `retry` when that may have changed. */
+  /** Returns whether a process may start now. Call `retry` when that may have changed. */
   mayLaunch?(): boolean;
   /** Starts a process, which calls `onEnd` once. */
   launch(onEnd: (end: End) => void): Process;
@@ -41,7 +41,7 @@ export class Supervisor<Process, End = ChildEnd> {
     return this.#isWanted;
   }
 
-  /** Starts a process after the delay, unless one is running. Replaces a delay that is under way. */
+  /** Starts a process after the delay, unless one is running. The delay replaces any earlier one. */
   start(delayMs = 0): void {
     this.#isWanted = true;
     this.#cancelTimer();
@@ -63,7 +63,7 @@ export class Supervisor<Process, End = ChildEnd> {
     this.#cancelTimer();
   }
 
-  /** Returns the process, which somebody else looks after from now on: its `onEnd` must not be called any more. */
+  /** Ends the supervision of the process, and returns it. Its `onEnd` must not be called after this. */
   detach(): Process | undefined {
     const process = this.#process;
     this.#process = undefined;

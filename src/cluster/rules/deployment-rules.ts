@@ -16,15 +16,15 @@ export interface DeploymentView {
   readonly own: ReadonlyMap<number, DeploymentStage>;
   /** The parts that this parent is to move. */
   readonly moves: readonly number[];
-  /** Some part has the new version, so the others can only follow. */
+  /** Whether some part has the new version, so that the others can only follow. */
   readonly isDecided: boolean;
-  /** An operator has asked with --hold that nothing is paused yet. */
+  /** Whether an operator has asked with --hold that nothing is paused yet. */
   readonly isHeld: boolean;
-  /** Old processes have been paused for too long. */
+  /** Whether old processes have been paused for too long. */
   readonly isOverdue: boolean;
-  /** A parent of the old version lives, which runs the parts if the deployment does not. */
+  /** Whether a parent of the old version is alive, which runs the parts if the deployment fails. */
   readonly hasPredecessor: boolean;
-  /** False beside a parent of 0.3.0, whose parts refuse requests if several are paused at once. */
+  /** Whether all parts may be paused at once. Under a parent of 0.3.0 they would refuse requests then. */
   readonly movesTogether: boolean;
 }
 
@@ -131,7 +131,7 @@ export interface DeploymentStep {
   readonly reason: string;
 }
 
-/** One step for each of this parent's new processes. */
+/** Returns one step for each of this parent's new processes. */
 export function deploymentSteps(view: DeploymentView): DeploymentStep[] {
   return [...view.own].map(([index, stage]) => {
     const others = [...view.pending].filter(([other]) => other !== index).map(([, each]) => each);

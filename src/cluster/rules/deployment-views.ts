@@ -1,4 +1,4 @@
-/** What a deployment looks like to a parent: with a directory, or as one of several machines. */
+/** Builds the input of deployment-rules.ts, for a parent with a directory and for one of several machines. */
 import type { DeploymentStage, MachineState } from "../../node/places/machines-table.ts";
 import type { DeploymentView } from "./deployment-rules.ts";
 import type { PlacedPart } from "./placement.ts";
@@ -8,7 +8,7 @@ export interface OldParentState {
   readonly isAlive: boolean;
   /** See `DeploymentView`. */
   readonly movesTogether: boolean;
-  /** Whether it runs the new version itself if the new parent ends halfway. */
+  /** Whether the old parent runs the new version itself if the new parent ends halfway. */
   readonly canFinish: boolean;
 }
 
@@ -44,7 +44,7 @@ export function mayGiveUpInDirectory({ old, hasCommitted }: DirectoryView): bool
 
 const advanced: readonly DeploymentStage[] = ["committed", "prepared", "pausing"];
 
-/** `machines`: those that live, with `own`. */
+/** `machines` are the living machines, including `own`. */
 export function deploymentAmong(
   own: MachineState,
   machines: readonly MachineState[],

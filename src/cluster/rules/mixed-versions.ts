@@ -1,9 +1,9 @@
-/** What an operator is told when a part refuses its start while the parts of the node have different versions. */
+/** The remedies for a part that refuses to start while the parts of the node have different versions. */
 
 /** The usual remedies of these errors say that the data are unchanged, or that another version can simply be started. */
 const untrueIfMixed: ReadonlySet<string> = new Set(["MK_UPGRADE_FAILED", "MK_START_FAILED", "MK_VERSION_LOWER"]);
 
-/** `version`: the one that was being deployed. */
+/** `version` is the version that was being deployed. */
 export function mixedVersionsRemedy(version: number, node: "stopped" | "running" | "on machines"): string {
   const [onward, back] = {
     stopped: ["", "start the previous version with --take-back"],
@@ -16,13 +16,15 @@ export function mixedVersionsRemedy(version: number, node: "stopped" | "running"
   return `Some parts may have version ${version} already, and others not. To go on, remove the cause or correct the code, and run version ${version} or a higher one${onward}. To go back, ${back}.`;
 }
 
-/** `ifMixed`: undefined while all parts have one version. */
+/** `ifMixed` is undefined while all parts have one version. */
 export function remedyWhileMixed(code: string, remedy: string, ifMixed: string | undefined): string {
   if (ifMixed === undefined) return remedy;
   return untrueIfMixed.has(code) ? ifMixed : `${remedy} ${ifMixed}`;
 }
 
-/** For parts in a database that have these versions. Undefined if they are all the same. */
+/**
+ * Returns the remedy for parts in a database that have these versions, or undefined if the versions are all the same.
+ */
 export function remedyOfVersions(versions: Iterable<number>): string | undefined {
   const distinct = new Set(versions);
   return distinct.size > 1 ? mixedVersionsRemedy(Math.max(...distinct), "on machines") : undefined;

@@ -1,12 +1,12 @@
 /**
- * What one machine does about one part, so that the part gets to where placement.ts wants it. A wrong step costs a move
- * or a process, but never data: the epoch of each log decides who owns it (K1).
+ * The reconciliation rules: what one machine does about one part, so that the part gets to where placement.ts wants it.
+ * A wrong step costs a move or a process, but never data, because the epoch of each log decides who owns it (K1).
  */
 import type { MachineState } from "../../node/places/machines-table.ts";
 import { nearness, type PlacedPart } from "./placement.ts";
 import { firstRule, otherwise, type Rule } from "./rule.ts";
 
-/** What only the passing of time can tell (stepper.ts). */
+/** The facts that depend on elapsed time. stepper.ts measures them. */
 export interface PartTiming {
   /** The part has no owner, and nobody has written to its log for some seconds. */
   readonly isSilent: boolean;
@@ -14,7 +14,7 @@ export interface PartTiming {
   readonly isUnderWay: boolean;
   /** No machine has come or gone for some seconds. */
   readonly isCalm: boolean;
-  /** The target has said lately that it follows the part, and no third process could be faster. */
+  /** The target has recently reported that it follows the part, and no third process could be faster. */
   readonly isTargetReady: boolean;
 }
 
@@ -95,7 +95,10 @@ export const placementRules: readonly Rule<PartState, PlacementAction>[] = [
   },
 ];
 
-/** Parts move for fairness only when the machines are calm, so that these may start together, or restart. */
+/**
+ * Parts are rebalanced only when no machine has come or gone for a while, so that machines can start together, or
+ * restart.
+ */
 function isMoveDue({ isCalm, own, target }: PartState): boolean {
   return isCalm || own.isLeaving || own.version < (target?.version ?? 0);
 }
@@ -104,7 +107,7 @@ function changesVersion({ own, isOlder, version = own.version }: PartState): boo
   return isOlder || (own.takesBack && version > own.version);
 }
 
-/** Two processes that start together would race for the part. */
+/** No standby starts while another process is taking the part, because the two would race for it. */
 function mayFollow(part: PartState): boolean {
   if (!part.isRescued) return !part.isUnderWay;
   return part.isSilent || nearness(part.target!, part) === 0;
@@ -123,7 +126,7 @@ function processOf(own: MachineState, part: PlacedPart, stopping: readonly numbe
   return own.stages?.[part.index] === undefined ? "standby" : "new version";
 }
 
-/** `stopping`: the parts whose process on this machine is being stopped. */
+/** `stopping` lists the parts whose process on this machine is being stopped. */
 export function placementAction(
   own: MachineState,
   stopping: readonly number[],

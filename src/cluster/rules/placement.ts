@@ -1,22 +1,26 @@
 /**
- * Which machine should own each part of a node, and which should follow it. A pure function of what the machines have published,
- * so that all of them come to the same result without a coordinator. It says where parts belong; placement-rules.ts says how they get there.
+ * Placement: which machine should own each part of a node, and which should be its standby. This is a pure function of
+ * what the machines have published, so all of them come to the same result without a coordinator. placement-rules.ts
+ * says how the parts get there.
  */
 import type { MachineState } from "../../node/places/machines-table.ts";
 
 export interface PlacedPart {
   readonly index: number;
-  /** Who has it now. */
+  /** The machine that has the part now. */
   readonly owner: MachineState | undefined;
-  /** Of its data; undefined for a new part. */
+  /** The version of the part's data; undefined for a new part. */
   readonly version: number | undefined;
-  /** Who should have it. Undefined if all machines leave, or have a lower version than its data. */
+  /**
+   * The machine that should have the part. Undefined if all machines are leaving, or have a lower version than the
+   * data.
+   */
   target: MachineState | undefined;
-  /** Who should follow it. While it moves, a machine that does already. */
+  /** The machine that should follow the part. While the part moves, this is a machine that already does. */
   standby: MachineState | undefined;
 }
 
-/** `machines`: those that live, in any order. `versions`: of the parts' data, as far as they were noted. */
+/** `machines` are the living machines, in any order. `versions` has the recorded version of each part's data. */
 export function place(
   count: number,
   machines: readonly MachineState[],
@@ -52,9 +56,9 @@ export function place(
   return parts;
 }
 
-/** Whoever has a part keeps it while that is fair. The others go where they are loaded already, or else by rank. */
+/** An owner keeps its parts up to its fair share. The other parts go where they are already loaded, or else by rank. */
 function chooseTargets(parts: readonly PlacedPart[], machines: readonly MachineState[]): void {
-  // A part without an owner is about to be taken by a process that is there.
+  // A part without an owner counts for the machine whose process is about to take it.
   const holders = parts.map(
     (part) =>
       part.owner ??
@@ -65,7 +69,8 @@ function chooseTargets(parts: readonly PlacedPart[], machines: readonly MachineS
   );
   const share = Math.floor(parts.length / machines.length);
   const held = (machine: MachineState): number => holders.filter((holder) => holder === machine).length;
-  // What is left over stays with machines that have more anyway. The order does not change while parts move.
+  // The remainder of the division stays with machines that have more parts anyway. This order does not change while
+  // parts move.
   const inOrder = [...machines.filter((each) => held(each) > share), ...machines.filter((each) => held(each) <= share)];
   const room = new Map(
     inOrder.map((each, at) => [each, share + (at < parts.length % machines.length ? 1 : 0) - held(each)]),
@@ -86,7 +91,10 @@ function chooseTargets(parts: readonly PlacedPart[], machines: readonly MachineS
   for (const [at, part] of parts.entries()) part.target ??= holders[at];
 }
 
-/** Spreads the processes evenly, and the standbys of one machine over the others, which get its parts if it is lost. */
+/**
+ * Spreads the processes evenly. The standbys of one machine are spread over the others, so that a failover divides its
+ * parts among them.
+ */
 function chooseStandbys(
   parts: readonly PlacedPart[],
   machines: readonly MachineState[],
@@ -106,7 +114,7 @@ function chooseStandbys(
   for (const part of parts) if (near(part).length === 1) part.standby = near(part)[0];
   for (const part of parts) part.standby ??= best(part, near(part));
   for (const part of parts) part.standby ??= best(part, others(part));
-  // Loads change while parts move.
+  // Standbys are not rebalanced while parts move, because the loads are still changing.
   if (parts.length < all.length) return;
   for (const part of parts) {
     const better = best(part, others(part));
@@ -114,7 +122,7 @@ function chooseStandbys(
   }
 }
 
-/** 2 for a standby that is ready, 1 for a process that loads, otherwise 0. */
+/** Returns 2 if the machine has a standby that is ready, 1 if it has a process that is loading, and otherwise 0. */
 export function nearness({ follows, starts }: MachineState, { index }: PlacedPart): number {
   return follows.includes(index) ? 2 : starts.includes(index) ? 1 : 0;
 }

@@ -1,17 +1,20 @@
-/** What a parent does when the process of a part has ended without being asked to. */
+/** The restart policy: what a parent does when the process of a part has ended without being asked to. */
 import { firstRule, otherwise, type Rule } from "./rule.ts";
 
 export interface PartEnd {
-  /** The code of the error with which its start was refused. */
+  /** The code of the error with which the process refused to start. */
   readonly refusal: string | undefined;
-  /** What its exit code blames, if a restart cannot help. */
+  /** What the exit code blames, if a restart cannot help. */
   readonly blames: "data" | "program" | undefined;
   readonly wasSignalled: boolean;
   /** How often the new process of this part has ended in one deployment, this time included. */
   readonly deploymentFailures: number;
-  /** If the parent ends now, no request fails for it: it has no part yet, or an old parent runs them again. */
+  /**
+   * Whether the parent can end without failing a request, because it has no part yet or an old parent runs the parts
+   * again.
+   */
   readonly mayGiveUp: boolean;
-  /** Some process of this parent has loaded its part. */
+  /** Whether some process of this parent has loaded its part. */
   readonly hasWorked: boolean;
   readonly isOnlyPart: boolean;
 }

@@ -1,6 +1,7 @@
 /**
- * Turns the views of one machine, one after another, into its steps: decides whether a view can be trusted, measures how
- * long things have stayed the same, and applies placement-rules.ts to each part. Performs no I/O and reads no clock.
+ * Turns each successive view of one machine into its steps. The stepper decides whether a view can be trusted, measures
+ * how long things have stayed the same, and applies placement-rules.ts to each part. It performs no I/O and reads no
+ * clock.
  */
 import { isDeepStrictEqual } from "node:util";
 import { lostMs, type Machine, type MachineState, type Published } from "../../node/places/machines-table.ts";
@@ -9,17 +10,17 @@ import { type PartTiming, type PlacementAction, placementAction } from "./placem
 
 /** The machines are calm when none has come or gone for this time. */
 const calmMs = 5_000;
-/** A log that does not change for this time has no owner. The first beat of a new one may take five seconds. */
+/** A log that does not change for this time has no owner. The first heartbeat of a new owner may take five seconds. */
 const silentMs = 6_000;
-/** A part that is without an owner for this time is not just between two of them, although processes write to its log. */
+/** A part that has had no owner for this time is stuck, even if processes write to its log. */
 const stuckMs = 30_000;
-/** A standby gets a part only if its machine has said so lately that it follows. */
+/** A standby gets a part only if its machine has reported it within this time. */
 const freshMs = 1_500;
 
 export interface MachinesView extends Published {
   /** This machine as it is now. */
   readonly own: MachineState;
-  /** Its processes that are being stopped. */
+  /** The parts whose processes on this machine are being stopped. */
   readonly stopping: readonly number[];
   /** For parts that no machine owns, a text that changes as long as a process has their log. */
   readonly signs: ReadonlyMap<number, string>;
@@ -27,13 +28,13 @@ export interface MachinesView extends Published {
 
 export interface Steps {
   readonly parts: readonly PlacedPart[];
-  /** The machines that count, with this one. */
+  /** The machines that are not lost, including this one. */
   readonly machines: readonly MachineState[];
   readonly start: readonly number[];
   readonly deploy: readonly number[];
-  /** Processes that do not own their part. */
+  /** The parts whose processes are to be stopped and are not owners. */
   readonly stop: readonly number[];
-  /** Owners to stop. */
+  /** The parts whose owners are to be stopped, so that a standby takes over. */
   readonly give: readonly PlacedPart[];
 }
 
@@ -41,7 +42,7 @@ export class Stepper {
   readonly #count: number;
   #living = new Set<string>();
   #lastMs = -Infinity;
-  /** Since when this machine has been reading the rows without a gap. */
+  /** The time since which this machine has been reading the rows without a gap. */
   #steadyMs = 0;
   readonly #members = new Unchanged<"all">();
   readonly #owners = new Unchanged<number>();
@@ -53,12 +54,14 @@ export class Stepper {
     this.#count = count;
   }
 
-  /** Whether silent machines have had the time to beat, after the database was away. */
+  /** Returns whether the other machines have had time for a heartbeat since the database was last away. */
   isSteady(nowMs: number): boolean {
     return nowMs - this.#steadyMs > lostMs;
   }
 
-  /** Call it with each view, and do what it returns. Undefined if the view is not good enough to act on. */
+  /**
+   * Call this with each view, and carry out the steps that it returns. Returns undefined if the view cannot be trusted.
+   */
   next(view: MachinesView, nowMs: number): Steps | undefined {
     if (!this.#isTrusted(view, nowMs)) return undefined;
     const { own, stopping } = view;
@@ -87,7 +90,8 @@ export class Stepper {
     }
     this.#lastMs = nowMs;
     if (!this.isSteady(nowMs) && machines.some(({ id, isLost }) => isLost && this.#living.has(id))) return false;
-    // Steps are only right together with those of the others, which go by this machine's row.
+    // This machine acts only on the state that it has published, because the other machines base their steps on that
+    // row.
     const row = machines.find(({ id }) => id === own.id);
     return isDeepStrictEqual(row, { ...row, ...own });
   }
@@ -103,7 +107,7 @@ export class Stepper {
     return { isSilent, isUnderWay: owner === undefined && !isSilent && !isStuck };
   }
 
-  /** Fairness can only be judged when it is known who has each part. */
+  /** Rebalancing waits while a part moves, because fairness can only be judged when the owner of each part is known. */
   #isMoving({ own, stopping }: MachinesView, parts: readonly PlacedPart[], timings: readonly PartTiming[]): boolean {
     const isOnItsWay = ({ index, target, version = own.version }: PlacedPart): boolean =>
       timings[index]!.isUnderWay && (index === this.#given || version === target?.version);
@@ -117,7 +121,7 @@ function isTargetReady(part: PlacedPart, others: readonly Machine[]): boolean {
   return near === part.target && nearness(near, part) === 2 && near.silentMs < freshMs;
 }
 
-/** Says for how long a text has been the same. */
+/** Measures for how long a text has been the same. */
 class Unchanged<K> {
   readonly #seen = new Map<K, { readonly text: string; readonly sinceMs: number }>();
 

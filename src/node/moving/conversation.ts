@@ -1,5 +1,5 @@
 /**
- * How a node moves from an old process to a new one, and what the two say to each other. Released versions speak the
+ * The handover protocol, by which a node moves from an old process to a new one. Released versions speak the
  * same messages, so these never change, and a new message is sent only to a process that has offered to take it.
  *
  * 1. The new process asks for the node. On the same machine it uses the control socket (new-same-machine.ts and
@@ -28,37 +28,42 @@ import type { SentError } from "../operators/control-socket.ts";
 
 export type FromNew =
   /**
-   * The new process is ready. It has needed `rehearsedMs` for the checks and the upgrade, and will need that again. `http`: where it will answer
-   * requests, if it is on another machine.
+   * The new process is ready. Its checks and upgrade took `rehearsedMs`, and will take that long again. `http` is where
+   * it will answer requests, if it is on another machine.
    */
   | { readonly say: "end"; readonly rehearsedMs: number; readonly http?: HttpAddresses }
-  /** Its first record is durable. `http`: where it answers the requests that the old process passes on. */
+  /**
+   * The new process's first record is durable. `http` is where it answers the requests that the old process forwards.
+   */
   | { readonly say: "begun"; readonly http: HttpAddresses; readonly takesRequests?: true }
   | { readonly say: "received" }
-  /** To a request that came to the old process. `outcome`: in base64, as answers are stored. */
+  /** Answers a request that came to the old process. `outcome` is encoded like a stored answer, in base64. */
   | { readonly say: "answer"; readonly request: number; readonly outcome: string };
 
 export type FromOld =
   /** The answer to the command "take over". */
   | { readonly ok: true }
   | { readonly ok: false; readonly error: SentError }
-  /** The log may be read: its segments stay. `bytes`: about how long it is; `takenOver`: when processes of this node took over lately, in ms since 1970. */
+  /**
+   * The log may be read, because its segments stay. `bytes` is its approximate size. `takenOver` has the times of the
+   * node's recent handovers, in ms since 1970.
+   */
   | {
       readonly say: "read";
       readonly bytes: number;
       readonly http: HttpAddresses;
       readonly takenOver: readonly number[];
     }
-  /** The lock is free, and this is the last turn. On another machine: the log may be claimed. */
+  /** The lock is free, or the log in a database may be claimed. `turn` is the last turn of the old process. */
   | { readonly say: "ended"; readonly turn: number }
   | { readonly say: "busy"; readonly why: string }
   | { readonly say: "listener"; readonly port: HttpPort }
-  /** These were all listeners. */
+  /** All listeners have been sent. */
   | { readonly say: "listen" }
   | { readonly say: "connection"; readonly port: HttpPort; readonly listener: number }
   | HandedRequest;
 
-/** `bytes`: in base64, as parts pass requests on. */
+/** `bytes` is the request as parts forward it, in base64. */
 export interface HandedRequest {
   readonly say: "request";
   readonly request: number;

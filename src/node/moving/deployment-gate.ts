@@ -8,13 +8,15 @@ export interface DeploymentGate {
   readonly isOpen: boolean;
   /** How long the first turns of all parts may take together. The old process has to wait that long. */
   readonly firstTurnsMs: number;
-  /** The start begins again, which closes the gate. */
+  /** Called when the start begins again, which closes the gate. */
   loading(): void;
-  /** This process has the state, and has tried its first turn on a copy, which took `rehearsedMs`. */
+  /** Called when this process has the state, and has tried its first turn on a copy, which took `rehearsedMs`. */
   loaded(rehearsedMs: number): void;
-  /** No process runs the part. This process locks and loads the data when the gate opens. */
+  /** Called if no process runs the part. This process then locks and loads the data when the gate opens. */
   vacant(): void;
-  /** The first turn has run in memory. Resolves when it may be written. Errors: MK_TAKE_OVER_FAILED. */
+  /**
+   * Called when the first turn has run in memory. Resolves when the turn may be written. Errors: MK_TAKE_OVER_FAILED.
+   */
   prepared(): Promise<void>;
 }
 

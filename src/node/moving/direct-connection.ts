@@ -1,6 +1,7 @@
 /**
- * A connection between two processes of one node on different machines. The one that asks for the node listens, and its address travels through the
- * database. Both prove with TLS that they have the node's key, and nobody else is heard. What they say is in conversation.ts.
+ * The connection for a handover between two machines. The process that asks for the node listens, and its address
+ * travels through the database. Both sides prove with mutual TLS that they have the node's key. conversation.ts has the
+ * messages.
  */
 import type { Socket } from "node:net";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
@@ -12,17 +13,17 @@ import type { Wire } from "../../transport/wire.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { maxAddresses, ownAddresses } from "../places/own-addresses.ts";
 
-/** This process still serves clients meanwhile. */
+/** The connect timeout. The old process still serves its clients while it waits. */
 const connectMs = 3_000;
 const mostConnections = 16;
 
-/** Where the process can be reached that asks for the node: a port, and the addresses of its machine. */
+/** The port and the addresses at which the process that asks for the node can be reached. */
 export interface MeetingPoint {
   readonly port: number;
   readonly hosts: readonly string[];
 }
 
-/** `directory`: has the node's files. */
+/** `directory` has the node's files. */
 async function wireOf(directory: string): Promise<{ readonly wire: Wire; readonly key: string }> {
   const { meta } = readManifest(new NodeDisk(), directory)!;
   const key = String.fromCharCode(...meta);
@@ -35,7 +36,7 @@ export interface DirectServer {
   close(): void;
 }
 
-/** Errors: those of the system if no port can be opened. `knownAddress`: one that this machine has. */
+/** `knownAddress` is an address that this machine has. Errors: those of the system if no port can be opened. */
 export async function listenDirectly(
   directory: string,
   opened: (socket: Socket) => void,
@@ -59,7 +60,10 @@ export async function listenDirectly(
   return { at: { port, hosts: ownAddresses(knownAddress) }, close: () => server.close() };
 }
 
-/** Undefined if `by` cannot be reached `at` the meeting point that it has told, or has told none. */
+/**
+ * Connects to the process `by` at the meeting point `at`. Returns undefined if that fails, or if the process has sent
+ * no meeting point.
+ */
 export async function connectDirectly(directory: string, by: string, at: unknown): Promise<Socket | undefined> {
   const point = meetingPointIn(at);
   if (point === undefined) return undefined;
@@ -69,7 +73,7 @@ export async function connectDirectly(directory: string, by: string, at: unknown
   return (isHere ? await connect(["127.0.0.1"]) : undefined) ?? connect(point.hosts);
 }
 
-/** Whoever may connect to the database can send anything. */
+/** Validates a meeting point, because any client of the database can send anything. */
 function meetingPointIn(given: unknown): MeetingPoint | undefined {
   const { port, hosts } = (given ?? {}) as Partial<Record<keyof MeetingPoint, unknown>>;
   const { isIP } = process.getBuiltinModule("node:net");
@@ -83,7 +87,7 @@ function meetingPointIn(given: unknown): MeetingPoint | undefined {
   return isValid ? { port: port as number, hosts: hosts as string[] } : undefined;
 }
 
-/** Tries all at once, because the addresses that lead nowhere may not even refuse. */
+/** Tries all addresses at once, because an unreachable address may not even refuse the connection. */
 function firstOf(wire: Wire, key: string, hosts: readonly string[], port: number): Promise<Socket | undefined> {
   const { lookup } = process.getBuiltinModule("node:dns");
   return new Promise((resolve) => {
@@ -100,7 +104,10 @@ function firstOf(wire: Wire, key: string, hosts: readonly string[], port: number
       );
       trying.add(socket);
       socket.on("error", () => {});
-      socket.once("close", () => trying.delete(socket) && trying.size === 0 && end());
+      socket.once("close", () => {
+        trying.delete(socket);
+        if (trying.size === 0) end();
+      });
     }
     if (hosts.length === 0) end();
   });

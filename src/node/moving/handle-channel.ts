@@ -1,6 +1,7 @@
 /**
- * A connection between two processes of this machine that carries lines of JSON and, one way, open sockets: the old process of a node gives its
- * listeners and connections to the new one. POSIX only. Knows nothing of what the messages mean.
+ * A channel between two processes of this machine that carries lines of JSON and, in one direction, file descriptors:
+ * the old process of a node passes its listeners and connections to the new one. It needs POSIX, and does not interpret
+ * the messages.
  */
 import type { Socket } from "node:net";
 import { LineChannel } from "./line-channel.ts";
@@ -16,7 +17,7 @@ export class HandleChannel<Sent extends object, Received extends object> extends
   readonly #socket: Socket;
   #sender: HandleSender | undefined;
 
-  /** `socket`: accepted by a server, or from `connectWithHandles`. */
+  /** `socket` was accepted by a server, or comes from `connectWithHandles`. */
   constructor(socket: Socket, onMessage: (message: Received, handle: SocketHandle | undefined) => void) {
     const arrived: SocketHandle[] = [];
     super(socket, (received) => {
@@ -27,7 +28,10 @@ export class HandleChannel<Sent extends object, Received extends object> extends
     onHandleReceived(socket, (handle) => arrived.push(handle));
   }
 
-  /** The other process gets a copy of the handle. Resolves when this process may close its own. Only for the side that accepted the connection. */
+  /**
+   * Sends a copy of the handle, and resolves when this process may close its own. Only the side that accepted the
+   * connection can do this.
+   */
   sendHandle(message: Sent, handle: SocketHandle): Promise<void> {
     if (!this.isOpen) return Promise.resolve();
     this.#sender ??= openHandleSender(this.#socket);
@@ -35,7 +39,7 @@ export class HandleChannel<Sent extends object, Received extends object> extends
   }
 }
 
-/** Connects to a socket of this machine. Undefined if nobody listens there. */
+/** Connects to a socket of this machine. Returns undefined if no process listens there. */
 export function connectWithHandles(path: string): Promise<Socket | undefined> {
   const socket = createHandleReceiver(path);
   return new Promise((resolve) => {

@@ -1,4 +1,6 @@
-/** A connection between two processes of a node that carries messages, each a line of JSON. Knows nothing of what they mean. */
+/**
+ * A channel between two processes of a node that carries newline-delimited JSON. It does not interpret the messages.
+ */
 import type { Socket } from "node:net";
 import { setTimeout } from "../../base/timers-node.ts";
 

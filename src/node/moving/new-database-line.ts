@@ -1,6 +1,7 @@
 /**
- * The line on which a standby that asks for the node talks to the owner of the log (old-database.ts is the other side).
- * Without it, the owner stops for the standby, and clients are refused until that has begun.
+ * The new process's side of a handover between machines: the channel from a standby to the owner of the log
+ * (old-database.ts is the other side). Without this channel the owner just stops, and clients are refused until the
+ * standby has begun.
  */
 import type { Socket } from "node:net";
 import { MaceKenError, messageOf } from "../../base/error.ts";
@@ -12,11 +13,11 @@ import { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import { answerHanded, answerMessage, type FromNew, type FromOld, type RequestTaker } from "./conversation.ts";
 
-/** A connection on which the owner says nothing is one of several that it has tried. */
+/** A connection that stays silent for this time is closed, because the owner tries several addresses and uses one. */
 const silentMs = 5_000;
 
 export class OwnerLine {
-  /** When processes took over this node lately, this one included; in ms since 1970. */
+  /** The times of this node's recent handovers, including this one, in ms since 1970. */
   takenOver: readonly number[] = [];
   readonly #directory: string;
   readonly #onNote: (note: Note) => void;
@@ -24,27 +25,31 @@ export class OwnerLine {
   #channel: LineChannel<FromNew, FromOld> | undefined;
   /** The owner that was asked for the log. */
   #owner = "";
-  /** What has been said last on the channel. */
+  /** The last message on the channel. */
   #phase: "nothing" | "read" | "end" | "ended" | "begun" = "nothing";
   /** Set when this process has begun. */
   #node: RequestTaker | undefined;
   #refusal: MaceKenError | undefined;
   #wake: () => void = () => {};
 
-  /** `directory`: has the node's files when `open` is called. */
+  /** `directory` must have the node's files when `open` is called. */
   constructor(directory: string, onNote: (note: Note) => void) {
     this.#directory = directory;
     this.#onNote = onNote;
   }
 
-  /** Where this owner can connect; undefined if no port can be opened. `knownAddress`: one that this machine has. */
+  /**
+   * Returns where this owner can connect, or undefined if no port can be opened. `knownAddress` is an address that this
+   * machine has.
+   */
   async open(owner: string, knownAddress?: string): Promise<MeetingPoint | undefined> {
     this.#owner = owner;
     this.#phase = "nothing";
     this.#server ??= listenDirectly(this.#directory, (socket) => this.#opened(socket), knownAddress).catch(
       (error: unknown) => {
         const message = `the take-over will have a gap, because this process cannot open a port for the old one: ${messageOf(error)}`;
-        return void this.#onNote({ level: "warn", message });
+        this.#onNote({ level: "warn", message });
+        return undefined;
       },
     );
     return (await this.#server)?.at;
@@ -90,7 +95,9 @@ export class OwnerLine {
     return this.#channel !== undefined;
   }
 
-  /** Whether this owner has let go of the log. To everybody else it seems to live until its lease is over. */
+  /**
+   * Returns whether this owner has let go of the log. To all other processes it seems alive until its lease expires.
+   */
   hasEnded(owner: string): boolean {
     return this.#phase === "ended" && owner === this.#owner;
   }
@@ -100,14 +107,17 @@ export class OwnerLine {
     return this.#channel !== undefined && this.#phase === "ended";
   }
 
-  /** This process has caught up: asks the owner to end, if it is connected. `http`: where this process is going to answer requests. */
+  /**
+   * Asks the owner to end, if it is connected. Call this when this process has caught up. `http` is where this process
+   * will answer requests.
+   */
   isReady(rehearsedMs: number, http: HttpAddresses): void {
     if (this.#channel === undefined || this.#phase !== "read") return;
     this.#phase = "end";
     this.#channel.send({ say: "end", rehearsedMs, http });
   }
 
-  /** Resolves after this time, or when the owner has said something. Errors: MK_TAKE_OVER_REFUSED. */
+  /** Resolves after this time, or when the owner has sent a message. Errors: MK_TAKE_OVER_REFUSED. */
   async pause(mostMs: number): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, this.#phase === "ended" ? 0 : mostMs);
@@ -119,7 +129,10 @@ export class OwnerLine {
     if (this.#refusal !== undefined) throw this.#refusal;
   }
 
-  /** The first record is durable. The owner passes requests on, and gets answers for clients that are still connected there. */
+  /**
+   * Tells the owner that the first record is durable. The owner then forwards requests, and gets the answers for
+   * clients that are still connected to it.
+   */
   begun(http: HttpAddresses, node: RequestTaker): void {
     this.#node = node;
     this.#phase = "begun";

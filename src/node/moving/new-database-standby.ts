@@ -1,7 +1,7 @@
 /**
- * The new process of a node whose log is in a database: a standby. It follows the log with the state loaded, and takes
- * the node over when its owner has stopped or is lost. Another version of the app does not change the data because of a
- * crash: it waits until the owner has stopped cleanly.
+ * A hot standby for a node whose log is in a database. It follows the log with the state loaded, and performs the
+ * failover when the owner has stopped or is lost. A standby with another version of the app waits for a clean stop,
+ * because a crash is no reason to change the data.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -26,13 +26,16 @@ import type { DeploymentGate } from "./deployment-gate.ts";
 import type { OwnerLine } from "./new-database-line.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 
-/** After turns, volatile fields and the values of `persistent` are made again. If this takes long, the state is brought up to date less often. */
+/**
+ * Volatile fields and the values of `persistent` are rebuilt after new turns. The next update waits this many times as
+ * long as that took.
+ */
 const pauseFactor = 10;
-/** The owner is seen several times in this time. */
+/** A standby whose state is younger than this is caught up. It sees several heartbeats of the owner in this time. */
 const closeMs = 2_000;
 /** After this time without an answer from the database, the operator is told. */
 const awayMs = 2_000;
-/** An owner that has been asked needs some time to stop. */
+/** The owner is asked again only after this time, because it needs a while to stop. */
 const betweenAsksMs = 5_000;
 
 export interface StandbyOptions {
@@ -41,43 +44,49 @@ export interface StandbyOptions {
   readonly log: OwnedLog;
   /** How long to wait for the owner once everything is loaded. */
   readonly waitMs: number;
-  /** Whether to bring the data to this version of the app as soon as possible: the owner is asked to stop, and may also be lost. */
+  /**
+   * Whether to upgrade the data as soon as possible. This process then asks the owner to stop, and also takes over if
+   * the owner is lost.
+   */
   readonly asks: boolean;
   /** Whether to answer messages that only read. */
   readonly reads: boolean;
   readonly signal: { readonly aborted: boolean } | undefined;
-  /** Answers operators' commands until it is closed. */
+  /** Opens a socket that answers operators' commands until it is closed. */
   readonly startControl: (answer: (request: unknown) => Promise<unknown>) => Promise<{ close(): unknown }>;
   readonly collectGarbage: () => void;
-  /** Without it, memory is never short. */
+  /** If this is missing, memory is never considered short. */
   readonly memory?: FollowerMemory;
-  /** This start has begun again, and had seen an owner before. */
+  /** Whether this start has begun again, and had seen an owner before. */
   readonly hasSeenOwner?: boolean | undefined;
-  /** To the owner of the log, which can then hand over without a gap. Missing if it is never asked. */
+  /** The channel to the owner of the log, for a handover without a gap. It is missing if the owner is never asked. */
   readonly line?: OwnerLine | undefined;
-  /** In a deployment of parts: until it opens, this process neither asks for the log nor takes it. */
+  /** The gate in a deployment of parts. Until it opens, this process neither asks for the log nor takes it. */
   readonly gate?: DeploymentGate | undefined;
 }
 
 export class Standby implements Predecessor {
   readonly #options: StandbyOptions;
   readonly #ports: DatabasePorts;
-  /** The last owner that was seen; undefined as long as none has shown that it lives. */
+  /** The last owner that was seen; undefined until an owner has shown that it is alive. */
   #owner: string | undefined;
-  /** Whether it is lost, and this process must not take over. */
+  /** Whether the owner is lost, and this process must not take over. */
   #isAbandoned = false;
-  /** Whether an owner has done anything since this process began to look. */
+  /** Whether an owner has written anything since this process began to poll. */
   #hasSeenOwner: boolean;
-  /** What is in the segments of the log that are not written any more. A new owner begins a segment, and leaves every whole frame of these as it is. */
+  /**
+   * What is known of the log's closed segments. It stays valid, because a new owner begins a new segment and changes no
+   * whole frame of these.
+   */
   readonly #known = new KnownSegments();
   #troubleSinceMs = Infinity;
   #wasAway = false;
   #hasNotedUnreadable = false;
   /** Answers messages that only read, if this process has been asked to and can. */
   #reads: StandbyReads | undefined;
-  /** Whatever was durable at this time is in the state that it reads. */
+  /** The state that this process reads has everything that was durable at this time. */
   #currentAt = longAgo;
-  /** Until when the state stays as it is, because it takes long to make it readable. */
+  /** The state is not updated until this time, because making it readable is expensive. */
   #pausedUntilMs = 0;
 
   constructor(options: StandbyOptions) {
@@ -86,14 +95,14 @@ export class Standby implements Predecessor {
     this.#hasSeenOwner = options.hasSeenOwner === true;
   }
 
-  /** It stays a standby, which does not upgrade the data because of a crash. */
+  /** After the new start this process is still a standby, so it does not upgrade the data because of a crash. */
   #again(): StartAgain {
     return new StartAgain({ hasSeenOwner: this.#hasSeenOwner });
   }
 
   /**
-   * False if the log belonged to nobody: then it is this process's. Errors: MK_LOG_ONE_COPY, MK_LOG_ROLLED_BACK, and those of the database.
-   * The database may also fail over at this moment: then the start begins again.
+   * Returns false if the log had no owner, in which case this process has claimed it. If the database fails over at
+   * this moment, the start begins again. Errors: MK_LOG_ONE_COPY, MK_LOG_ROLLED_BACK, and those of the database.
    */
   async begin(onNote: (note: Note) => void): Promise<boolean> {
     return this.#begin(onNote).catch((error: unknown) => {
@@ -114,7 +123,7 @@ export class Standby implements Predecessor {
         if (await followed.claim(seen, log)) return false;
         continue;
       }
-      // Its first owner has only begun.
+      // The loop continues while the node's first owner has not created it yet.
       if (seen !== undefined && this.#hasNode()) return true;
       await this.#ports.delay(lookMs);
     }
@@ -125,7 +134,7 @@ export class Standby implements Predecessor {
     return manifest?.born === true && manifest.restoredAs === undefined;
   }
 
-  /** Nobody else changes the copy of the files. */
+  /** No retry is needed, because no other process changes the copy of the files. */
   async read<T>(action: () => T): Promise<T> {
     return action();
   }
@@ -139,7 +148,7 @@ export class Standby implements Predecessor {
     const load = (into: Kernel): KernelFollower => new KernelFollower(into, disk, directory, salt);
     const http = await listen();
     const line = http === undefined ? undefined : this.#options.line;
-    // Early, because it takes some time.
+    // The heartbeat thread is started early, because that takes some time.
     if (line !== undefined) followed.prepare(log);
     const control = await this.#options
       .startControl((request) => this.#answer(request, kernel.view))
@@ -147,7 +156,7 @@ export class Standby implements Predecessor {
     const follower = load(kernel);
     const isOther = this.#changesVersion(kernel, follower);
     const rehearsedMs = isOther ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
-    // Otherwise the engine does this when clients wait.
+    // Garbage is collected now, or the engine would do it while clients wait.
     this.#options.collectGarbage();
     const caughtUp = (): void => {
       gate?.loaded(rehearsedMs);
@@ -158,7 +167,8 @@ export class Standby implements Predecessor {
         throw isOutdated(error) ? this.#again() : error;
       })
       .finally(() => control?.close());
-    this.#owner = this.#reads = undefined;
+    this.#owner = undefined;
+    this.#reads = undefined;
     const found = openLog(this.#known);
     follower.catchUp();
     if (kernel.view.executed !== found.lastTurn) throw this.#again();
@@ -177,11 +187,12 @@ export class Standby implements Predecessor {
     let sweeping: Promise<void> | undefined;
     let asked = { owner: "", atMs: 0 };
     for (;;) {
-      // Also while objects are swept, because an owner must be seen for a second before it counts as lost.
+      // Polling continues during a sweep, because an owner must be watched for a second before it counts as lost.
       let seen = await this.#look();
       if (seen !== undefined && line?.hasEnded(seen.owner) === true) seen = { ...seen, free: "stopped" };
       this.#noteTrouble(onNote);
-      // Otherwise only a part of what is new may be in the files.
+      // The follower catches up only after a complete poll, because the files may otherwise have only some of the new
+      // data.
       const whole = sweeping === undefined ? seen : undefined;
       if (whole !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || whole.free !== undefined)) {
         follower.catchUp(this.#options.memory);
@@ -191,11 +202,15 @@ export class Standby implements Predecessor {
         if (this.#reads !== undefined) this.#pauseAfter(beginMs);
         if (this.#options.reads) this.#openReads(kernel, follower, onNote);
         if (follower.isBloated(this.#options.memory)) {
-          // Reads go on meanwhile, but cannot go through all objects.
+          // Reads continue during the sweep, but cannot go through all objects.
           this.#reads?.renew(this.#ports.wallMs());
-          sweeping = follower.sweep(() => this.#ports.delay(0), collectGarbage).then(() => void (sweeping = undefined));
+          sweeping = follower
+            .sweep(() => this.#ports.delay(0), collectGarbage)
+            .then(() => {
+              sweeping = undefined;
+            });
         }
-        // What is not written any more need not be read when there is no time.
+        // Closed segments are scanned now, so that the failover need not read them.
         const open = follower.segment ?? 0;
         if (open > this.#known.open) {
           this.#known.open = open;
@@ -212,11 +227,11 @@ export class Standby implements Predecessor {
         if (await followed.claim(seen, log)) return;
         continue;
       }
-      // Before it asks, because an owner that has been asked may stop for it.
+      // The timeout is checked before asking, because an owner that has been asked may stop for this process.
       if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
         throw inUse(found.node, found.url, this.#owner);
       if (isOther && this.#options.asks && !this.#isGated && seen?.hasStirred === true) {
-        // A standby of the old version may have taken over.
+        // A new owner is asked at once, because a standby of the old version may have taken over.
         const isNew = seen.owner !== asked.owner || this.#ports.nowMs() - asked.atMs > betweenAsksMs;
         if (isNew && line?.isOpen !== true) {
           await followed.askFor(seen, await line?.open(seen.owner, followed.localAddress));
@@ -282,7 +297,7 @@ export class Standby implements Predecessor {
   #noteOwner(seen: OwnerSeen, { executed, options }: KernelView, isOther: boolean, onNote: (note: Note) => void): void {
     const { node } = this.#options.found;
     const { version } = options.app;
-    // The parent says what a deployment waits for.
+    // No note is needed, because the parent reports what a deployment waits for.
     if (isOther && this.#options.gate !== undefined) {
       if (seen.hasStirred) this.#owner = seen.owner;
     } else if (seen.hasStirred && (this.#owner !== seen.owner || this.#isAbandoned)) {
@@ -309,14 +324,14 @@ export class Standby implements Predecessor {
 
   // ---- when the log belongs to this process
 
-  /** The other process keeps its ports. */
+  /** No port is inherited, because the other process keeps its own. */
   addressOf(): undefined {}
 
   async begun(_: unknown, addresses: HttpAddresses, node: RequestTaker): Promise<void> {
     this.#options.line?.begun(addresses, node);
   }
 
-  /** Its client is connected to another machine. */
+  /** Sends the answer to the old process, to which the client is still connected. */
   answer(request: number, outcome: Outcome<unknown>): void {
     this.#options.line?.answer(request, outcome);
   }
@@ -338,7 +353,7 @@ export class Standby implements Predecessor {
     return `this process is a standby: ${this.#options.found.node} ${this.#isAbandoned ? "ran" : "runs"} as ${nameOfProcess(this.#owner)}`;
   }
 
-  /** How old the state is that this process knows, in ms. */
+  /** The age of this process's state, in ms. */
   get ageMs(): number {
     return Math.ceil(msSince(this.#currentAt, this.#ports));
   }
@@ -354,13 +369,13 @@ export class Standby implements Predecessor {
     return outcome ?? heldBackOutcome(request, this.lack);
   }
 
-  /** Call it when the state has been made readable, and with the time at which that began. */
+  /** Call this when the state has been made readable, with the time at which that began. */
   #pauseAfter(beginMs: number): void {
     const nowMs = this.#ports.nowMs();
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs + pauseFactor * (nowMs - beginMs));
   }
 
-  /** Whether its state is as new as can be expected. */
+  /** Whether this standby has caught up with the owner. */
   get isClose(): boolean {
     return this.ageMs < closeMs;
   }
@@ -380,7 +395,9 @@ export class Standby implements Predecessor {
   }
 }
 
-/** What was read is not what the database has: the node is loaded again. */
+/**
+ * Returns whether the error means that the copy no longer matches the database, so that the node must be loaded again.
+ */
 function isOutdated(error: unknown): boolean {
   if (error instanceof HistoryChanged || error instanceof DecodeError) return true;
   return error instanceof MaceKenError && (error.code === "MK_LOG_READ_FAILED" || error.code === "MK_LOG_DAMAGED");

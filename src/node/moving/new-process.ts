@@ -1,5 +1,5 @@
 /**
- * The new process of a node that another process still has: what its start (node.ts) needs, whichever way the node
+ * The new process's side of a handover or failover: the interface that its start (node.ts) uses, whichever way the node
  * comes. conversation.ts has the steps in order.
  */
 import type { Outcome } from "../../base/rejection.ts";
@@ -13,15 +13,18 @@ import type { RequestTaker } from "./conversation.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 
-/** The parts of the node that starts. */
+/** The components of the node that is starting. */
 export interface Successor {
   readonly kernel: Kernel;
-  /** Another kernel with the same options, to try the first turn. */
+  /** Makes another kernel with the same options, on which the first turn is tried. */
   makeCopy(): Kernel;
   atStart(): TimeOfStep;
-  /** Call it again when the log belongs to this process. `known`: what earlier calls have found. */
+  /** Opens the log. Call this again when the log belongs to this process. `known` is what earlier calls have found. */
   openLog(known?: KnownSegments): FoundLog;
-  /** Opens the ports for HTTP. Requests are refused with `lack` until the node is ready. Undefined if one is still in use. */
+  /**
+   * Opens the HTTP ports, or returns undefined if one is still in use. Requests are refused with `lack` until the node
+   * is ready.
+   */
   listen(): Promise<HttpAddresses | undefined>;
   onNote(note: Note): void;
 }
@@ -32,39 +35,45 @@ export interface TakenNode {
 }
 
 export interface Predecessor {
-  /** When processes of this node took over lately, this one included; in ms since 1970. */
+  /** The times of this node's recent handovers, including this one, in ms since 1970. */
   readonly takenOver: readonly number[];
   /** Why requests are refused while this process waits. */
   readonly lack?: string;
   /** Whether this process answers messages that only read while it waits. */
   readonly answersReads?: boolean;
   answerRead?(request: SubmittedRequest): Outcome<unknown>;
-  /** How old its state is, in ms. */
+  /** The age of this process's state, in ms. */
   readonly ageMs?: number;
   /** Whether this process could take over at once. */
   readonly isClose?: boolean;
-  /** Whether it is close, and the process that it follows is running. */
+  /** Whether this process has caught up, and the process that it follows is running. */
   readonly isHealthyStandby?: boolean;
-  /** Reads what the other process may be changing: if it looks damaged, again. */
+  /** Reads files that the other process may be changing, and retries if they look damaged. */
   read<T>(action: () => T): Promise<T>;
-  /** Loads the node, and resolves when it is this process's. Errors: those of a start. */
+  /** Loads the node, and resolves when it belongs to this process. Errors: those of a start. */
   take(node: Successor): Promise<TakenNode>;
-  /** The address that the other process has for this port, if this one is going to get it. */
+  /** Returns the other process's address for this port, if this process will inherit it. */
   addressOf(port: HttpPort, wanted: HostPort): HttpAddresses[HttpPort];
-  /** The first record is durable. `addresses`: where this process answers requests. `node` gets those that the other process has left. */
+  /**
+   * Called when the first record is durable. `addresses` is where this process answers requests. `node` gets the
+   * requests that the other process has left.
+   */
   begun(http: NodeHttp | undefined, addresses: HttpAddresses, node: RequestTaker): Promise<void>;
-  /** For a request that came to the other process, where its client may still wait. */
+  /** Answers a request that came to the other process, where its client may still be waiting. */
   answer(request: number, outcome: Outcome<unknown>): void;
-  /** If the node has not begun here, the other process goes on. Resolves when it does, so that the next start finds it. */
+  /**
+   * If the node has not begun here, the other process continues. This resolves when it does, so that the next start
+   * finds it.
+   */
   close(): Promise<void>;
 }
 
-/** What a start has found of the other process is not true any more: the start begins again, with these options. */
+/** Thrown if the other process has changed since the start found it. The start then begins again with these options. */
 export class StartAgain extends Error {
   readonly options: {
     readonly takeOver?: false;
     readonly waitForDirectoryMs?: number;
-    /** Of a log in a database: this process is a standby. */
+    /** Whether this process is a standby of a log in a database. */
     readonly hasSeenOwner?: boolean;
   };
 

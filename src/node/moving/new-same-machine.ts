@@ -1,7 +1,7 @@
 /**
- * The new process, on the machine of the old one (old-same-machine.ts is the other side). It loads the data beside the
- * old process, tries the checks and the upgrade on a copy, and only then asks the old one to end. So the node answers
- * nothing only while the last turns are read and the first one is made durable.
+ * The new process's side of a handover on one machine (old-same-machine.ts is the other side). It loads the data beside
+ * the old process, tries the checks and the upgrade on a copy, and only then asks the old process to end. So the node
+ * pauses only while the last turns are read and the first one is made durable.
  */
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
@@ -29,18 +29,21 @@ import type { RenewableLock } from "../process/renewable-lock.ts";
 import { waitUntil } from "../process/node-time.ts";
 import type { HostPort } from "../../transport/transport.ts";
 
-/** The old process has released the lock when it says so; this is for what the system may need. */
+/** The old process has already released the lock, so this timeout only covers delays in the operating system. */
 const lockWaitMs = 5_000;
 const noticeableMs = 500;
 /** Loading more than this may take seconds. */
 const noticeableBytes = 16 * 1024 * 1024;
-/** Reading less than this in one go, the new process has caught up. */
+/** The new process has caught up when one round of reading takes less than this. */
 const caughtUpMs = 20;
 /** How long the old process may take until the log can be read; it may be suspended. Usually it has the log ready, or needs some seconds for a snapshot. */
 const readableMs = 60_000;
-/** The same for it to end, and then to hand over its ports. */
+/** How long the old process may take to end, and then to hand over its ports. */
 const answerMs = 15_000;
-/** If it writes faster than this one reads, the rest is read while clients wait. */
+/**
+ * The rounds are limited, because the old process may write faster than this one reads. The rest is then read while
+ * clients wait.
+ */
 const mostRounds = 50;
 /** How long to wait for the lock of a process that has ended. */
 const endedMs = 1_000;
@@ -60,16 +63,19 @@ export class TakeOver implements Predecessor {
   /** Set when this process has begun. */
   #node: RequestTaker | undefined;
   #old: Read | undefined;
-  /** Of the old process; null if it is in another container. */
+  /** The ID of the old process; null if it is in another container. */
   #pid: number | null | undefined;
   readonly #listeners: [HttpPort, SocketHandle][] = [];
   #http: NodeHttp | undefined;
-  /** The old process has let go of the node, and this one does not have it yet. */
+  /** Whether the old process has let go of the node, and this one does not have it yet. */
   #hasEnded = false;
   /** Connections that arrived before this process listens. */
   readonly #early: ((http: NodeHttp) => void)[] = [];
 
-  /** `lock`: that of the directory, which is taken when the old process ends. Undefined if no process can be reached. Errors: those with which it refuses. */
+  /**
+   * `lock` is the directory's lock, which is taken when the old process ends. Returns undefined if no process can be
+   * reached. Errors: those with which the old process refuses.
+   */
   static async begin(
     directory: string,
     lock: RenewableLock,
@@ -83,8 +89,8 @@ export class TakeOver implements Predecessor {
   }
 
   /**
-   * The same for a part of a deployment, but undefined means that this process has the lock. It takes the lock only when
-   * the gate is open, because the old version should run the part again until then.
+   * Like `begin`, for a part in a deployment, but undefined means that this process has the lock. It takes the lock
+   * only when the gate is open, because the old version should run the part again until then.
    */
   static async beginAtGate(
     directory: string,
@@ -114,7 +120,7 @@ export class TakeOver implements Predecessor {
       old.#gate = gate;
       gate?.loading();
       socket.write(controlLine(directory, { command: "take over" }));
-      // Needed while the node answers nothing.
+      // This module is loaded now, because it is needed while the node is paused.
       await import("../server/node-http.ts");
       const slow = setTimeout(() => {
         const message = "this process waits until the one that runs the node has written a snapshot for it";
@@ -170,7 +176,7 @@ export class TakeOver implements Predecessor {
     }
   }
 
-  /** The old process has ended. In a deployment its parent starts another one. */
+  /** Starts again because the old process has ended. In a deployment, the old parent starts another process. */
   #again(): StartAgain {
     return new StartAgain(this.#gate === undefined ? { takeOver: false, waitForDirectoryMs: endedMs } : {});
   }
@@ -199,7 +205,7 @@ export class TakeOver implements Predecessor {
     const known = new KnownSegments();
     known.open = follower.segment ?? 0;
     await this.read(() => openLog(known));
-    // Beside the copy, this would otherwise happen when clients wait.
+    // The copy is collected now, or the engine would do it while clients wait.
     collectGarbage();
     await catchUp(follower);
     const gate = this.#gate;
@@ -224,8 +230,8 @@ export class TakeOver implements Predecessor {
   }
 
   /**
-   * The first record is durable: the old process gives its listeners and connections, and ends. `addresses`: where this process answers requests.
-   * Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
+   * Called when the first record is durable. The old process then passes on its listeners and connections, and ends.
+   * `addresses` is where this process answers requests. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
    */
   async begun(http: NodeHttp | undefined, addresses: HttpAddresses, node: RequestTaker): Promise<void> {
     this.#node = node;
@@ -236,7 +242,7 @@ export class TakeOver implements Predecessor {
       await this.#next("listen", answerMs);
     } catch (error) {
       if (this.#channel.isOpen) await this.#endOld(error);
-      // It has died, and its ports are free.
+      // The old process has died, so its ports are free.
     }
     if (http === undefined) return;
     for (const port of ["services", "operators"] as const) {
@@ -250,7 +256,7 @@ export class TakeOver implements Predecessor {
     for (const accept of this.#early.splice(0)) accept(http);
   }
 
-  /** It is suspended, and would keep the ports. The node is here now, so nothing is lost. */
+  /** Kills an old process that is suspended and would keep the ports. The node is here now, so nothing is lost. */
   async #endOld(why: unknown): Promise<void> {
     if (typeof this.#pid !== "number" || this.#pid === process.pid) throw why;
     const closed = new Promise<void>((resolve) => this.#channel.onClose(resolve));

@@ -1,7 +1,7 @@
 /**
- * The old process of a node whose log is in a database (new-database-line.ts is the other side). A standby has asked
- * for the node through the database, and this process connects to it. Clients cannot be given to another machine, so
- * this process passes their requests on until the load balancer has left it.
+ * The old process's side of a handover between machines (new-database-line.ts is the other side). A standby has asked
+ * for the node through the database, and this process connects to it. Connections cannot move to another machine, so
+ * this process acts as a proxy until the load balancer has stopped using it.
  */
 import type { Socket } from "node:net";
 import { delay } from "../../base/timers-node.ts";
@@ -14,7 +14,10 @@ import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import type { FromNew, FromOld } from "./conversation.ts";
 
-/** Load balancers look every few seconds, and leave a process that has refused two or three times. */
+/**
+ * How long requests are forwarded. Load balancers probe every few seconds, and drop a process after two or three
+ * failures.
+ */
 const forwardingMs = 30_000;
 const lastRequestsMs = 5_000;
 
@@ -23,8 +26,9 @@ const notReached = new Set<string>();
 const mostNotReached = 16;
 
 /**
- * `by`: the word of the process that asks for the log; `at`: what it says about where it can be reached. If it cannot be, this process stops for it when
- * it asks again: one that has ended meanwhile does not.
+ * `by` is the owner ID of the process that asks for the log, and `at` the address that it has sent. If that process
+ * cannot be reached, this one stops only when it is asked a second time, which shows that the other process is still
+ * alive.
  */
 export async function handOverElsewhere(node: OldNode, by: string, at: unknown): Promise<void> {
   const socket = await connectDirectly(node.directory, by, at);
@@ -38,7 +42,8 @@ export async function handOverElsewhere(node: OldNode, by: string, at: unknown):
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     const { code, message, remedy } = error;
-    return void socket?.end(`${JSON.stringify({ ok: false, error: { code, message, remedy } } satisfies FromOld)}\n`);
+    socket?.end(`${JSON.stringify({ ok: false, error: { code, message, remedy } } satisfies FromOld)}\n`);
+    return;
   }
   if (socket === undefined) await node.giveWay(`${nameOfProcess(by)} cannot be reached from here`);
   else void new HandOver(node, (hear) => new NewProcessElsewhere(node, socket, hear));
@@ -53,12 +58,12 @@ class NewProcessElsewhere implements NewProcess {
 
   constructor(node: OldNode, socket: Socket, hear: (message: FromNew) => void) {
     this.#node = node;
-    // It may have gone already.
+    // The socket has no address if the other process has already gone.
     this.#host = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
     this.channel = new LineChannel(socket, hear);
   }
 
-  /** It has read everything. */
+  /** A standby has already read the log, so it need not be shortened. */
   async prepare(): Promise<void> {
     this.#node.storage.log!.prepareToLetGo();
   }
@@ -71,13 +76,13 @@ class NewProcessElsewhere implements NewProcess {
     return (await canConnect(services)) ? undefined : `${showHostPort(services)} cannot be reached from here`;
   }
 
-  /** An address that is only valid on the other machine is left out: here it may be this process's own. */
+  /** Leaves out a loopback address of another machine, because here it may be this process's own. */
   #seenFromHere({ services }: HttpAddresses): HttpAddresses {
     if (services === undefined || (isLoopback(services.host) && !isLoopback(this.#host))) return {};
     return { services: { ...services, host: unspecified.has(services.host) ? this.#host : services.host } };
   }
 
-  /** This process claims the log again, and the other one cannot write any more. */
+  /** Nothing has to be killed: this process claims the log again, which fences the other one. */
   async end(): Promise<void> {}
 
   async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {

@@ -1,7 +1,7 @@
 /**
- * The old process of a node, whichever way a new one takes over. It goes on with its work until the new process is
- * ready. Then it ends as for a stop, but keeps its memory and its clients: if the new process fails before its first
- * record is durable, this one goes on. conversation.ts has the steps in order.
+ * The old process's side of a handover, on one machine or between two. It keeps working until the new process is ready.
+ * Then it drains as for a stop, but keeps its memory and its clients, so that it can continue if the new process fails
+ * before its first record is durable. conversation.ts has the steps in order.
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
@@ -22,13 +22,13 @@ const minuteMs = 60_000;
 const longestPassedMs = 2_000;
 const longestDrainMs = 5_000;
 const arrivalRounds = 5;
-/** How long the new process may take for its first record, beside the time that it needed in the rehearsal. */
+/** How long the new process may take for its first record, in addition to the time that it needed in the rehearsal. */
 const patienceMs = 5_000;
 /** How long clients of this process may wait for answers of the new one. */
 const longestAnswerMs = 60_000;
 /**
- * While the new process reads the log, this one takes no snapshots. By how much the log may grow meanwhile: this, or several times the size of the last
- * snapshot.
+ * This process takes no snapshots while the new one reads the log. The log may grow by this much in that time, or by
+ * `growthFactor` times the size of the last snapshot.
  */
 const leastGrowthBytes = 1024 * 1024 * 1024;
 const growthFactor = 4;
@@ -57,17 +57,17 @@ export interface OldNode {
 /** The new process, as the old one reaches it. */
 export interface NewProcess {
   readonly channel: LineChannel<FromOld, FromNew>;
-  /** Makes the log short enough to be read by it. */
+  /** Makes the log short enough for the new process to read. */
   prepare(): Promise<void>;
-  /** Why it could not answer the clients of this process at `http`; undefined if it can. */
+  /** Returns why the new process could not answer the clients of this one at `http`, or undefined if it can. */
   lackOf(http: HttpAddresses | undefined): Promise<string | undefined>;
-  /** It hangs. Nothing that it has made durable is lost. */
+  /** Ends a new process that hangs. Nothing that it has made durable is lost. */
   end(): Promise<void>;
-  /** It has begun, and gets the clients. Resolves when this process is not needed for them any more. */
+  /** Gives the clients to the new process, which has begun. Resolves when they no longer need this process. */
   give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
 }
 
-/** From now until its channel closes there is one hand-over. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
+/** Reserves the node for one handover, until its channel closes. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
 export function reserve(node: OldNode): void {
   const { length } = recentOf(node);
   if (length >= mostInAMinute)
@@ -83,7 +83,7 @@ function recentOf(node: OldNode): readonly number[] {
   return node.takenOver.filter((at) => wallMs() - at < minuteMs);
 }
 
-/** Call `reserve` first. `connect` gets what is to be done with each message. */
+/** Call `reserve` first. `connect` gets the handler for the messages of the new process. */
 export class HandOver {
   readonly #node: OldNode;
   readonly #other: NewProcess;
@@ -91,7 +91,7 @@ export class HandOver {
   #phase: "serving" | "ending" | "ended" | "returning" | "begun" = "serving";
   #patience: NodeJS.Timeout | undefined;
   #looking: NodeJS.Timeout | undefined;
-  /** It is certain which process has the node. */
+  /** Called when it is certain which process has the node. */
   #decided = (): void => {};
 
   constructor(node: OldNode, connect: (hear: (message: FromNew) => void) => NewProcess) {
@@ -108,7 +108,7 @@ export class HandOver {
     await this.#other.prepare();
     if (!this.#channel.isOpen) return;
     driver.keepsSegments = true;
-    // One that is under way frees segments if it is complete, and else is given up.
+    // A snapshot that is under way must end first, because it frees segments if it completes.
     await new Promise<void>((done) => driver.snapshot(done));
     if (!this.#channel.isOpen) return;
     const { snapshotBytes = 0 } = driver.log ?? {};
@@ -122,7 +122,7 @@ export class HandOver {
     });
   }
 
-  /** The new process may be suspended, or slower than this one writes. */
+  /** Aborts the handover if the log has grown too much, because the new process may be suspended or too slow. */
   #look(mostBytes: number): void {
     const { driver, options } = this.#node;
     if (this.#phase !== "serving" || driver.logBytes <= mostBytes) return;
@@ -155,10 +155,11 @@ export class HandOver {
     const untilMs = performance.now() + longestDrainMs;
     http?.pause();
     driver.leave();
-    // Other parts answer within this time, unless a call is suspended. Its answer comes through the new process.
+    // Other parts answer within this time, unless a call is suspended. The answer to such a call comes through the new
+    // process.
     const passedUntilMs = performance.now() + longestPassedMs;
     const waitsForParts = (): boolean => driver.forwarding?.awaitsAnswer === true && performance.now() < passedUntilMs;
-    // What has begun to arrive is usually there after some rounds of the event loop.
+    // A request that has begun to arrive is usually complete after a few rounds of the event loop.
     for (let round = 0; round < arrivalRounds || kernel.view.waitingRequests > 0 || waitsForParts(); round++) {
       if (performance.now() > untilMs) break;
       await this.#nextRound(http);
@@ -174,11 +175,16 @@ export class HandOver {
       });
     }
     this.#node.postpone(
-      new Promise((resolve) => (this.#decided = () => void (this.#node.postpone(undefined), resolve()))),
+      new Promise((resolve) => {
+        this.#decided = () => {
+          this.#node.postpone(undefined);
+          resolve();
+        };
+      }),
     );
     driver.end();
     while (kernel.view.durable < kernel.view.executed && driver.failure === undefined) await this.#nextRound(http);
-    // The node is ending, with this error.
+    // The node is ending because of this failure.
     if (driver.failure !== undefined) return this.#channel.close();
     driver.suspend();
     await this.#node.letGo();
@@ -188,7 +194,7 @@ export class HandOver {
     this.#channel.send({ say: "ended", turn: kernel.view.executed });
   }
 
-  /** Answers leave in the meantime, and their connections are then paused as well. */
+  /** Waits for one round of the event loop, and then pauses the connections whose answers have left in it. */
   async #nextRound(http: NodeHttp | undefined): Promise<void> {
     await new Promise((next) => setImmediate(next));
     http?.pause();
@@ -200,14 +206,17 @@ export class HandOver {
     this.#channel.close();
   }
 
-  /** The new process is gone, or has given up. While this one is ending, it is too early to go on: `#end` does it. */
+  /**
+   * Called when the new process is gone or has given up. While this process is still draining, `#end` calls this again
+   * later.
+   */
   async #isAlone(): Promise<void> {
     clearTimeout(this.#patience);
     clearInterval(this.#looking);
     if (this.#phase === "serving") this.#isOver();
     if (this.#phase !== "ended") return;
     this.#phase = "returning";
-    // A supervisor may start a version that dies in its first turn again and again.
+    // A failed handover counts too, because a supervisor may keep starting a version that dies in its first turn.
     this.#node.takenOver.push(wallMs());
     await this.#node.takeBack();
     this.#isOver();
@@ -244,7 +253,8 @@ export class HandOver {
     this.#decided();
     const given = this.#other.give(await this.#node.http.loaded, successor);
     await waitUntil(() => driver.unanswered === 0 || !this.#channel.isOpen, longestAnswerMs);
-    // No more answers come, and the connections of those who wait for one would keep this process alive.
+    // The remaining callers get an error, because no more answers come and their connections would keep this process
+    // alive.
     if (driver.unanswered > 0) driver.stop();
     await given;
     await this.#node.leave();

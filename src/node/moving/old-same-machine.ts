@@ -1,6 +1,6 @@
 /**
- * The old process, when the new one is on its machine (new-same-machine.ts is the other side). That one reads the data
- * directory, and gets the listeners and connections of this one through the control socket.
+ * The old process's side of a handover on one machine (new-same-machine.ts is the other side). The new process reads
+ * the data directory, and gets the listeners and connections of this one through the control socket.
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
@@ -16,7 +16,7 @@ import type { FromNew, FromOld } from "./conversation.ts";
 const shortLogBytes = 8 * 1024 * 1024;
 /** How long to wait for a snapshot. Without it, the new process has more to read. */
 const snapshotMs = 10_000;
-/** The system limits how many sockets may be on their way. */
+/** The operating system limits how many sockets may be in transit. */
 const mostOnTheirWay = 32;
 
 /** Answers the command of a process that wants to take over the node. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
@@ -52,17 +52,17 @@ class NewProcessHere implements NewProcess {
     await Promise.race([taken, delay(snapshotMs, undefined, { ref: false })]);
   }
 
-  /** It gets the connections. */
+  /** The new process can always serve the clients, because it gets their connections. */
   async lackOf(): Promise<undefined> {}
 
-  /** Nothing else frees the lock. */
+  /** Kills the new process, because nothing else frees its lock. */
   async end(): Promise<void> {
     const owner = await lockOwner(this.#node.directory);
     if (typeof owner?.pid !== "number" || owner.pid === process.pid) return;
     try {
       process.kill(owner.pid, "SIGKILL");
     } catch {
-      // It has just ended.
+      // The process has just ended.
     }
   }
 
@@ -75,7 +75,7 @@ class NewProcessHere implements NewProcess {
       this.#onTheirWay++;
       await this.#atMost(mostOnTheirWay - 1);
     });
-    // What the other process has not read yet would be lost with this end of the channel.
+    // Connections that the other process has not received yet would be lost when this end of the channel closes.
     await this.#atMost(0);
   }
 }

@@ -1,7 +1,8 @@
 /**
- * The places of nodes whose logs are in one database: the table `maceken_places`. Each owner writes its row and notifies the others, who hear of it on
- * the connection of their beats. They also read the table when that connection is new, while they dial in vain, and once a minute; each time they
- * repair their own row too. A connection for this is open only for a moment. While the database is away, the last known places stay.
+ * Service discovery for nodes whose logs are in one database, through the table `maceken_places`. Each owner writes its
+ * row and notifies the others, which listen on the connection of their heartbeats. A node also reads the table when
+ * that connection is new, while it dials in vain, and once a minute, and repairs its own row each time. The connection
+ * for this is open only briefly. While the database is away, the last known addresses stay in use.
  */
 import { isIP } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
@@ -48,7 +49,7 @@ const read = `SELECT place.node, place.epoch, place.host, place.port, place.key,
   LEFT JOIN maceken_places others ON (others.node, others.id, others.epoch) = (place.node || '${othersSuffix}', place.id, place.epoch)
   WHERE place.node = ANY($1) AND place.port BETWEEN 1 AND 65535`;
 
-/** Only the owner may write. `$6` is the suffix of the row. */
+/** This write is fenced: only the owner can make it. `$6` is the suffix of the row. */
 const write = `WITH written AS (
   INSERT INTO maceken_places SELECT node || $6, id, epoch, $3, $4, $5 FROM maceken_nodes WHERE node = $1 AND owner = $2
   ON CONFLICT (node) DO UPDATE SET id = excluded.id, epoch = excluded.epoch, host = $3, port = $4, key = $5 RETURNING node
@@ -60,15 +61,18 @@ interface Published extends PublishedHost {
 }
 
 interface PublishedBy extends Published {
-  /** Another epoch is another process, also at the same address. */
+  /** Another epoch means another process, even at the same address. */
   readonly epoch: string;
 }
 
 const checkMs = 60_000;
 const afterOutageMs = 1_000;
-/** How long the connection stays open: nodes often move one after another. */
+/** How long the connection stays open, because nodes often move one after another. */
 const lingerMs = 2_000;
-/** Between reads for a peer that is sought: a quarter of the time for which it has been, within these bounds. */
+/**
+ * The backoff between reads for a missing peer is a quarter of the time for which it has been sought, within these
+ * bounds.
+ */
 const shortestPauseMs = 250;
 const longestPauseMs = 10_000;
 
@@ -110,7 +114,7 @@ export class DatabasePlaces implements Places {
   #state: "idle" | "reading" | "reading, and again" | "closed" = "idle";
   #cancel = (): void => {};
   #readMs = -Infinity;
-  /** The first and the last of the present row of dials. */
+  /** The times of the first and the last dial in the current series. */
   #soughtSinceMs = 0;
   #soughtMs = -Infinity;
   #noted = "";
@@ -137,7 +141,9 @@ export class DatabasePlaces implements Places {
     const { log, sought } = this.#options;
     this.#own = own;
     this.#moved = moved;
-    log.whenPlaced((node) => void ((node === undefined || sought.has(node)) && this.#refresh()));
+    log.whenPlaced((node) => {
+      if (node === undefined || sought.has(node)) void this.#refresh();
+    });
     void this.#refresh();
   }
 
@@ -154,7 +160,10 @@ export class DatabasePlaces implements Places {
 
   async #refresh(): Promise<void> {
     if (this.#own === undefined || this.#state === "closed") return;
-    if (this.#state !== "idle") return void (this.#state = "reading, and again");
+    if (this.#state !== "idle") {
+      this.#state = "reading, and again";
+      return;
+    }
     this.#state = "reading";
     this.#cancel();
     let published: ReadonlyMap<string, PublishedBy> = new Map();
@@ -190,12 +199,14 @@ export class DatabasePlaces implements Places {
     const { node, localAddress } = log.found;
     let session = this.#session;
     if (session === undefined) {
-      session = this.#session = await DatabaseSession.open(this.#url, "maceken places");
-      // A row that a failover loses is written again, and no statement outlives the wait for it.
+      session = await DatabaseSession.open(this.#url, "maceken places");
+      this.#session = session;
+      // These writes need not be durable, because a row that a failover loses is written again. The lock timeout ends
+      // statements that the client has given up.
       await session.query(`SET synchronous_commit = off; SET lock_timeout = ${answerMs}`, [], answerMs);
       await makeTable(session, "maceken_places", placesTable);
     }
-    // Read each time, because an interface may come up late or get another address.
+    // The addresses are read each time, because an interface may come up late or get another address.
     this.#addresses = ownAddresses(localAddress);
     const own: Published = { ...publishedHost(host, this.#addresses), port, key };
     const names = [node, ...sought.keys()];
@@ -209,13 +220,14 @@ export class DatabasePlaces implements Places {
       await makeTable(session, "maceken_parts", partsTable);
       await storeParts(session, node, part.count);
     }
-    // Of two nodes that start at once, one at least sees the other, also if it does not hear notifications yet.
+    // The second read ensures that one of two nodes that start together sees the other, even if it gets no
+    // notifications yet.
     return publishedIn((await session.query(read, [names], answerMs)).rows);
   }
 
   #learn(node: string, published: PublishedBy): void {
     const { sought } = this.#options;
-    // With a key, a peer may have any name: that of another node in the database too.
+    // A given key must match, because a peer with a key may have the same name as another node in the database.
     if (!sought.has(node) || (sought.get(node) ?? published.key) !== published.key) return;
     const known = this.#known.get(node)?.published;
     if (known?.epoch === published.epoch && isSame(known, published)) return;
@@ -223,7 +235,7 @@ export class DatabasePlaces implements Places {
     this.#moved(node);
   }
 
-  /** Also warns if neither node can dial the other. */
+  /** Returns where to dial the peer, and warns if neither node can dial the other. */
   #placeOf(node: string, published: Published): Place {
     const { port, key } = published;
     const [host, ...hosts] = dialOrder(published, this.#addresses);
@@ -239,7 +251,7 @@ export class DatabasePlaces implements Places {
     return { ...place, obstacle };
   }
 
-  /** Once for as long as it lasts. */
+  /** Reports an error once for as long as it lasts. */
   #note(cause: unknown): void {
     const error = unavailable(hintTableError(cause, this.#url, "maceken_places"), this.#url);
     if (!(error instanceof MaceKenError) || error.message === this.#noted || this.#state === "closed") return;

@@ -1,6 +1,6 @@
 /**
- * The places of parts that share a directory, and so a machine: a small file for each, `places/NAME`. A connection to a process
- * that has ended breaks at once there, so nobody has to watch for moves.
+ * Service discovery for parts that share a directory, and so a machine: each writes a small file, `places/NAME`. No
+ * part has to watch for moves, because a local connection breaks as soon as its process ends.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
- * The machines that run a node in parts, as each describes itself in the database. A machine is one `maceken run --parts`,
- * so a host may have several. The rows are only hints for placement: who owns a part is decided by the epoch of its log (K1).
+ * The membership table of a node in parts, in which each machine describes itself with every heartbeat. A machine is
+ * one `maceken run --parts`, so a host may have several. The rows are only hints for placement: the epoch of a part's
+ * log decides who owns it (K1).
  */
 import { randomBytes } from "node:crypto";
 import { nameOfPart } from "../../base/part.ts";
@@ -22,44 +23,47 @@ export type DeploymentStage = "loading" | "loaded" | "vacant" | "locking" | "pau
 
 /** What a machine says about itself. The lists have indexes of parts. */
 export interface MachineState {
-  /** Process and host, and a word that no other machine has. */
+  /** The process and host, and a random token that no other machine has. */
   readonly id: string;
-  /** Of the app. */
+  /** The version of the app. */
   readonly version: number;
   readonly owns: readonly number[];
-  /** Its standbys that could take over at once. */
+  /** The parts for which the machine has a standby that could take over at once. */
   readonly follows: readonly number[];
-  /** Its other processes: they load, or wait to be started again. */
+  /** The parts whose process on this machine is loading, or is waiting for its restart. */
   readonly starts: readonly number[];
   readonly isLeaving: boolean;
-  /** It has --take-back, and some parts still have a higher version. */
+  /** Whether the machine has --take-back, and some parts still have a higher version. */
   readonly takesBack: boolean;
-  /** By part, the stages of its processes that take part in a deployment. A machine of 0.3.0 has no such field. */
+  /** The stage of each process that takes part in a deployment, by part. A machine of 0.3.0 has no such field. */
   readonly stages?: Readonly<Record<number, DeploymentStage>>;
-  /** It has --hold, and has not been told to go on. */
+  /** Whether the machine has --hold, and has not been told to continue. */
   readonly isHolding?: boolean;
 }
 
 export interface Machine extends MachineState {
   readonly host: string;
   readonly pid: number;
-  /** Since its last beat, by the database's clock. */
+  /** The time since the machine's last heartbeat, by the database's clock. */
   readonly silentMs: number;
-  /** It has been silent for too long, so its lists say what it had. */
+  /** Whether the machine has been silent for too long. Its lists then show its last state. */
   readonly isLost: boolean;
 }
 
 export interface Published {
   readonly machines: readonly Machine[];
-  /** By part, the version of the app that has written its data, if a machine has noted it. */
+  /** The version of the app that has written each part's data, if a machine has recorded it. */
   readonly versions: ReadonlyMap<number, number>;
 }
 
-/** A machine that has not beaten for this time is lost. */
+/** A machine that has sent no heartbeat for this time is lost. */
 export const lostMs = 4_000;
-/** Until then, operators can see that it was lost. */
+/** The row of a lost machine stays for this time, so that operators can see it. */
 const forgottenMs = 60_000;
-/** A beat waits for the replica like any commit, and each new try would occupy another connection. A lost server is noticed sooner. */
+/**
+ * The timeout is long, because a heartbeat waits for the replica like any commit, and each retry would occupy another
+ * connection. A lost server is noticed sooner.
+ */
 const answerMs = 120_000;
 
 /** `maceken_versions` outlives the machines, so that the first one to start knows whether it brings another version. */
@@ -77,7 +81,7 @@ CREATE TABLE IF NOT EXISTS maceken_versions (
   PRIMARY KEY (node, part)
 );`;
 
-/** After a failover the clock may be behind the beats. */
+/** The absolute value is taken, because after a failover the clock may be behind the heartbeats. */
 const silence = "abs(extract(epoch FROM clock_timestamp() - beat) * 1000)::bigint";
 
 const read = `SELECT machine, state::text, ${silence} AS silent_ms, NULL AS part, NULL AS version FROM maceken_machines WHERE node = $1
@@ -100,8 +104,9 @@ const noteVersion = `INSERT INTO maceken_versions AS old (node, part, version) S
   ON CONFLICT (node, part) DO UPDATE SET version = excluded.version WHERE old.version < excluded.version OR $4`;
 
 /**
- * The machines of a node, with those that were lost lately. Empty if it has never run with `maceken run --parts`.
- * The time for which beats have been waiting for a replica makes no machine lost. Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE.
+ * Returns the machines of a node, including those that were lost recently. The list is empty if the node has never run
+ * with `maceken run --parts`. Time that heartbeats spend waiting for a replica does not count as silence. Errors:
+ * MK_USAGE, MK_DATABASE_UNAVAILABLE.
  */
 export async function machinesOf(url: string, node: string): Promise<readonly Machine[]> {
   return withSession(parseLogUrl(url), 0, async (session) => {
@@ -120,7 +125,8 @@ function publishedIn(rows: readonly Row[]): Published {
   for (const { machine, state, silent_ms, part, version } of rows) {
     if (machine === null) versions.set(Number(part), Number(version));
     else {
-      const [id, silentMs] = [String(machine), Number(silent_ms)];
+      const id = String(machine);
+      const silentMs = Number(silent_ms);
       const said = JSON.parse(String(state)) as MachineState;
       machines.push({ ...said, id, ...processOf(id), silentMs, isLost: silentMs > lostMs });
     }
@@ -133,7 +139,7 @@ function publishedIn(rows: readonly Row[]): Published {
  * Errors: MK_DATABASE_UNAVAILABLE and MK_DATABASE_TABLE, with the database's error as `cause`.
  */
 export class MachinesTable {
-  /** Of this machine. */
+  /** The ID of this machine. */
   readonly id = `${process.pid}@${hostName} ${randomBytes(6).toString("hex")}`;
   readonly #url: LogUrl;
   readonly #node: string;
@@ -160,7 +166,7 @@ export class MachinesTable {
     await this.#ask(noteVersion, parts, version, mayLower);
   }
 
-  /** For each of these parts that has a log, a text that changes as long as a process owns it. */
+  /** Returns, for each of these parts that has a log, a text that keeps changing while a process owns that log. */
   async signsOf(parts: readonly number[]): Promise<Map<number, string>> {
     if (parts.length === 0) return new Map();
     const names = parts.map((index) => nameOfPart(this.#node, index));
@@ -170,7 +176,7 @@ export class MachinesTable {
     return new Map(rows.map(({ node, sign }) => [parts[names.indexOf(node as string)]!, sign as string]));
   }
 
-  /** A machine that still lives comes back with its next beat. */
+  /** Marks a machine as lost. If it is still alive, its next heartbeat undoes this. */
   async markLost(id: string): Promise<void> {
     await this.#ask(markLost, id);
   }
@@ -184,7 +190,7 @@ export class MachinesTable {
     for (const { id, silentMs } of machines) if (silentMs > forgottenMs) await this.remove(id);
   }
 
-  /** Does not wait for a statement that is under way. */
+  /** Closes the connection without waiting for a running statement. */
   close(): void {
     this.#isClosed = true;
     this.#session?.close();
@@ -192,7 +198,8 @@ export class MachinesTable {
 
   async #ask(text: string, ...values: unknown[]): Promise<readonly Row[]> {
     try {
-      const session = (this.#session ??= await DatabaseSession.open(this.#url, sessionName));
+      this.#session ??= await DatabaseSession.open(this.#url, sessionName);
+      const session = this.#session;
       if (this.#isClosed) throw new Error("the connection is closed");
       const ask = async (): Promise<readonly Row[]> =>
         (await session.query(text, [this.#node, ...values], answerMs)).rows;

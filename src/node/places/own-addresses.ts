@@ -5,7 +5,7 @@ import { isLoopback } from "../../transport/addresses.ts";
 
 export const maxAddresses = 8;
 
-/** Bridges to containers and virtual machines. They usually have the same address on every machine. */
+/** Matches bridges to containers and virtual machines, which usually have the same address on every machine. */
 const localBridge = /^(?:docker|br-|podman|cni|virbr|lx[cd]br|vmnet|vboxnet|vEthernet|kube-|nodelocaldns)/;
 
 /** Returns the addresses without those of loopback, the most promising first. `known` is one that this machine has, and comes first. */
@@ -33,7 +33,7 @@ export interface PublishedHost {
   readonly others: readonly string[];
 }
 
-/** Returns what a node publishes that listens on `listenHost`. `addresses` come from `ownAddresses`. */
+/** Returns the addresses that a node publishes if it listens on `listenHost`. `addresses` come from `ownAddresses`. */
 export function publishedHost(listenHost: string, addresses: readonly string[]): PublishedHost {
   if (isLoopback(listenHost)) return { host: listenHost, others: addresses };
   const isWildcard = /^[0.:]+$/.test(listenHost);

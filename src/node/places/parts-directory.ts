@@ -25,7 +25,7 @@ import { manifestName, unfinishedName } from "../../log/disk/manifest.ts";
 import { identityName } from "../../transport/identity-node.ts";
 
 export interface StoredParts {
-  /** Of the whole node. */
+  /** The name of the whole node. */
   readonly name: string;
   readonly count: number;
 }
@@ -33,14 +33,14 @@ export interface StoredParts {
 /** See cluster/directory/version-file.ts. */
 export const versionName = "maceken.version";
 
-/** What may be there before the file is. `maceken key` makes the key. */
+/** The files that may exist before `maceken.parts` does. `maceken key` creates the key. */
 const beginnings = /^(?:lost\+found|part-\d+|maceken\.identity|maceken\.parts(?:\.\w+\.tmp)?)$/;
 
 export function partDirectory(directory: string, index: number): string {
   return join(directory, `part-${index}`);
 }
 
-/** Undefined unless the directory is that of a node in parts. Errors: MK_DIRECTORY_UNUSABLE. */
+/** Returns undefined unless the directory is that of a node in parts. Errors: MK_DIRECTORY_UNUSABLE. */
 export function readParts(directory: string): StoredParts | undefined {
   const path = join(directory, partsName);
   if (!existsSync(path)) return undefined;
@@ -83,9 +83,10 @@ export function claimParts(directory: string, name: string, count: number): void
  * Errors: MK_DIRECTORY_OTHER_NODE, MK_LOG_DAMAGED, and those of `readManifest`.
  */
 export function demandOwnFolder(directory: string, node: string, index: number): void {
-  const [folder, name] = [partDirectory(directory, index), nameOfPart(node, index)];
+  const folder = partDirectory(directory, index);
+  const name = nameOfPart(node, index);
   const place = join(directory, "places", name);
-  // In this order, because a part that is just beginning writes its place after its manifest.
+  // The order of these reads matters, because a new part writes its address after its manifest.
   const hasRun = existsSync(place);
   const owner = readManifest(new NodeDisk(), folder)?.name;
   if (owner === undefined && hasRun)
@@ -119,18 +120,18 @@ export async function unclaimParts(directory: string): Promise<void> {
       await lock.release();
     }
   } catch {
-    // What is left is a node in parts that has not begun.
+    // If this fails, the directory is left as a node in parts that has not begun.
   }
 }
 
-/** Never replaces a key. Errors: MK_DIRECTORY_UNUSABLE. */
+/** Moves the key, but never replaces one. Errors: MK_DIRECTORY_UNUSABLE. */
 function moveKey(from: string, to: string): void {
   if (existsSync(join(to, identityName))) return;
   try {
     mkdirSync(to, { recursive: true, mode: 0o700 });
     renameSync(join(from, identityName), join(to, identityName));
   } catch (cause) {
-    // There is none, or another part was faster.
+    // There is no key, or another part has moved it first.
     if ((cause as NodeJS.ErrnoException).code === "ENOENT") return;
     throw new MaceKenError("MK_DIRECTORY_UNUSABLE", `${to} cannot be used: ${messageOf(cause)}`, { cause });
   }
@@ -153,7 +154,7 @@ function make(directory: string, name: string, count: number): StoredParts {
       });
     synced(temporary, "wx", (file) => writeSync(file, textOfParts({ name, count })));
     try {
-      // Unlike a rename, this leaves the file of a faster process.
+      // Unlike a rename, a link does not replace the file of a faster process.
       linkSync(temporary, path);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;

@@ -23,19 +23,23 @@ const findCounts = "SELECT node, parts FROM maceken_parts JOIN maceken_nodes USI
 const store = `INSERT INTO maceken_parts AS old SELECT node, id, $2 FROM maceken_nodes WHERE node = $1
   ON CONFLICT (node) DO UPDATE SET id = excluded.id, parts = $2 WHERE (old.id, old.parts) <> (excluded.id, $2)`;
 
-/** Logs that a process has, or that have files. Those of a first start that has failed do not count. */
+/** Finds the logs that have an owner or files. The logs of a first start that has failed do not count. */
 const findUsed = `SELECT node FROM maceken_nodes log WHERE node = ANY($1) AND (beat <> -1 OR EXISTS (
   SELECT FROM maceken_files JOIN maceken_pieces USING (node, file)
   WHERE node = log.node AND name = '${manifestName}' AND position('born 1'::bytea IN bytes) > 0)) ORDER BY node`;
 
-/** How many parts the node has; undefined if it is in one piece, or unknown. Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE. */
+/**
+ * Returns how many parts the node has, or undefined if it is in one piece or unknown. Errors: MK_USAGE,
+ * MK_DATABASE_UNAVAILABLE.
+ */
 export async function partsInDatabase(log: string, name: string): Promise<number | undefined> {
   return withSession(parseLogUrl(log), 0, async (session) => (await readableCounts(session, [name])).get(name));
 }
 
 /**
- * Stores the number of parts of a new node, or checks that of a known one; 1 stands for a node in one piece. `waitMs`: how long to wait for a database
- * that is away, and `goesOn`: whether to wait longer. Errors: MK_PARTS_DIFFER, MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE, MK_USAGE.
+ * Stores the number of parts of a new node, or checks that of a known one; 1 stands for a node in one piece. `waitMs`
+ * is how long to wait for a database that is away, and `goesOn` says whether to wait longer. Errors: MK_PARTS_DIFFER,
+ * MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE, MK_USAGE.
  */
 export async function claimPartsInDatabase(
   log: string,
@@ -48,17 +52,21 @@ export async function claimPartsInDatabase(
   return withSession(url, url.ports.nowMs() + waitMs, (session) => claimPartsIn(session, url, name, count), goesOn);
 }
 
-/** The same in a session that is open. Close it if this throws. */
+/** Like `claimPartsInDatabase`, in an open session. The caller must close the session if this throws. */
 export async function claimPartsIn(session: DatabaseSession, url: LogUrl, name: string, count: number): Promise<void> {
   const whole = wholeOf(name).node;
-  if (count === 1) return void (await isKnown(session, await readableCounts(session, [name, whole]), url, name, 1));
+  if (count === 1) {
+    await isKnown(session, await readableCounts(session, [name, whole]), url, name, 1);
+    return;
+  }
   const isNew = async (): Promise<boolean> => {
-    // In this order: the row is there before any part has a log.
+    // The order of these reads matters, because the row is written before any part has a log.
     const used = await usedOf(session, name, count);
     const counts = await countsOf(session, [...namesOf(name, count), whole]);
     if (await isKnown(session, counts, url, name, count)) return false;
     const other = namesOf(name, count).find((each) => counts.has(each));
-    // The row may be lost. No part would be born, and each knows from its state what it is.
+    // If all parts have logs, only the row was lost. No part would be created, and each knows its number from its
+    // state.
     if (other === undefined && used.length === count) return false;
     if (other !== undefined || used.length > 0) throw nameTaken(url, name, count, other ?? used[0]!);
     return true;
@@ -75,17 +83,23 @@ export async function claimPartsIn(session: DatabaseSession, url: LogUrl, name: 
   }
 }
 
-/** Also for a part that runs, and so knows the number: it repairs the row. */
+/** Writes the row. A running part knows the number, and calls this to repair the row. */
 export async function storeParts(session: DatabaseSession, name: string, count: number): Promise<void> {
   await session.query(store, [name, count], answerMs);
 }
 
-/** For a restore, which has removed the logs of all parts: stores another number. Errors: MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE. */
+/**
+ * Stores another number of parts, after a restore has removed the logs of all parts. Errors: MK_DATABASE_TABLE,
+ * MK_DATABASE_UNAVAILABLE.
+ */
 export async function replacePartsInDatabase(log: string, name: string, count: number): Promise<void> {
   const url = parseLogUrl(log);
   await withSession(url, 0, async (session) => {
     try {
-      if (count === 1) return void (await rowsIfThere(session, "DELETE FROM maceken_parts WHERE node = $1", [name]));
+      if (count === 1) {
+        await rowsIfThere(session, "DELETE FROM maceken_parts WHERE node = $1", [name]);
+        return;
+      }
       await makeTable(session, "maceken_parts", partsTable);
       await storeParts(session, name, count);
     } catch (error) {
@@ -108,7 +122,7 @@ async function countsOf(session: DatabaseSession, names: readonly string[]): Pro
   return new Map(rows.map(({ node, parts }) => [node as string, parts as number]));
 }
 
-/** Nodes in one piece need no right to read the table. The stored state of a part refuses them too. */
+/** A node in one piece needs no right to read the table, because the stored state of a part would refuse it anyway. */
 function readableCounts(session: DatabaseSession, names: readonly string[]): Promise<Map<string, number>> {
   return countsOf(session, names).catch((error: unknown) => {
     if (errorStateOf(error) === "42501") return new Map();
@@ -116,13 +130,16 @@ function readableCounts(session: DatabaseSession, names: readonly string[]): Pro
   });
 }
 
-/** The node of which this would be a part, by its name alone. */
+/** Returns the node of which this would be a part, judging by the name alone. */
 function wholeOf(name: string): { readonly node: string; readonly index: number } {
   const [, node = "", index = "0"] = /^(.+)\.([1-9]\d?)$/.exec(name) ?? [];
   return { node, index: Number(index) };
 }
 
-/** Whether the node has a row. Throws if that has another number, or if the name is that of another node's part. */
+/**
+ * Returns whether the node has a row. Throws if the row has another number, or if the name is that of another node's
+ * part.
+ */
 async function isKnown(
   session: DatabaseSession,
   counts: ReadonlyMap<string, number>,

@@ -32,9 +32,9 @@ const readViews = `SELECT node, view::text FROM maceken_views JOIN maceken_nodes
 const readOwners = `SELECT node, owner, concat_ws(' ', epoch, seq, beat) AS sign FROM maceken_nodes
   WHERE node = ANY($1) AND beat <> -1`;
 
-/** What one part sees of the others. */
+/** What one part reports about the other parts. */
 export interface PublishedView {
-  /** The parts from which it has not heard for a moment. They include those in `missing`. */
+  /** The parts from which this part has not heard for a moment, including those in `missing`. */
   readonly suspects: readonly number[];
   readonly missing: readonly MissingPart[];
 }
@@ -44,11 +44,11 @@ export interface OwnerRow {
   readonly id: string;
   readonly pid: number;
   readonly host: string;
-  /** Changes several times a second while the process runs, also while its event loop is blocked. */
+  /** A text that changes several times a second while the process runs, even while its event loop is blocked. */
   readonly sign: string;
 }
 
-/** Both maps are by the names of the parts. */
+/** The keys of both maps are the names of the parts. */
 export interface OwnersAndViews {
   readonly owners: ReadonlyMap<string, OwnerRow>;
   /** Undefined if this role may not use the table. */
@@ -79,7 +79,7 @@ export function exchangeViews(
   });
 }
 
-/** The views of those of these parts that have published one. Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE. */
+/** Returns the views that these parts have published. Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE. */
 export async function viewsOf(log: string, names: readonly string[]): Promise<ReadonlyMap<string, PublishedView>> {
   const url = parseLogUrl(log);
   const views = await withSession(url, 0, (session) => unlessForbidden(url, () => viewsIn(session, names)));

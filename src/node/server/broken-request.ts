@@ -1,14 +1,14 @@
 /**
- * The answer to a request that Node's parser refuses, or that does not arrive: status line, head and body as text, because
- * there is no response object. Decides nothing about the connection, which is closed afterwards.
+ * Builds the answer to a request that Node's parser refuses, or that times out. The answer is raw text, because there
+ * is no response object. The caller closes the connection afterwards.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { errorBody } from "../http/http-errors.ts";
 
-/** What the event `clientError` of Node's server says. */
+/** The argument of the event `clientError` of Node's server. */
 export interface ClientError extends NodeJS.ErrnoException {
-  /** What has been read last, and how much of it the parser has understood. */
+  /** The bytes that were read last, and how many of them the parser has understood. */
   readonly rawPacket?: Buffer;
   readonly bytesParsed?: number;
 }
@@ -54,7 +54,7 @@ function refusalOf(error: ClientError): Refusal {
   return [400, "Bad Request", `the request is not valid HTTP: ${error.message}`];
 }
 
-/** The line in which the parser has stopped, as far as it was read in one piece. */
+/** Returns the line in which the parser has stopped, as far as it was read in one piece. */
 function lineOf({ rawPacket, bytesParsed = 0 }: ClientError): string {
   const text = rawPacket?.toString("latin1") ?? "";
   const begin = text.lastIndexOf("\n", bytesParsed - 1) + 1;

@@ -1,4 +1,7 @@
-/** A request that came as the Web's Request, and whose answer is a Response: from Hono, Next and others that use them. */
+/**
+ * The adapter for the Fetch API: a request that comes as a Request and is answered with a Response, as in Hono and
+ * Next.
+ */
 import type { IncomingHttpHeaders } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
 import { admitPiece, type BodyLimits } from "../http/http-body.ts";
@@ -13,7 +16,7 @@ import {
 } from "../http/http-exchange.ts";
 import type { KeepAlive } from "../process/keep-alive.ts";
 
-/** With more in its stream, a client does not keep up. */
+/** The high-water mark of a stream. With more unread bytes, the client gets backpressure. */
 const unreadBytes = 16 * 1024;
 const encoder = new TextEncoder();
 
@@ -33,14 +36,14 @@ export class FetchExchange implements HttpExchange {
     this.#request = request;
     this.#resolve = resolve;
     this.headers = Object.fromEntries(request.headers);
-    // What follows a `#` is for the client.
+    // The fragment is removed, because it only concerns the client.
     [this.url = ""] = request.url.split("#", 1);
     this.#stopKeepingAlive = keepAlive?.hold() ?? (() => {});
     if (request.signal.aborted) this.#stopKeepingAlive();
     else request.signal.addEventListener("abort", this.#stopKeepingAlive);
   }
 
-  /** Nobody waits for this exchange any more. */
+  /** Called when no caller waits for this exchange any more. */
   release(): void {
     this.#request.signal.removeEventListener("abort", this.#stopKeepingAlive);
     this.#stopKeepingAlive();
@@ -97,7 +100,13 @@ export class FetchExchange implements HttpExchange {
       closed();
     };
     const body = new ReadableStream<Uint8Array>(
-      { start: (given) => void (events = given), pull: drained, cancel },
+      {
+        start: (given) => {
+          events = given;
+        },
+        pull: drained,
+        cancel,
+      },
       new ByteLengthQueuingStrategy({ highWaterMark: unreadBytes }),
     );
     // Not every framework cancels the body when its client has gone.

@@ -1,19 +1,23 @@
 /**
- * Finds what RFC 9110 and RFC 9112 forbid in the head of a request, and Node's parser lets pass. A proxy in front of the
- * node may understand such a request differently, and pass on what it should refuse. Reads no body.
+ * Finds what RFC 9110 and RFC 9112 forbid in the head of a request, but Node's parser accepts. This prevents request
+ * smuggling: a proxy in front of the node may understand such a request differently, and pass on what it should refuse.
+ * No body is read here.
  */
 import type { IncomingMessage } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { HeadFault, HttpHandler } from "../http/http-exchange.ts";
 import { isHost } from "../http/http-request.ts";
 
-/** What this needs of a request. `originalUrl`: with the part that a framework has removed. */
+/** The fields of a request that are checked. `originalUrl` includes the prefix that a framework has removed. */
 export type CheckedHead = Pick<IncomingMessage, "method" | "url" | "headers" | "rawHeaders" | "httpVersion"> & {
   readonly originalUrl?: string;
   readonly socket: object;
 };
 
-/** Headers that decide what a message is, and for whom. If one came twice, two readers could each take another. */
+/**
+ * These headers decide what a message is, and for whom. If one came twice, two readers could each use a different
+ * value.
+ */
 const single = new Map(
   ["Host", "Content-Type", "Authorization", "Idempotency-Key", "Maceken-Session"].map((name) => [
     name.toLowerCase(),
@@ -24,12 +28,13 @@ const longestSingle = Math.max(...Array.from(single.keys(), ({ length }) => leng
 
 const asks = "100-continue";
 const absolute = /^(https?):\/\/([^/?]*)/i;
-/** A fragment, a backslash, which some read as a slash, and steps between folders. */
+/** Matches a fragment, a backslash (which some servers read as a slash), and the segments "." and "..". */
 const unclear = /#|^[^?]*(?:\\|\/(?:\.|%2e){1,2}(?:[/?]|$))/i;
 
 /**
- * Undefined for a head that everybody understands alike. The probes of `handler` are answered whatever their headers say about the host
- * or the user: they decide nothing by these, and health checkers often send no Host, or a socket's path in its place.
+ * Returns undefined if the head is unambiguous. The probes of `handler` are answered whatever their headers say about
+ * the host or the user, because they do not use these, and health checkers often send no Host, or a socket's path in
+ * its place.
  */
 export function faultOf(request: CheckedHead, handler?: HttpHandler): HeadFault | undefined {
   const isForProbe =
@@ -43,7 +48,10 @@ export function faultOf(request: CheckedHead, handler?: HttpHandler): HeadFault 
   );
 }
 
-/** The host that the request was sent to, such as `shop.example:8443`: an absolute target says it, or else the header Host. */
+/**
+ * Returns the host that the request was sent to, such as `shop.example:8443`, from an absolute target or else from the
+ * header Host.
+ */
 export function hostOf({ originalUrl, url = "", headers }: CheckedHead): string | undefined {
   return absolute.exec(originalUrl ?? url)?.[2] ?? (headers[":authority"] as string | undefined) ?? headers.host;
 }
@@ -95,12 +103,12 @@ function faultOfHeaders(request: CheckedHead): HeadFault | undefined {
 }
 
 function faultOfExpect({ headers, httpVersion }: CheckedHead): HeadFault | undefined {
-  // HTTP/1.0 has no such header, and it is to be ignored there.
+  // HTTP/1.0 has no header Expect, so it must be ignored there.
   if (httpVersion !== "1.1" || (headers.expect ?? asks).toLowerCase() === asks) return undefined;
   return fault(417, `the node does not do what Expect: ${headers.expect} wants`, `Leave it out, or send ${asks}.`);
 }
 
-/** Whoever does not know how the body was coded does not know where it ends, and where the next request begins. */
+/** An unknown coding is refused, because it hides where the body ends and the next request begins. */
 function faultOfCoding({ headers, httpVersion }: CheckedHead): HeadFault | undefined {
   const coding = headers["transfer-encoding"]?.toLowerCase();
   if (coding === undefined) return undefined;

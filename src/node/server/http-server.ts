@@ -24,11 +24,14 @@ import { waitUntil } from "../process/node-time.ts";
 
 export interface HttpServerOptions {
   readonly limits: HttpLimits;
-  /** For long answers, until their clients have read them. */
+  /** The memory budget in which long answers count until their clients have read them. */
   readonly memory: BodyMemory;
 }
 
-/** `listener`: the number of the listener to which the connection belongs. Resolves when this process may close its own copy. */
+/**
+ * Sends a connection of the listener with this number to another process. Resolves when this process may close its own
+ * copy.
+ */
 export type SendConnection = (listener: number, connection: SocketHandle) => Promise<void>;
 
 const allMethods = "GET, HEAD, OPTIONS, POST";
@@ -38,8 +41,9 @@ const errorLingerMs = 500;
 const makeRoomEveryMs = 50;
 
 /**
- * Port 0 takes a free one. `onRefused` is called for each address of the host that another process uses, if another
- * address could be bound. `isShared`: workers of node:cluster share the port. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
+ * Port 0 takes a free port. `onRefused` is called for each address of the host that another process uses, if another
+ * address could be bound. `isShared` says that workers of node:cluster share the port. Errors: MK_ADDRESS_IN_USE,
+ * MK_LISTEN_FAILED.
  */
 export async function startHttpServer(
   handler: HttpHandler,
@@ -61,7 +65,10 @@ export class HttpServer {
   /** The connections of each server, in the same order. */
   readonly #plain: PlainConnections[] = [];
   readonly #paused: PausedConnections[] = [];
-  /** While the node is handed over: resolves with the address where requests are answered, or undefined if it is still this process. */
+  /**
+   * Set during a handover. `known` resolves with the address where requests are answered, or with undefined if this
+   * process continues.
+   */
   #successor: { readonly known: Promise<HostPort | undefined>; tell(at: HostPort | undefined): void } | undefined;
   /** The response to the last request that began on a connection. */
   readonly #latest = new WeakMap<Socket, ServerResponse>();
@@ -91,7 +98,7 @@ export class HttpServer {
     return this.#listen((server) => server.listen(where));
   }
 
-  /** Another process listens at `address`, and all connections come through `accept`. */
+  /** Serves without binding a port: another process listens at `address`, and all connections come through `accept`. */
   async listenUnbound(address: HostPort): Promise<void> {
     this.#isUnbound = true;
     await this.#listen((server) => listenWithoutPort(server, address));
@@ -121,7 +128,7 @@ export class HttpServer {
     });
   }
 
-  /** Returns those that are open. */
+  /** Tracks the server's connections, and returns the set of open ones. */
   #watchConnections(server: Server, plain: PlainConnections): ReadonlySet<Socket> {
     const open = new Set<Socket>();
     const makeRoom = (): void => this.#makeRoom(open, plain);
@@ -154,21 +161,20 @@ export class HttpServer {
 
   #makeServer(): Server {
     const limits = this.#limits;
-    // Not with `import`: that reads all exports of node:http, which also loads a browser's web client (40 ms on Node
-    // 22).
+    // `import` would read all exports of node:http, which also loads a browser's web client (40 ms on Node 22).
     const server = process.getBuiltinModule("node:http").createServer({
       maxHeaderSize: limits.maxHeaderBytes,
       headersTimeout: Math.min(limits.headTimeoutMs, limits.requestTimeoutMs),
       requestTimeout: limits.requestTimeoutMs,
       connectionsCheckingInterval: Math.min(1000, limits.headTimeoutMs, limits.requestTimeoutMs),
       keepAliveTimeout: limits.keepAliveMs,
-      // Checked here, so that the refusal is JSON like every other.
+      // The header Host is checked by `faultOf`, so that the refusal is JSON like every other.
       requireHostHeader: false,
     });
     // Otherwise Node ends the connection as soon as the client has closed its sending side, and drops the answer.
     Object.assign(server, { httpAllowHalfOpen: true });
     server.maxConnections = limits.maxConnections;
-    // Their length is limited, and Node would ignore those beyond a number.
+    // The headers are limited by their length instead, because Node would silently ignore those beyond a count.
     server.maxHeadersCount = 0;
     server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) =>
       this.#request(request, response, true),
@@ -185,7 +191,7 @@ export class HttpServer {
   }
 
   /**
-   * Closes connections whose last answer has been sent, or whose client may be gone, because all places are taken.
+   * Called at the limit of connections. Closes those whose last answer has been sent, or whose client may be gone.
    * Node's own closeIdleConnections could also close those that have just been opened.
    */
   #makeRoom(open: ReadonlySet<Socket>, plain: PlainConnections): void {
@@ -207,7 +213,10 @@ export class HttpServer {
     return this.#closing;
   }
 
-  /** Requests and connections wait until `resume` or `give`. Call it again when more requests may have been answered. */
+  /**
+   * Makes requests and connections wait until `resume` or `give`. Call this again when more requests may have been
+   * answered.
+   */
   pause(): void {
     if (this.#successor === undefined) {
       let tell: (at: HostPort | undefined) => void = () => {};
@@ -225,14 +234,14 @@ export class HttpServer {
     for (const paused of this.#paused) paused.resume();
   }
 
-  /** For another process, which then accepts connections beside this one. */
+  /** The listening sockets. Another process that gets them accepts connections beside this one. */
   get listeners(): SocketHandle[] {
     return this.#isUnbound ? [] : this.#servers.map((server) => handleOf(server)!);
   }
 
   /**
-   * Stops listening and gives the connections to another process. What has begun to arrive here is answered at `successor`. Resolves when nobody is
-   * connected to this server any more.
+   * Stops listening and gives the connections to another process. Requests that have begun to arrive here are relayed
+   * to `successor`. Resolves when this server has no connections left.
    */
   async give(successor: HostPort, send: SendConnection): Promise<void> {
     this.#isGiving = true;
@@ -242,14 +251,14 @@ export class HttpServer {
     };
     await giveConnections();
     this.#successor?.tell(successor);
-    // Not the method of HTTP servers, which would also close connections that wait for a request.
+    // The `close` of an HTTP server would also close idle connections, so that of its base class is used.
     for (const server of this.#servers) closeListener.call(server);
     await giveConnections();
-    // The others are closed after their answers.
+    // The remaining connections are closed after their answers.
     await waitUntil(() => this.#paused.every(({ count }) => count === 0), this.#limits.requestTimeoutMs);
   }
 
-  /** Accepts a connection that another process has given. False if this server does not listen any more. */
+  /** Accepts a connection that another process has passed on. Returns false if this server no longer listens. */
   accept(listener: number, connection: SocketHandle, isContinued = true): boolean {
     const at = listener < this.#servers.length ? listener : 0;
     this.#plain[at]!.isContinued = isContinued;
@@ -259,8 +268,8 @@ export class HttpServer {
   }
 
   /**
-   * Goes on after `pause`, and passes all requests on to `successor` on another machine. Each connection is closed after its next answer, so that the
-   * client opens the next one where the node is.
+   * Continues after `pause` as a proxy for `successor` on another machine. Each connection is closed after its next
+   * answer, so that the client opens the next one where the node is.
    */
   forward(successor: HostPort): void {
     this.pause();
@@ -275,10 +284,10 @@ export class HttpServer {
     }
   }
 
-  /** `awaitsContinue`: the client sends the body when it is asked for it. */
+  /** `awaitsContinue` says that the client sends the body only after "100 Continue". */
   #request(request: IncomingMessage, response: ServerResponse, awaitsContinue = false): void {
     const { socket } = request;
-    // What follows a fault may be a part of it.
+    // A request after a malformed one is ignored, because it may be a part of that request's body.
     if (this.#failedSockets.has(socket)) return;
     this.#latest.set(socket, response);
     const fault = faultOf(request, this.#handler);
@@ -320,18 +329,18 @@ export class HttpServer {
       if (lacksBody ? !before.req.complete : latest === before) this.#clientError(error, socket);
       // Node checks the time limit of each request only once, and the rest of this body has not arrived yet.
       else if (latest?.req.complete === false)
-        setTimeout(
-          () => latest.req.complete || this.#clientError(error, socket),
-          this.#limits.requestTimeoutMs,
-        ).unref();
+        setTimeout(() => {
+          if (!latest.req.complete) this.#clientError(error, socket);
+        }, this.#limits.requestTimeoutMs).unref();
     });
   }
 
   /**
-   * HTTP itself has failed on this connection: the client did not send HTTP, its head is too long, or it is too slow.
+   * Called when HTTP itself has failed on this connection: the client did not send HTTP, its head is too long, or it is
+   * too slow.
    */
   #clientError(error: ClientError, socket: Socket): void {
-    // The last request has asked to close the connection, so the answer to it does.
+    // The last request has asked to close the connection, so its answer will close it.
     if (error.code === "HPE_CLOSED_CONNECTION") return;
     const latest = this.#latest.get(socket);
     // The failed body belongs to a request that was answered before its end.
@@ -344,7 +353,10 @@ export class HttpServer {
 
   /** Ends the connection, with this as the last answer. */
   #end(socket: Socket, answer = ""): void {
-    if (!socket.writable || this.#owesAnswer(socket)) return void socket.destroy();
+    if (!socket.writable || this.#owesAnswer(socket)) {
+      socket.destroy();
+      return;
+    }
     socket.end(answer);
     setTimeout(() => socket.destroy(), errorLingerMs).unref();
   }
@@ -379,7 +391,7 @@ const ofConnection: ReadonlySet<string> = new Set(["connection", "keep-alive", "
  */
 export function relay(request: IncomingMessage, response: ServerResponse, { host, port }: HostPort): void {
   const { method, url: path, rawHeaders, headers: known } = request;
-  // Only HTTP/1.0 and probes do without, and the other process gets HTTP/1.1.
+  // Only HTTP/1.0 requests and probes may lack a Host, which the relayed HTTP/1.1 request needs.
   const headers = [...withoutConnection(rawHeaders), ...(known.host === undefined ? ["host", "localhost"] : [])];
   const asked = process
     .getBuiltinModule("node:http")

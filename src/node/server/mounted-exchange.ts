@@ -9,7 +9,7 @@ import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 
 interface FastifyReply {
   readonly raw: ServerResponse;
-  /** Fastify sends no answer of its own after this. */
+  /** Tells Fastify not to send an answer of its own. */
   hijack(): unknown;
   getHeaders(): Record<string, OutgoingHttpHeader | undefined>;
 }
@@ -39,7 +39,10 @@ export class MountedExchange extends NodeExchange {
     return this.native.body;
   }
 
-  /** One by one: sessions and loggers replace `writeHead`, and not all of them understand a list. */
+  /**
+   * Sets the headers one by one, because session and logging middleware replaces `writeHead`, and not all of it
+   * understands a list.
+   */
   protected override writeHead(status: number, head: readonly string[]): void {
     const response = this.#response;
     this.#reply?.hijack();

@@ -25,13 +25,13 @@ export const longBodyBytes = 64 * 1024;
 /** How long to wait for the end of a request that was answered before its end. */
 const lingerMs = 2000;
 
-/** What frameworks add to a request. */
+/** The fields that frameworks add to a request. */
 interface MountedRequest extends IncomingMessage {
   readonly originalUrl?: string;
 }
 
 export interface ExchangeOptions {
-  /** Where long answers count until the client has read them. */
+  /** The memory budget in which long answers count until the client has read them. */
   readonly memory: BodyMemory;
   /** A client that reads nothing of a long answer for so long is disconnected. */
   readonly unfetchedMs: number;
@@ -95,7 +95,7 @@ export class NodeExchange implements HttpExchange {
     done(Buffer.isBuffer(body) ? body : typeof body === "string" ? Buffer.from(body) : new ParsedBody(body));
   }
 
-  /** What a framework has made of the body. */
+  /** The body as a framework has parsed it. */
   protected get parsedBody(): unknown {
     return undefined;
   }
@@ -131,13 +131,16 @@ export class NodeExchange implements HttpExchange {
     if (this.#request.socket.destroyed) queueMicrotask(closed);
     return {
       write: (text) => {
-        // Otherwise Node sends it later, and nobody knows how long that took.
+        // Corking sends the text now. Otherwise Node would send it later, and the time for that could not be measured.
         response.cork();
         const isTaken = response.write(text);
         response.uncork();
         return isTaken;
       },
-      end: () => void (response.writableLength > longBodyBytes ? response.destroy() : response.end()),
+      end: () => {
+        if (response.writableLength > longBodyBytes) response.destroy();
+        else response.end();
+      },
     };
   }
 

@@ -1,7 +1,7 @@
 /**
- * The HTTP faces of a node: its own port, a port for operators, and what a program mounts in a framework (`fetch`,
- * `middleware`, `admin`). They share one edge, which decides what requests mean, and its memory for bodies. Loaded when the
- * first of them is needed.
+ * The HTTP entry points of a node: its own port, a port for operators, and the handlers that a program mounts in a
+ * framework (`fetch`, `middleware`, `admin`). They share one edge, which decides what requests mean, and its memory for
+ * bodies. This file is loaded when the first of them is needed.
  */
 import type { MaceKenError } from "../../base/error.ts";
 import type { LiveFigures } from "../../observe/state/metrics.ts";
@@ -72,14 +72,14 @@ export class NodeHttp {
     return { handle: (exchange) => this.#admin.handle(exchange, access), isProbe: (url) => this.#admin.isProbe(url) };
   }
 
-  /** Listens with what another process has given. */
+  /** Listens with the sockets that another process has passed on. */
   async continue(to: HttpPort, listeners: readonly SocketHandle[]): Promise<void> {
     const server = new HttpServer(this.#handler(to), this.#edge);
     for (const listener of listeners) await server.listen(listener);
     this.#servers.set(to, server);
   }
 
-  /** False if this process does not listen at that port. */
+  /** Accepts a connection from another process. Returns false if this process does not listen at that port. */
   accept(to: HttpPort, listener: number, connection: SocketHandle, isContinued = true): boolean {
     return this.#servers.get(to)?.accept(listener, connection, isContinued) === true;
   }
@@ -88,12 +88,12 @@ export class NodeHttp {
     return Object.fromEntries(Array.from(this.#servers, ([port, { address }]) => [port, address]));
   }
 
-  /** For another process, which then accepts connections beside this one. */
+  /** Yields the listening sockets. Another process that gets them accepts connections beside this one. */
   *listeners(): Generator<readonly [HttpPort, SocketHandle]> {
     for (const [port, { listeners }] of this.#servers) for (const listener of listeners) yield [port, listener];
   }
 
-  /** Requests wait, until `resume` or `give`. Call it again when more may have been answered. */
+  /** Makes requests wait until `resume` or `give`. Call this again when more requests may have been answered. */
   pause(): void {
     this.#edge.endListeners();
     for (const server of this.#servers.values()) server.pause();
@@ -103,7 +103,10 @@ export class NodeHttp {
     for (const server of this.#servers.values()) server.resume();
   }
 
-  /** Gives the ports that the other process has as well. Resolves when nobody is connected to them here any more. */
+  /**
+   * Hands over the ports that the other process has as well, and closes the others. Resolves when no connection is left
+   * here.
+   */
   async give(successor: HttpAddresses, send: SendToPort): Promise<void> {
     this.#parent?.moved(false);
     this.#edge.endListeners();
@@ -115,7 +118,10 @@ export class NodeHttp {
     );
   }
 
-  /** The node goes on at `successor`, on another machine: passes requests on. Pages about this process stay here. */
+  /**
+   * Forwards requests to the node's new process on another machine. Probes and metrics are still answered here, because
+   * they describe this process.
+   */
   forward({ services }: HttpAddresses): void {
     this.#parent?.moved(true);
     this.#edge.endListeners();
@@ -133,7 +139,10 @@ export class NodeHttp {
     await Promise.all(Array.from(this.#servers.values(), (server) => server.close(graceMs)));
   }
 
-  /** `given`: what the program passes on to `authenticate`, if anything. It may be undefined, as a user who is not logged in. */
+  /**
+   * `given` is what the program passes on to `authenticate`, if anything. It may be undefined, as for a user who is not
+   * logged in.
+   */
   fetch(request: Request, ...given: unknown[]): Promise<Response> {
     return this.#answered(
       request,

@@ -1,22 +1,25 @@
 /**
- * HTTP in a process whose parent has the ports and gives it connections, as the parts of `maceken run --parts` have. A node of
- * this process that is to listen at such a port binds nothing. How the connections travel is the command's matter.
+ * HTTP in a process whose parent has the ports and passes connections to it, as with `maceken run --parts`. A node that
+ * is to listen at such a port binds nothing. cluster/parts/parent-link.ts receives the connections.
  */
 import type { HostPort } from "../../transport/transport.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "./node-http.ts";
 
 export interface ParentPorts {
-  /** Where the parent listens. */
+  /** The addresses at which the parent listens. */
   readonly addresses: HttpAddresses;
-  /** From now on, this gets the connections. */
+  /** Called with the server that gets the connections from now on. */
   served(http: NodeHttp): void;
-  /** The node is in another process. `forwards`: requests that still come here are passed on to it. */
+  /**
+   * Called when the node has moved to another process. `forwards` says that requests which still come here are
+   * forwarded to it.
+   */
   moved(forwards: boolean): void;
 }
 
 let ports: ParentPorts | undefined;
 
-/** Call it before the node starts. */
+/** Call this before the node starts. */
 export function useParentPorts(given: ParentPorts): void {
   ports = given;
 }
@@ -26,7 +29,7 @@ export function hasParent(): boolean {
   return ports !== undefined;
 }
 
-/** Undefined if this process has to listen at `at` itself. */
+/** Returns the parent's ports, or undefined if this process has to listen at `at` itself. */
 export function parentAt(at: HostPort, port: HttpPort): ParentPorts | undefined {
   return ports?.addresses[port]?.port === at.port ? ports : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * The connections of an HTTP server while its node is handed over to another process. Nothing is read from those that wait for a request, so that
- * what clients send stays in the operating system: for the other process, which gets the connections, or for this one if it goes on.
+ * The connections of an HTTP server during a handover. Nothing is read from idle connections, so their next requests
+ * stay in the operating system. The process that gets the connections reads them, or this one if it continues.
  */
 import type { Socket } from "node:net";
 import type { Server } from "node:http";
@@ -19,14 +19,14 @@ type Listener = (socket: Socket) => void;
 export class PausedConnections {
   readonly #server: Server;
   readonly #open: ReadonlySet<Socket>;
-  /** Opened since `pause`; the server has not seen them. */
+  /** The connections that were opened since `pause`. The server has not seen them. */
   readonly #fresh = new Set<Socket>();
   readonly #idle = new Set<Socket>();
   readonly #given = new WeakSet<Socket>();
   readonly #plain: PlainConnections;
   #usual: Listener[] | undefined;
 
-  /** `open`: the connections that the server has seen; `plain` are some of them. */
+  /** `open` has the connections that the server has seen, and `plain` those of them that are on the fast path. */
   constructor(server: Server, open: ReadonlySet<Socket>, plain: PlainConnections) {
     this.#server = server;
     this.#open = open;
@@ -38,7 +38,7 @@ export class PausedConnections {
     return this.#open.size + this.#fresh.size;
   }
 
-  /** Call it again when more requests may have been answered. */
+  /** Stops reading from idle connections. Call this again when more requests may have been answered. */
   pause(): void {
     if (this.#usual === undefined) {
       this.#usual = this.#server.listeners("connection") as Listener[];
@@ -57,13 +57,13 @@ export class PausedConnections {
     }
   }
 
-  /** Connections on which no part of a request has arrived since the last answer. */
+  /** Returns the connections on which no part of a request has arrived since the last answer. */
   #withoutRequest(): Socket[] {
     const found = [...this.#plain.withoutRequest(), ...idleConnections(this.#server, this.#open)];
     return found.filter((socket) => !socket.destroyed);
   }
 
-  /** This process goes on. */
+  /** Lets this process read from the connections again. */
   resume(): void {
     if (this.#usual === undefined) return;
     this.#server.removeAllListeners("connection");

@@ -1,7 +1,8 @@
 /**
- * Connections on which only plain requests have come, one at a time (plain-request.ts): their answers are written as text.
- * That takes half the time of Node's objects for a request and a response. As soon as anything else happens, Node's own
- * HTTP server gets the connection, together with the request that has no answer yet.
+ * The fast path of the HTTP server, for connections on which only plain requests have come, one at a time
+ * (plain-request.ts). Their answers are written as text, which takes half the time of Node's request and response
+ * objects. As soon as anything else happens, Node's own HTTP server gets the connection, together with its unanswered
+ * request.
  */
 import { channel } from "node:diagnostics_channel";
 import { EventEmitter } from "node:events";
@@ -27,21 +28,21 @@ const requestBegins = channel("http.server.request.start");
 
 type Accept = (this: Server, socket: Socket) => void;
 
-/** The servers of Bun and Deno read requests before they say that there is a connection, and get all of them. */
+/** Bun and Deno have no fast path, because their servers read requests before they report a connection. */
 const isNode = !("Bun" in globalThis || "Deno" in globalThis);
 
-/** For a request that was read here: Node's server makes a response to this one instead. */
+/** Node's server is fed this placeholder for a request that was read here, so that it creates a response object. */
 const standIn = Buffer.from("POST / HTTP/1.1\r\nhost: -\r\ncontent-length: 0\r\n\r\n");
 
 export interface PlainPorts {
   readonly handler: HttpHandler;
   readonly limits: HttpLimits;
   readonly exchanges: ExchangeOptions;
-  /** Since it was opened, nothing has come on this connection for too long. */
+  /** Called when a new connection has been silent for too long. */
   onSilent(socket: Socket): void;
 }
 
-/** Those of one server. */
+/** The connections of one server that are on the fast path. */
 export class PlainConnections {
   readonly ports: PlainPorts;
   /** How often connections are checked for being idle. */
@@ -51,7 +52,10 @@ export class PlainConnections {
   readonly #open = new Map<Socket, PlainConnection>();
   readonly #phrases = process.getBuiltinModule("node:http").STATUS_CODES;
   #moving: PlainConnection | undefined;
-  /** Set while a connection is accepted that another process has served: its client may keep it idle for as long as any other. */
+  /**
+   * Set while a connection is accepted that another process has served. Such a connection gets the keep-alive timeout,
+   * and not that for a first request.
+   */
   isContinued = false;
   #isOver = false;
   #second = 0;
@@ -71,7 +75,7 @@ export class PlainConnections {
       this.#open.set(socket, new PlainConnection(socket, this));
       socket.once("close", () => this.#open.delete(socket));
     });
-    // What came during a long turn is read before the connections are checked.
+    // The check waits for one round, so that data which came during a long turn are read first.
     const timer = setInterval(() => void setImmediate(() => this.#check()), this.checkMs).unref();
     server.once("close", () => clearInterval(timer));
   }
@@ -84,7 +88,10 @@ export class PlainConnections {
     return this.#open.get(socket);
   }
 
-  /** Those on which no part of a request has come since the last answer. The others go to Node's server. */
+  /**
+   * Returns the connections on which no part of a request has come since the last answer. The others go to Node's
+   * server.
+   */
   withoutRequest(): Socket[] {
     for (const connection of this.#open.values()) if (connection.isBusy) connection.leave();
     return [...this.#open.keys()];
@@ -96,7 +103,7 @@ export class PlainConnections {
     for (const connection of [...this.#open.values()]) connection.leave();
   }
 
-  /** Ends those whose last answer has been sent. The others go to Node's server. */
+  /** Closes the idle connections. The others go to Node's server. */
   close(): void {
     for (const [socket, connection] of this.#open)
       if (connection.isIdle) socket.destroy();
@@ -112,7 +119,10 @@ export class PlainConnections {
     socket.emit("data", standIn);
   }
 
-  /** Whether this is no request of its own, but the response belongs to one that has moved. */
+  /**
+   * Returns whether the request is the placeholder. Its response is then given to the connection that has left the fast
+   * path.
+   */
   takeResponse(request: IncomingMessage, response: ServerResponse): boolean {
     const moving = this.#moving;
     this.#moving = undefined;
@@ -122,7 +132,7 @@ export class PlainConnections {
     return moving !== undefined;
   }
 
-  /** The same head that Node would write. */
+  /** Returns the answer as text, with the same head that Node would write. */
   textOf({ status, headers, body }: HttpAnswer, length: number): string {
     let text = `HTTP/1.1 ${status} ${this.#phrases[status] ?? "unknown"}\r\n`;
     for (let i = 0; i < headers.length; i += 2) text += `${headers[i]}: ${headers[i + 1]}\r\n`;
@@ -140,20 +150,20 @@ export class PlainConnections {
   }
 }
 
-/** One object for all requests on a connection. */
+/** One object serves as the exchange for all requests on a connection. */
 class PlainConnection implements HttpExchange {
   readonly method = "POST";
   readonly #socket: Socket;
   readonly #all: PlainConnections;
   readonly #share: ConnectionShare;
-  /** Until its body has been read. */
+  /** The current request, until its body has been read. */
   #request: PlainRequest | undefined;
   #bodyBytes = 0;
-  /** A request has no answer yet. */
+  /** Whether a request is waiting for its answer. */
   isBusy = false;
   #hasServed: boolean;
   #idleMs = 0;
-  /** Where the answer goes if the connection has left. */
+  /** The exchange that takes the answer if the connection has left the fast path. */
   #moved: NodeExchange | undefined;
 
   constructor(socket: Socket, all: PlainConnections) {
@@ -174,7 +184,8 @@ class PlainConnection implements HttpExchange {
       return;
     }
     this.#request = request;
-    this.isBusy = this.#hasServed = true;
+    this.isBusy = true;
+    this.#hasServed = true;
     this.#idleMs = 0;
     handler.handle(this);
   };
@@ -184,7 +195,7 @@ class PlainConnection implements HttpExchange {
     if (!this.isBusy) this.#socket.end();
   };
 
-  /** Its last answer has been sent. */
+  /** Whether the connection's last answer has been sent. */
   get isIdle(): boolean {
     return this.#hasServed && !this.isBusy && this.#socket.writableLength === 0;
   }
@@ -239,7 +250,7 @@ class PlainConnection implements HttpExchange {
 
   readBody({ maxBytes }: BodyLimits, done: (body: Buffer | string) => void, refuse: (why: RefusedBody) => void): void {
     const { body } = this.#request!;
-    // A Buffer that is kept until the answer costs a fifth of a turn.
+    // The request is dropped now, because a Buffer that is kept until the answer costs a fifth of a turn.
     this.#request = undefined;
     const refusal = admitPiece(body.length, 0, maxBytes, this.#share);
     if (refusal !== undefined) return refuse(refusal);

@@ -1,6 +1,6 @@
 /**
- * Reads a request that arrives whole and has nothing unusual in its head, as nearly all do. Anything else is for Node's
- * parser: this one takes only what both understand alike.
+ * The parser of the fast path. It reads a request that arrives whole and has nothing unusual in its head, as nearly all
+ * do. It accepts only what Node's parser would understand in the same way, and leaves everything else to that parser.
  */
 import { effectsHeader } from "../effects/asking-effects.ts";
 import type { MessageHeaders } from "../http/http-exchange.ts";
@@ -9,15 +9,15 @@ import { isHost } from "../http/http-request.ts";
 export interface PlainRequest {
   readonly url: string;
   readonly headers: MessageHeaders;
-  /** As it was sent. */
+  /** The head as it was sent. */
   readonly head: string;
-  /** A string if it is ASCII. */
+  /** The body is a string if it is ASCII. */
   readonly body: Buffer | string;
 }
 
 /**
- * Each part ends at a character that it cannot contain, so this takes one pass. A target with a fragment, a backslash, or a name
- * that begins with a dot, is for http-head.ts to judge.
+ * Each part ends at a character that it cannot contain, so matching takes one pass. A target with a fragment, a
+ * backslash, or a segment that begins with a dot is left to http-head.ts.
  */
 const plainHead =
   /^POST (?:\/(?!\.|%2[Ee])[!"$-.0-[\]-~]*)+ HTTP\/1\.1\r\n(?:[-!#$%&'*+.^_`|~0-9A-Za-z]+:[\t -~]*\r\n)+\r\n/;
@@ -39,15 +39,15 @@ const read = [
   "connection",
 ] as const;
 const noValues = read.map((): undefined => undefined);
-/** They say that there is more to this request, or to its connection. */
+/** These headers rule out the fast path, because they change how the request or its connection is handled. */
 const unusual = ["transfer-encoding", "expect", "upgrade", "proxy-connection", "trailer", "te", effectsHeader];
 const names = [...read, ...unusual];
-/** The places in `names` of those with this length. */
+/** For each length, the indexes in `names` of the names with that length. */
 const ofLength = Array.from({ length: 18 }, (_, length) =>
   names.flatMap((name, place) => (name.length === length ? [place] : [])),
 );
 
-/** Undefined if it is not such a request, or not exactly one. */
+/** Returns undefined unless the data are exactly one plain request. */
 export function readPlainRequest(data: Buffer, maxHeadBytes: number): PlainRequest | undefined {
   const text = data.toString("latin1", 0, maxHeadBytes);
   if (!plainHead.test(text)) return undefined;
@@ -87,13 +87,13 @@ export function readPlainRequest(data: Buffer, maxHeadBytes: number): PlainReque
   };
 }
 
-/** Of the name that begins here, among `names`; -1 if it is none of them. */
+/** Returns the index in `names` of the header name that begins at `at`, or -1 if it is not among them. */
 function placeOf(text: string, at: number, length: number): number {
   if (length < ofLength.length)
     for (const place of ofLength[length]!) {
       const name = names[place]!;
       let i = 0;
-      // In a name, this bit only tells capital letters from small ones.
+      // In a header name, this bit only distinguishes upper case from lower case.
       while (i < length && (text.charCodeAt(at + i) | 0x20) === name.charCodeAt(i)) i++;
       if (i === length) return place;
     }

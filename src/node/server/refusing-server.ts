@@ -1,6 +1,7 @@
 /**
- * Answers the connections that the parent cannot give to a part: probes and the dashboard's page as a standby does, and all else with 503. Each connection is closed
- * after its answer, so that the next one can go to a part.
+ * Answers the connections that the parent cannot give to a part. Probes and the dashboard's page are answered as by a
+ * standby, and all other requests with 503. Each connection is closed after its answer, so that the next one can go to
+ * a part.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { AdminPages } from "../http/http-admin.ts";
