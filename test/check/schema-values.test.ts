@@ -7,8 +7,8 @@ import { test } from "node:test";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { type } from "arktype";
 import { z } from "zod";
-import { shapeOfSchema } from "#maceken/check/made-world/schemas.js";
-import { noHints, valuesOfShape } from "#maceken/check/made-world/small-values.js";
+import { shapeOfSchema } from "#maceken/check/generate/schemas.js";
+import { noHints, valuesOfShape } from "#maceken/check/generate/values.js";
 
 const branch = (kind: string) => z.object({ kind: z.literal(kind), seats: z.number() });
 const command = z.discriminatedUnion("kind", [branch("a"), branch("b")]);

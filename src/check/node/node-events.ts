@@ -7,7 +7,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { outcomeInWords, valuesInWords, receivedInWords } from "../../sim/world/value-words.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
-import { handlerOf, messageInput, type TurnInput } from "../../turn/running/turn-input.ts";
+import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/running/turn-input.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { LoadedNode } from "./loaded-node.ts";
 import { valuesOf, bytesOf, copyOfOutcome } from "../../sim/world/message-copies.ts";
@@ -100,6 +100,30 @@ function copyOf(value: unknown): unknown {
  */
 export function isRetried({ kind }: NodeEvent): boolean {
   return kind !== "call";
+}
+
+/** What an event makes a node do, as data. */
+export interface EventSubject {
+  /** The handler that the turn starts or resumes, such as `bank.transfer`. */
+  readonly handler: string;
+  /** The method of that handler, or undefined if no handler waits for the event. */
+  readonly method: string | undefined;
+  /** The requested method, or undefined if the event is no request. */
+  readonly request: string | undefined;
+  /** The name of the effect, if the event is its outcome. */
+  readonly endedEffect: string | undefined;
+}
+
+export function subjectOfEvent(event: NodeEvent, node: LoadedNode): EventSubject {
+  const input = inputOf(event, node);
+  const handler = handlerOf(input, node.state);
+  const dot = handler.lastIndexOf(".");
+  return {
+    handler,
+    method: dot < 0 ? undefined : handler.slice(dot + 1),
+    request: requestOf(input, node.state)?.method,
+    endedEffect: input.kind === "effect" ? node.state.effects.get(input.key)?.name : undefined,
+  };
 }
 
 /** The event for people to read, such as `bank.transfer("ann", 5) from auction`. */

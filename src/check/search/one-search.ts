@@ -139,7 +139,7 @@ function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): R
     refined.time !== true &&
     taken.some(
       ({ effect, node }, at) =>
-        effect.readsClock && taken.slice(0, at + 1).some((each) => each.kind === "timer" && each.node === node),
+        effect.readsClock && taken.slice(0, at + 1).some((each) => each.event?.kind === "timer" && each.node === node),
     );
   if (readsAfterTimer && found.circleFrom !== undefined) return { time: true };
   if (paths.length === 0 || !(isLoose || readsAfterTimer)) return undefined;

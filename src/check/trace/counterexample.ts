@@ -159,7 +159,7 @@ export interface TraceFile extends Counterexample {
   readonly maceken: string;
   /** The path of the world's file, relative to the folder of the trace, with `/` between folders. */
   readonly world: string;
-  /** If the world was made of apps: their paths by node, like `world`, and the calls (made-world/scenario.ts). */
+  /** If the world was made of apps: their paths by node, like `world`, and the calls (generate/scenario.ts). */
   readonly apps?: Readonly<Record<string, string>>;
   readonly scenario?: string;
   /** As in CheckOptions. */

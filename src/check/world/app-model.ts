@@ -56,7 +56,7 @@ export interface Action {
   /** The same for the same turn in a model with other refinements. */
   readonly identity: string;
   /** What starts the turn; undefined for a fault. */
-  readonly kind?: NodeEvent["kind"];
+  readonly event?: NodeEvent;
   /** The sender, if the turn consumes a message. */
   readonly from?: string;
   /** The client, if the turn is its call. */
@@ -504,16 +504,24 @@ export class AppModel implements Model {
       const call = this.clients.awaited(client, state[this.layout.client(client)]!)?.call;
       return call === undefined ? [] : [`client ${name} for ${call.node}/${call.service}.${call.method}`];
     });
-    const absent = new Set<string>();
     for (const { name, number, states } of this.nodes) {
-      const { suspended, calls } = states.view(state[number]!).state;
+      const { suspended } = states.view(state[number]!).state;
       for (const { what } of suspended ?? []) waiting.push(`the handler ${this.members.get(name)!.node}/${what}`);
-      for (const { node, isOpen } of calls.values())
-        if (isOpen && node !== "" && !this.members.has(node))
-          absent.add(`; ${name} waits for ${node}, which is not in this world`);
     }
     if (waiting.length === 0) return undefined;
-    return `${waiting.join(", ")}${[...absent].join("")}`;
+    const absent = this.absentPeers(state).map(
+      ({ node, peer }) => `; ${node} waits for ${peer}, which is not in this world`,
+    );
+    return `${waiting.join(", ")}${absent.join("")}`;
+  }
+
+  /** The peers that are not in this world, each with a node that waits for its answer. */
+  absentPeers(state: Int32Array): { readonly node: string; readonly peer: string }[] {
+    return this.nodes.flatMap(({ name, number, states }) => {
+      const open = [...states.view(state[number]!).state.calls.values()].filter(({ isOpen }) => isOpen);
+      const peers = new Set(open.map(({ node }) => node));
+      return [...peers].filter((peer) => peer !== "" && !this.members.has(peer)).map((peer) => ({ node: name, peer }));
+    });
   }
 
   // ---- for people
@@ -572,7 +580,7 @@ export class AppModel implements Model {
       for (const effect of this.#effectsOf(state, open, at)) {
         const which = event.kind === "timer" || event.kind === "effect" ? event.place : "";
         const identity = `${open[at + 2]! & sourceBits} ${which} ${event.kind === "effect" ? words : ""} ${effect.drawn}`;
-        yield { node: name, words, effect, identity, kind: event.kind, ...source };
+        yield { node: name, words, effect, identity, event, ...source };
       }
     }
     for (const { node, birth, words } of this.#losses.in(state))

@@ -1,15 +1,15 @@
-/** `maceken check` for apps without a world: makes one, searches it, and reports what it was and what was found. */
+/** `maceken check` for apps without a world: generates a model, searches it, and reports what it was and what was found. */
 import { basename } from "node:path";
 import type { CheckOptions } from "../../check/check.ts";
-import { findRaces } from "../../check/made-world/find-races.ts";
-import { counterexampleOf, scenarioAsText } from "../../check/made-world/scenario.ts";
+import { findRaces } from "../../check/generate/find-races.ts";
+import { counterexampleOf, scenarioAsText } from "../../check/generate/scenario.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 import { print, printJson, printStyled } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { jsonOfSearch, reportOfSearch } from "./made-world-report.ts";
-import { worldAsModule } from "./made-world-module.ts";
+import { jsonOfSearch, reportOfSearch } from "./generated-report.ts";
+import { worldAsModule } from "./generated-module.ts";
 import { exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
 
 const defaultSeconds = 20;
@@ -47,10 +47,11 @@ export async function checkApps(
     await print(worldAsModule(apps, search));
     return exitCode.ok;
   }
-  const { finding, offers, isWhole, leftOut, gaps } = search;
-  const counterexample = finding && counterexampleOf(apps, offers, finding);
+  const { finding, operations, isWhole, leftOut, gaps } = search;
+  const counterexample = finding && counterexampleOf(apps, operations, finding);
   if (json) await printJson(jsonOfSearch(apps, search, counterexample, seconds()));
   else await printStyled(reportOfSearch(apps, search, counterexample, seconds()));
+  // `--strict` asks whether every message was checked. No search tries every value, so `missingValues` do not count.
   if (finding === undefined || counterexample === undefined)
     return isWhole && (flags["strict"] !== true || leftOut.length + gaps.length === 0)
       ? exitCode.ok

@@ -36,7 +36,7 @@ async function run(input: CommandInput): Promise<number> {
   demandWritable(input.values);
   const folder = dirname(resolve(file));
   const { replayTrace } = await import("../../check/trace/replay.ts");
-  const { worldOfTrace } = await import("../../check/made-world/scenario.ts");
+  const { worldOfTrace } = await import("../../check/generate/scenario.ts");
   const named = Object.entries(trace.apps ?? {}).map(([name, path]) => `${name}=${join(folder, path)}`);
   const apps = named.length === 0 ? undefined : await loadApps(command, named);
   const definition = apps === undefined ? await loadWorld(join(folder, trace.world)) : worldOfTrace(apps, trace);

@@ -7,8 +7,8 @@ export class Declarations {
   readonly #found = new Map<string, { readonly node: Node; readonly source: string }>();
   readonly #values = new Map<string, Node>();
 
-  /** Of two declarations with the same name, the first one counts. */
-  add(filename: string, source: string): void {
+  /** Of two declarations with the same name, the first one counts. Returns the module's syntax tree. */
+  add(filename: string, source: string): Node {
     const lang = filename.endsWith("x") ? "tsx" : isTypeScript(filename) ? "ts" : "js";
     const visit = (node: Node): void => {
       const isDeclaration =
@@ -27,6 +27,7 @@ export class Declarations {
         if (name !== undefined && !this.#values.has(name)) this.#values.set(name, each["init"] ?? each);
       }
     }
+    return program;
   }
 
   /** What the top level of a module declares under this name: a function, an enum, the initialiser of a variable. */

@@ -8,10 +8,11 @@ import { readPayload } from "../../turn/state/payload.ts";
 
 const mostLetters = 60;
 
-export function outcomeInWords(outcome: Outcome<unknown>): string {
+/** `errorLabel` stands in front of the message of an error that has no code. */
+export function outcomeInWords(outcome: Outcome<unknown>, errorLabel = "an error"): string {
   return outcome.ok
     ? valuesInWords([outcome.value])
-    : `${outcome.error instanceof MaceKenError ? outcome.error.code : "an error"}: ${outcome.error.message}`;
+    : `${outcome.error instanceof MaceKenError ? outcome.error.code : errorLabel}: ${outcome.error.message}`;
 }
 
 /** The turn that consumes a message, such as `bank.transfer("ann", 5) from shop`. */

@@ -1,12 +1,13 @@
 /**
- * Writes a made world as a module for the user to keep: the calls of the violation, or else a typical pair of calls. Its
+ * Writes a generated model as a module for the user to keep: the calls of the violation, or else a typical pair of calls. Its
  * imports are relative to the current folder. Prints nothing itself.
  */
 import { relative, resolve } from "node:path";
-import type { RaceSearch } from "../../check/made-world/find-races.ts";
+import type { RaceSearch } from "../../check/generate/find-races.ts";
+import { isTargetOf } from "../../check/generate/targets.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import type { LoadedApp } from "../command/load-world.ts";
-import { callsInWords } from "./made-world-report.ts";
+import { allLeftOut, callsInWords } from "./generated-report.ts";
 
 const isIdentifier = (name: string): boolean => /^[A-Za-z_$][\w$]*$/.test(name);
 const keyOf = (name: string): string =>
@@ -31,31 +32,28 @@ function callText({ node, service, method, args, user }: ClientCall, type: strin
 }
 
 export function worldAsModule(apps: readonly LoadedApp[], search: RaceSearch): string {
-  const { finding, offers, leftOut, scenario: { setup = [], calls = [], effectsFail = false } = {} } = search;
+  const { finding, operations, scenario: { setup = [], calls = [], effectsFail = false } = {} } = search;
   const variables = apps.map(({ name }, at) => (isIdentifier(name) ? `${name}App` : `app${at + 1}`));
   const specifier = (path: string): string =>
     relative(".", resolve(path))
       .replaceAll("\\", "/")
       .replace(/^(?!\.\.\/)/, "./");
-  const owners = new Map(offers.all.map(({ exported, node }) => [exported, node]));
+  const owners = new Map(operations.all.map(({ exportedClass, target }) => [exportedClass, target.node]));
   const typeOf = (call: ClientCall): string | undefined => {
-    const { exported } = offers.all.find(
-      ({ node, service, named }) =>
-        node === call.node && (service === undefined ? !named.includes(call.service) : service === call.service),
-    )!;
-    return owners.get(exported) === call.node ? exported : undefined;
+    const { exportedClass } = operations.all.find(({ target }) => isTargetOf(target, call))!;
+    return owners.get(exportedClass) === call.node ? exportedClass : undefined;
   };
   const typesOf = (name: string): string => {
     const types = new Set([...setup, ...calls].flatMap((call) => (call.node === name ? (typeOf(call) ?? []) : [])));
     return types.size === 0 ? "" : `, { ${Array.from(types, (type) => `type ${type}`).join(", ")} }`;
   };
-  const fails = effectsFail && offers.results.size > 0;
+  const fails = effectsFail && operations.results.size > 0;
   const outcomes = (name: string, results: readonly unknown[]): string[] => [
     ...results.map((value) => `{ ok: true, value: ${literal(value)} }`),
     ...(fails ? [`{ ok: false, error: new Rejection(${JSON.stringify(`${name} has failed`)}) }`] : []),
   ];
   const effects = Array.from(
-    offers.results,
+    operations.results,
     ([name, results]) => `    ${keyOf(name)}: () => [${outcomes(name, results).join(", ")}],`,
   );
   const client = (name: string, made: readonly ClientCall[]): string[] => [
@@ -82,7 +80,7 @@ export function worldAsModule(apps: readonly LoadedApp[], search: RaceSearch): s
     ...comments("    ", [
       "All calls that were tried:",
       ...callsInWords(search),
-      ...leftOut.map(({ what, why }) => `left out: ${what}: ${why}`),
+      ...allLeftOut(search).map(({ what, why }) => `left out: ${what}: ${why}`),
     ]),
     "  },",
     ...(effects.length === 0 ? [] : ["  effects: {", ...effects, "  },"]),

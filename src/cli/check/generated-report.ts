@@ -1,7 +1,7 @@
-/** Describes a world that `check` has made, and what was found in it, in words or as JSON. Prints nothing itself. */
+/** Describes a model that `check` has generated, and what was found in it, in words or as JSON. Prints nothing itself. */
 import { visibleText } from "../../base/visible-text.ts";
-import type { RaceSearch } from "../../check/made-world/find-races.ts";
-import { asIfOneAtATime, callInWords } from "../../check/made-world/one-at-a-time.ts";
+import type { RaceSearch } from "../../check/generate/find-races.ts";
+import { asIfOneAtATime, formatClientCall } from "../../check/generate/serializability.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { valuesInWords } from "../../sim/world/value-words.ts";
@@ -9,7 +9,7 @@ import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definitio
 import type { LoadedApp } from "../command/load-world.ts";
 
 const properties = [noHandlerThrows, everythingEnds, asIfOneAtATime];
-/** Of one argument. */
+/** How many values of one argument are shown. */
 const mostShown = 6;
 
 const block = (title: string, lines: readonly string[]): string =>
@@ -32,15 +32,19 @@ export function callsInWords({ calls }: RaceSearch): string[] {
   });
 }
 
+export function allLeftOut({ leftOut, missingValues }: RaceSearch): RaceSearch["leftOut"] {
+  return [...leftOut, ...missingValues];
+}
+
 export function reportOfSearch(
   apps: readonly LoadedApp[],
   search: RaceSearch,
   found: Counterexample | undefined,
   seconds: number,
 ): string {
-  const { offers, leftOut, scenarios, situations, states, finding } = search;
+  const { operations, scenarios, seedStates, states, finding } = search;
   const effects = Array.from(
-    offers.results,
+    operations.results,
     ([name, results]) => `the effect ${name} returns ${choices(results)}, or fails`,
   );
   const gaps = search.gaps.map(({ what, places }) => (places.length === 0 ? what : `${what} (${places.join(", ")})`));
@@ -51,17 +55,17 @@ export function reportOfSearch(
     ),
     block(
       "left out:",
-      leftOut.map(({ what, why }) => `${what}: ${why}`),
+      allLeftOut(search).map(({ what, why }) => `${what}: ${why}`),
     ),
-    `${scenarios.toLocaleString("en")} small searches from ${situations} prepared ${situations === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
+    `${scenarios.toLocaleString("en")} small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
   ].join("");
   if (found === undefined)
     return `${made}\n${block(`no violation found: ${endInWords(search)}`, properties)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
   const { setup } = finding!.scenario;
   const before =
     setup.length > mostShown
-      ? [...setup.slice(0, 3).map(callInWords), `and ${setup.length - 3} more calls`]
-      : setup.map(callInWords);
+      ? [...setup.slice(0, 3).map(formatClientCall), `and ${setup.length - 3} more calls`]
+      : setup.map(formatClientCall);
   return [
     made,
     block(`violated: ${found.property}`, [
@@ -88,7 +92,7 @@ export function jsonOfSearch(
   found: Counterexample | undefined,
   seconds: number,
 ): object {
-  const { end, isWhole, calls, offers, leftOut, situations, scenarios, states, finding } = search;
+  const { end, isWhole, calls, operations, seedStates, scenarios, states, finding } = search;
   return {
     end,
     verdict: found !== undefined ? "violated" : isWhole ? "no violation found" : "incomplete",
@@ -100,16 +104,16 @@ export function jsonOfSearch(
     madeWorld: {
       nodes: apps.map(({ name }) => name),
       properties,
-      calls: [...calls.values()].flat().map(callInWords),
+      calls: [...calls.values()].flat().map(formatClientCall),
       effects: Object.fromEntries(
-        Array.from(offers.results, ([name, results]) => [name, results.map((each) => valuesInWords([each]))]),
+        Array.from(operations.results, ([name, results]) => [name, results.map((each) => valuesInWords([each]))]),
       ),
-      leftOut,
+      leftOut: allLeftOut(search),
       bounds: search.bounds,
-      situations,
+      situations: seedStates,
       scenarios,
-      setup: finding?.scenario.setup.map(callInWords) ?? null,
-      overlapping: finding?.scenario.calls.map(callInWords) ?? null,
+      setup: finding?.scenario.setup.map(formatClientCall) ?? null,
+      overlapping: finding?.scenario.calls.map(formatClientCall) ?? null,
     },
   };
 }

@@ -1,6 +1,7 @@
 /**
- * One of the small searches of a made world, as an ordinary world: that is what a trace is made from, and what replays
- * it. Also writes it as text for a trace file, and reads it back.
+ * A scenario is one small search of a generated model: the setup of a seed state, and the calls that overlap in it. This
+ * file turns a scenario into an ordinary world, from which a trace is made and in which it is replayed. It also encodes
+ * a scenario for a trace file, and decodes it.
  */
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -12,12 +13,12 @@ import { Successors } from "../tables/model.ts";
 import type { Counterexample, TraceFile } from "../trace/counterexample.ts";
 import { traceOf } from "../trace/trace.ts";
 import { AppModel } from "../world/app-model.ts";
-import { type GivenApp, Offers } from "./offers.ts";
-import { asIfOneAtATime } from "./one-at-a-time.ts";
+import { type GivenApp, Operations } from "./operations.ts";
+import { asIfOneAtATime } from "./serializability.ts";
 import {
   type NodeApps,
   clientNames,
-  isSameAction,
+  describeActions,
   type Move,
   refined,
   setupClient,
@@ -25,9 +26,9 @@ import {
 } from "./workbench.ts";
 
 export interface Scenario {
-  /** Made one after the other, before the others. */
+  /** The calls that lead to the seed state, one after the other. */
   readonly setup: readonly ClientCall[];
-  /** One for each client. */
+  /** The overlapping calls, one for each client. */
   readonly calls: readonly ClientCall[];
   readonly effectsFail: boolean;
 }
@@ -36,38 +37,36 @@ export interface Finding {
   readonly property: string;
   readonly what: string;
   readonly scenario: Scenario;
-  /** From the birth of the nodes on. */
+  /** The moves from the birth of the nodes to the violation. */
   readonly path: readonly Move[];
 }
 
 function optionsOf(
   apps: NodeApps,
-  offers: Offers,
+  operations: Operations,
   { setup, calls, effectsFail }: Scenario,
 ): ReturnType<typeof worldOptions> {
   const clients = [
     ...calls.map((call, client) => [clientNames[client], [call]]),
     ...(setup.length === 0 ? [] : [[clientNames[setupClient], setup]]),
   ];
-  return worldOptions(apps, Object.fromEntries(clients), offers.effects(effectsFail));
+  return worldOptions(apps, Object.fromEntries(clients), operations.effects(effectsFail));
 }
 
 export function counterexampleOf(
   apps: NodeApps,
-  offers: Offers,
+  operations: Operations,
   { property, what, scenario, path }: Finding,
 ): Counterexample {
   return withTraps(() => {
-    const definition = new WorldDefinition(optionsOf(apps, offers, scenario));
+    const definition = new WorldDefinition(optionsOf(apps, operations, scenario));
     const model = new AppModel(definition, { refined });
     const successors = new Successors(model.width);
     const actions = [0];
     let state = model.initial()[0]!;
     for (const move of path) {
-      const action = [...model.actions(state)].flatMap((each, at) => (isSameAction(each, move) ? [at] : []))[
-        move.namesakes
-      ];
-      assert(action !== undefined, "a scenario has the turns of the workbench");
+      const action = describeActions(model, state).findIndex((each) => each?.id === move.id);
+      assert(action >= 0, "a scenario has the turns of the workbench");
       successors.begin(state, 0, 0);
       model.expand(state, successors);
       state = successors.row(action);
@@ -92,8 +91,8 @@ export function scenarioAsText(scenario: Scenario): string {
 }
 
 /**
- * The world in which a trace can be taken again. Its steps have their digests, so if they all do what was recorded, the
- * calls end as they did. Errors: MK_TRACE_INVALID, MK_WORLD_INVALID, MK_START_FAILED.
+ * The world in which a trace can be replayed. Each step has a digest, so if all steps match, the calls end as they did,
+ * and serializability need not be judged again. Errors: MK_TRACE_INVALID, MK_WORLD_INVALID, MK_START_FAILED.
  */
 export function worldOfTrace(
   apps: readonly GivenApp[],
@@ -102,7 +101,7 @@ export function worldOfTrace(
   const scenario = readScenario(text);
   const options = optionsOf(
     apps,
-    withTraps(() => new Offers(apps)),
+    withTraps(() => new Operations(apps)),
     scenario,
   );
   const names = clientNames.slice(0, scenario.calls.length);
@@ -118,7 +117,7 @@ function readScenario(text: string): Scenario {
     if (scenario.setup.every(isCall) && scenario.calls.every(isCall) && scenario.calls.length <= setupClient)
       return scenario;
   } catch {
-    // The same error as for other wrong content.
+    // Bytes that cannot be decoded get the same error as a scenario of the wrong form.
   }
   throw new MaceKenError("MK_TRACE_INVALID", "`scenario` of the trace is missing or has a wrong value");
 }

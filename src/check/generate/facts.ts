@@ -8,62 +8,77 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import { DeferredState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
+import type { SeenValue } from "./values.ts";
 import type { Workbench } from "./workbench.ts";
 
-/** By column, its values, sorted. */
+/** The sorted values of each column. */
 export type Facts = ReadonlyMap<string, readonly unknown[]>;
 
-/** Stand for MaceKen's own objects. The first says that the service can answer a caller later. */
+/** These symbols stand for MaceKen's own objects. The first shows that a service can answer a caller later. */
 export const promiseFact = Symbol("something to answer later");
 const timerFact = Symbol("a timer");
 const objectFact = Symbol("an object");
 
-/** Of one node. */
-const mostObjects = 5_000;
+/** The limit for the objects that are read of one node. */
+const maxObjects = 5_000;
+
+/** The column of the keys of a Map, or of the items of a Set, ends with this suffix. */
+export const keysSuffix = ".keys()";
 
 export const withoutNumbers = (text: string): string => text.replaceAll(/\d+/g, "#");
 
-export function factInWords(value: unknown): string {
-  return typeof value === "symbol"
-    ? value.description!
-    : typeof value === "string"
-      ? JSON.stringify(value)
-      : String(value);
+export function formatFact(value: unknown): string {
+  if (typeof value === "symbol") return value.description!;
+  return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
 
 export function factsOf(roots: Iterable<readonly [name: string, value: unknown]>): Map<string, unknown[]> {
   const facts = new Map<string, unknown[]>();
-  const add = (column: string, value: unknown): void =>
-    void (facts.get(column)?.push(value) ?? facts.set(column, [value]));
-  const above = new Set<unknown>();
+  const add = (column: string, value: unknown): void => {
+    const values = facts.get(column);
+    if (values === undefined) facts.set(column, [value]);
+    else values.push(value);
+  };
+  // The ancestors of the current value are skipped, which ends cycles. So are the other roots, because a service that
+  // another one refers to has its own columns.
+  const skipped = new Set<unknown>();
   let objects = 0;
   const visit = (column: string, value: unknown): void => {
-    if (typeof value === "function" || value === undefined || above.has(value)) return;
+    if (typeof value === "function" || value === undefined || skipped.has(value)) return;
     // A sentence, such as a line of a log, may quote numbers from anywhere.
     if (typeof value === "string" && value.includes(" ")) return add(column, withoutNumbers(value));
     if (typeof value !== "object" || value === null) return add(column, value);
     const leaf = leafOf(value);
     if (leaf !== undefined) return add(column, leaf);
-    if (objects++ > mostObjects) return;
-    above.add(value);
-    for (const [label, child] of childrenOfObject(value)) {
-      if (label === ".length" && Array.isArray(value)) continue;
-      const isKey = /^\.(?:keys|has)\(/.test(label);
-      const part = isKey ? ".keys()" : Array.isArray(value) ? "[]" : withoutNumbers(label);
-      visit(column + part, child);
-    }
-    above.delete(value);
+    if (objects > maxObjects) return;
+    objects++;
+    skipped.add(value);
+    for (const [label, child] of childrenOfObject(value))
+      if (label !== ".length" || !Array.isArray(value)) visit(column + columnSuffix(value, label), child);
+    skipped.delete(value);
   };
   const all = [...roots];
-  // A service that another one refers to has its own columns.
-  for (const [, value] of all) if (typeof value === "object" && value !== null) above.add(value);
+  for (const [, value] of all) if (typeof value === "object" && value !== null) skipped.add(value);
   for (const [name, value] of all) {
-    const isService = above.delete(value);
+    const isObject = skipped.has(value);
+    skipped.delete(value);
     visit(name, value);
-    if (isService) above.add(value);
+    if (isObject) skipped.add(value);
   }
-  for (const values of facts.values()) values.sort(inOrder);
+  for (const values of facts.values()) values.sort(compareFacts);
   return facts;
+}
+
+function columnSuffix(parent: object, label: string): string {
+  if (label.startsWith(".keys(") || label.startsWith(".has(")) return keysSuffix;
+  return Array.isArray(parent) ? "[]" : withoutNumbers(label);
+}
+
+/** The primitive values inside a value, each with its column. The items of an outermost array keep their order. */
+export function leavesOf(name: string, value: unknown): SeenValue[] {
+  // The items of an array would share one sorted column, so each gets a property whose name has no digits.
+  const root = Array.isArray(value) ? Object.fromEntries(value.map((each, at) => ["_".repeat(at + 1), each])) : value;
+  return [...factsOf([[name, root]])].flatMap(([where, values]) => values.map((each) => ({ where, value: each })));
 }
 
 function leafOf(value: object): unknown {
@@ -76,10 +91,12 @@ function leafOf(value: object): unknown {
     : undefined;
 }
 
-function inOrder(a: unknown, b: unknown): number {
+function compareFacts(a: unknown, b: unknown): number {
   if (typeof a === "number" && typeof b === "number") return a - b;
-  const [one, other] = [factInWords(a), factInWords(b)];
-  return one < other ? -1 : one > other ? 1 : 0;
+  const one = formatFact(a);
+  const other = formatFact(b);
+  if (one === other) return 0;
+  return one < other ? -1 : 1;
 }
 
 export function isSameColumn(one: readonly unknown[] = [], other: readonly unknown[] = []): boolean {
@@ -92,7 +109,7 @@ export function differingColumns(one: Facts, other: Facts): string[] {
   );
 }
 
-/** Remembers the facts of the states of single nodes. */
+/** Memoizes the facts of states. States with the same nodes get the same object, so facts can be compared by identity. */
 export class StateFacts {
   readonly #bench: Workbench;
   readonly #ofNodes = new Map<string, Facts>();

@@ -1,0 +1,193 @@
+/**
+ * The operations of a generated model: the messages that a client can send, with their parameters, and the results that
+ * effects can return. Also records each message, argument and result for which values cannot be generated.
+ */
+import { type Outcome, Rejection } from "../../base/rejection.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { ServiceClass } from "../../service/messages.ts";
+import type { ClientCall } from "../../sim/world/world-definition.ts";
+import { entryOf } from "../../turn/running/dispatch.ts";
+import { type Parameter, parameterWithSchema, usersOf, valuesOfParameter } from "./parameters.ts";
+import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from "./shapes.ts";
+import { Sources } from "./sources.ts";
+import { type CallTarget, servicesToCall, targetsOf } from "./targets.ts";
+import { combinations, type Hints, noHints, valuesOfShape } from "./values.ts";
+
+export interface GivenApp {
+  readonly name: string;
+  /** The path of the app's module. */
+  readonly file: string;
+  readonly app: AppDefinition;
+}
+
+export interface Operation {
+  /** A name such as `bank/bank.transfer`, or `carts/*.add` for a keyed service. */
+  readonly name: string;
+  readonly target: CallTarget;
+  readonly method: string;
+  /** The name of the service's class, if the app's module exports it. */
+  readonly exportedClass: string | undefined;
+  readonly parameters: readonly Parameter[];
+  readonly literals: readonly unknown[];
+  /** The list is empty if the service does not read the user. */
+  readonly users: readonly unknown[];
+  /** Whether a guard may make the caller wait. */
+  readonly defers: boolean;
+}
+
+/** A line of the report. The search never reads these texts. */
+export interface LeftOut {
+  readonly what: string;
+  readonly why: string;
+}
+
+/** The limit for the calls of one operation in one state, for each user. */
+const maxCalls = 24;
+/** The limit for the successful results of one effect. Each result multiplies the runs. */
+const maxResults = 4;
+
+export class Operations {
+  readonly all: Operation[] = [];
+  /** The successful results of each effect, by its name. */
+  readonly results = new Map<string, readonly unknown[]>();
+  /** The methods that services call on each other. The search adds those that it observes. */
+  readonly internalMethods = new Set<string>();
+  /** The messages that cannot be called at all, and the effects without any result, by name. */
+  readonly #leftOut = new Map<string, string>();
+  /** The arguments and results of which some or all values cannot be generated, by name. */
+  readonly #missingValues = new Map<string, string>();
+  readonly #uncallable: { readonly method: string; readonly isForPeers: boolean }[] = [];
+
+  /** Errors: MK_START_FAILED. */
+  constructor(apps: readonly GivenApp[]) {
+    const called: { readonly caller: ServiceClass; readonly method: string }[] = [];
+    for (const { name: node, file, app } of apps) {
+      const sources = new Sources(file);
+      for (const target of targetsOf(node, app)) {
+        for (const method of sources.calledMethods(target.type.name)) called.push({ caller: target.type, method });
+        for (const method of Object.keys(target.type.messages ?? {})) this.#addMessage(target, method, sources);
+      }
+      for (const effect of Object.keys(app.effects)) this.#addEffect(effect, sources.result(effect));
+    }
+    // The syntax tree does not tell the receiver of a call. The names of built-in methods and of the caller's own messages
+    // probably belong to an ordinary object, such as a Map.
+    for (const { caller, method } of called) {
+      const isBuiltIn = [Map, Set, Array, String].some((each) => method in each.prototype);
+      const isOwn = this.all.some((operation) => operation.target.type === caller && operation.method === method);
+      if (!isBuiltIn && !isOwn) this.internalMethods.add(method);
+    }
+  }
+
+  get leftOut(): LeftOut[] {
+    return Array.from(this.#leftOut, ([what, why]) => ({ what, why }));
+  }
+
+  get missingValues(): LeftOut[] {
+    return Array.from(this.#missingValues, ([what, why]) => ({ what, why }));
+  }
+
+  isInternal({ method }: Operation): boolean {
+    return this.internalMethods.has(method);
+  }
+
+  /** Whether the apps have a message that neither a generated client nor one of the services sends. */
+  hasUnreachableMessage(): boolean {
+    return this.#uncallable.some(({ method, isForPeers }) => !isForPeers || !this.internalMethods.has(method));
+  }
+
+  /** The outcomes of the effects, in the form in which a world declares them. */
+  effects(mayFail: boolean): Record<string, () => Outcome<unknown>[]> {
+    const outcomesOf = (name: string, results: readonly unknown[]): Outcome<unknown>[] => {
+      const outcomes = results.map((value): Outcome<unknown> => ({ ok: true, value }));
+      if (mayFail) outcomes.push({ ok: false, error: new Rejection(`${name} has failed`) });
+      return outcomes;
+    };
+    return Object.fromEntries(Array.from(this.results, ([name, results]) => [name, () => outcomesOf(name, results)]));
+  }
+
+  #addMessage(target: CallTarget, method: string, sources: Sources): void {
+    const { node, label, type } = target;
+    const name = `${node}/${label}.${method}`;
+    const entry = entryOf(type, method);
+    const leaveOut = (why: string): void => {
+      this.#leftOut.set(name, why);
+      this.#uncallable.push({ method, isForPeers: entry?.from === "peers" });
+    };
+    if (entry === undefined) return leaveOut("the class has no such method");
+    if (entry.from === "peers") return leaveOut("it is for peers only, so it runs only when a node sends it");
+
+    const literals = sources.literals(type.name, method);
+    const declared = sources.parameters(type.name, method);
+    const withSchemas = entry.args?.map((schema, at) => parameterWithSchema(schema, declared?.[at], literals));
+    const parameters = withSchemas ?? declared ?? untypedParameters(type, method);
+    const firstUnknown = parameters.findIndex(({ shape }) => !isKnown(shape));
+    for (const [at, { shape }] of parameters.entries()) {
+      const what = formatArgument({ name, parameters }, at);
+      if (at !== firstUnknown && !isKnown(shape)) this.#missingValues.set(what, "it has no schema and no type");
+      this.#noteUnsupported(what, shape);
+    }
+    if (firstUnknown >= 0)
+      return leaveOut(`argument ${firstUnknown + 1} has no schema, and no type from which a value can be made`);
+
+    this.all.push({
+      name,
+      target,
+      method,
+      exportedClass: sources.exports(type.name) ? type.name : undefined,
+      parameters,
+      literals,
+      users: usersOf(sources.user(type.name)),
+      defers: entry.otherwise === "defer",
+    });
+  }
+
+  #addEffect(name: string, shape: ValueShape): void {
+    const what = `the result of the effect ${name}`;
+    const results = valuesOfShape(shape, "result", noHints);
+    if (results.length === 0) {
+      this.results.set(name, [undefined]);
+      this.#leftOut.set(what, "it has no return type that can be read, so it is undefined");
+      return;
+    }
+    // One result is enough if the program has nothing to branch on.
+    this.results.set(name, results.slice(0, hasChoice(shape) ? maxResults : 1));
+    this.#noteUnsupported(what, shape);
+  }
+
+  #noteUnsupported(what: string, shape: ValueShape): void {
+    const constructs = unsupportedIn(shape);
+    if (constructs.length > 0) this.#missingValues.set(what, `no values are made for: ${constructs.join(", ")}`);
+  }
+}
+
+/** Without the source of a method, only the number of its parameters is known. */
+function untypedParameters(type: ServiceClass, method: string): Parameter[] {
+  const { length } = (type.prototype as Record<string, () => unknown>)[method]!;
+  return Array.from({ length }, () => ({ name: "", shape: unknownShape }));
+}
+
+/** The calls of an operation that are worth trying with these hints, the most promising first. */
+export function callsToTry(operation: Operation, ofState: Omit<Hints, "literals">): ClientCall[] {
+  const { target, method, parameters, literals, users } = operation;
+  const hints = { ...ofState, literals };
+  const lists = [servicesToCall(target, hints), ...parameters.map((each) => valuesOfParameter(each, hints))];
+  return combinations(lists, maxCalls).flatMap(([service, ...args]) => {
+    const call = { node: target.node, service: service as string, method, args };
+    return users.length === 0 ? [call] : users.map((user) => ({ ...call, user }));
+  });
+}
+
+/** The arguments of an operation whose schemas refuse every value that can be generated without a state. */
+export function refusedArguments(operation: Operation): LeftOut[] {
+  const hints = { ...noHints, literals: operation.literals };
+  return operation.parameters.flatMap((parameter, at) =>
+    valuesOfParameter(parameter, hints).length > 0
+      ? []
+      : [{ what: formatArgument(operation, at), why: "its schema refuses every value that was tried" }],
+  );
+}
+
+function formatArgument({ name, parameters }: Pick<Operation, "name" | "parameters">, at: number): string {
+  const parameter = parameters[at]!.name;
+  return `argument ${at + 1}${parameter === "" ? "" : ` (${parameter})`} of ${name}`;
+}

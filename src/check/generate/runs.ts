@@ -1,0 +1,107 @@
+/**
+ * Follows all runs from a state of the workbench to their ends, by a bounded breadth-first search. Either the calls overlap
+ * in every way, or they come one at a time: a call or a timer then begins only when all work of the previous one is over.
+ * This file does not judge the ends.
+ */
+import type { Move, StartedEffect, Workbench } from "./workbench.ts";
+
+/** A state, and a shortest path to it. */
+export interface Reached {
+  readonly state: Int32Array;
+  readonly path: readonly Move[];
+  /** The effects that were started on the path. */
+  readonly effects: readonly StartedEffect[];
+}
+
+export interface Runs {
+  /** The states in which nothing is in progress and nobody waits. Timers and calls that were not made yet may be left. */
+  readonly settled: Reached[];
+  /** The states in which all calls were made, a client waits, and nothing can happen that would end the wait. */
+  readonly stuck: Reached[];
+  /** The states in which a handler has thrown. */
+  readonly failed: Reached[];
+  /** Whether there were too many states to follow all runs. */
+  readonly isCut: boolean;
+}
+
+export const maxTimersPerRun = 4;
+/** Serial runs may fire one more timer, so that they can do whatever overlapping runs do. */
+const maxTimersPerSerialRun = maxTimersPerRun + 1;
+const maxStates = 3_000;
+/** For how many turns periodic timers get the chance to answer a waiting client. */
+const maxPeriodicTurns = 100;
+
+interface SearchNode extends Reached {
+  readonly firedTimers: number;
+  /** In a serial run, the timers that were set before the current call began, and so are no part of its work. */
+  readonly olderTimers: readonly string[];
+}
+
+export function runsFrom(bench: Workbench, start: Int32Array, order: "overlapping" | "one at a time"): Runs {
+  const runs: Runs = { settled: [], stuck: [], failed: [], isCut: false };
+  const isSerial = order === "one at a time";
+  const maxTimers = isSerial ? maxTimersPerSerialRun : maxTimersPerRun;
+  const queue: SearchNode[] = [{ state: start, path: [], effects: [], firedTimers: 0, olderTimers: [] }];
+  const visited = new Set<string>();
+  for (const at of queue) {
+    if (bench.model.failureIn(at.state) !== undefined) {
+      runs.failed.push(at);
+      continue;
+    }
+    const all = bench.moves(at.state);
+    const isWaiting = bench.waitingClients(at.state).length > 0;
+    if (!isWaiting && !all.some(isWorkInProgress)) runs.settled.push(at);
+    if (isWaiting && (all.length === 0 || (bench.model.isQuiet(at.state) && staysWaiting(bench, at.state)))) {
+      runs.stuck.push(at);
+      continue;
+    }
+    const { moves, olderTimers } = isSerial ? serialMoves(all, at, isWaiting) : { moves: all, olderTimers: [] };
+    for (const move of moves) {
+      const firedTimers = at.firedTimers + (move.kind === "timer" ? 1 : 0);
+      if (firedTimers > maxTimers) continue;
+      const effects = move.effects.length === 0 ? at.effects : [...at.effects, ...move.effects];
+      const effectNames = effects.map(({ name }) => name).sort();
+      const key = `${move.to.join()} ${firedTimers} ${olderTimers.join()} ${effectNames.join()}`;
+      if (visited.has(key)) continue;
+      if (visited.size >= maxStates) return { ...runs, isCut: true };
+      visited.add(key);
+      queue.push({ state: move.to, path: [...at.path, move], effects, firedTimers, olderTimers });
+    }
+  }
+  return runs;
+}
+
+function isWorkInProgress({ kind }: Move): boolean {
+  return kind !== "timer" && kind !== "call";
+}
+
+/** While a call is in progress, a serial run takes only the moves that belong to it. Between calls it may take any move. */
+function serialMoves(
+  all: readonly Move[],
+  { olderTimers }: SearchNode,
+  isWaiting: boolean,
+): { readonly moves: readonly Move[]; readonly olderTimers: readonly string[] } {
+  const timerKey = ({ node, handler }: Move): string => `${node} ${handler}`;
+  const work = all.filter(isWorkInProgress);
+  const timers = all.filter(({ kind }) => kind === "timer");
+  const ownTimers = timers.filter((timer) => !olderTimers.includes(timerKey(timer)));
+  const isInProgress = work.length > 0 || (isWaiting && ownTimers.length > 0);
+  return isInProgress
+    ? { moves: [...work, ...ownTimers], olderTimers }
+    : { moves: all, olderTimers: timers.map(timerKey) };
+}
+
+/** Whether periodic timers answer no client in many turns. If the program reads the clock, they may still do so later. */
+function staysWaiting(bench: Workbench, from: Int32Array): boolean {
+  const waiting = bench.waitingClients(from);
+  let state = from;
+  for (let turn = 0; turn < maxPeriodicTurns && !bench.model.notes.has("clock"); turn++) {
+    const moves = bench.moves(state);
+    const move = moves.find(({ kind }) => kind !== "timer") ?? moves[turn % moves.length];
+    if (move === undefined || bench.model.failureIn(move.to) !== undefined) return false;
+    state = move.to;
+    const stillWaiting = bench.waitingClients(state);
+    if (waiting.some((client) => !stillWaiting.includes(client))) return false;
+  }
+  return !bench.model.notes.has("clock");
+}
