@@ -20,7 +20,7 @@ import type { SearchNotes } from "./verdict/search-notes.ts";
 import type { AppModel } from "./world/app-model.ts";
 import { shortName } from "../heap/classes/class-record.ts";
 
-/** How far a closer search goes: states, and work on the objects of nodes. */
+/** The limits of a closer search, in states and in work on the objects of nodes. */
 const closer = { maxStates: 10_000, maxWork: 1_500_000 } as const;
 
 const covering: Refinements = { order: true, restarts: true };
@@ -34,7 +34,7 @@ interface Pass {
   readonly handlers: readonly string[];
 }
 
-/** Errors: those of `check`. */
+/** Throws the same errors as `check`. */
 export async function explore(definition: WorldDefinition, options: CheckOptions & WatchOptions): Promise<CheckResult> {
   const remove = installTraps();
   try {
@@ -54,7 +54,7 @@ export async function explore(definition: WorldDefinition, options: CheckOptions
           : { ...first.refined, ...sampling, bounded: [], ...(notes.has("clock") ? { time: true } : {}) };
       const next = await pass({ ...bounds, refined });
       const isComplete = next.result.end === "complete";
-      // A complete search has seen all that the ones before have seen.
+      // The gaps of earlier searches are dropped after a complete search, because it has seen all that they have seen.
       next.notes.add(notes, !isComplete);
       next.notes.take(notes, "symmetry");
       ({ notes } = next);
@@ -103,7 +103,10 @@ async function passOf(
   }
 }
 
-/** Each variable is reported once in a process, so an earlier search may have seen it. `known`: those from before this one. */
+/**
+ * Records the module variables that handlers write. Each is reported once in a process, so an earlier search may have
+ * seen it. `known` has those from before this search.
+ */
 function noteModuleWrites({ nodes, notes }: AppModel, known: ReadonlySet<string>): void {
   if (moduleWrites.size === 0) return;
   const classes = nodes.flatMap(({ states }) =>

@@ -20,20 +20,20 @@ import { idOf, shapeIn } from "../../heap/objects/mark.ts";
 import { isFixed } from "../../heap/objects/shapes.ts";
 
 export interface CanonicalForm {
-  /** One line an object, so that two forms can be compared line by line. */
+  /** The text has one line for each object, so that two forms can be compared line by line. */
   readonly text: string;
 }
 
-/** One object of a state. Its text has a mark for each of its children. */
+/** The form of one object of a state. The text has a placeholder for each child of the object. */
 export interface ObjectForm extends CanonicalForm {
-  /** The keys of a Map, Set or plain object as the program has them, if they are not in order. */
+  /** The keys of a Map, Set or plain object in the program's order, if that differs from the sorted order. */
   readonly order: string;
   readonly children: readonly object[];
 }
 
 /**
- * Replaces names in a text, for worlds whose nodes or clients are interchangeable. The numbers of calls and requests say who is
- * called or who calls, so a form with replaced names has none.
+ * Replaces names in a text, for worlds whose nodes or clients are interchangeable. The numbers of calls and requests
+ * reveal the callee or the caller, so a form with replaced names omits them.
  */
 export type Rename = (text: string) => string;
 
@@ -41,14 +41,14 @@ export interface FormOptions {
   readonly rename?: Rename;
 }
 
-/** Leaves out volatile fields. */
+/** Writes the canonical form of a state, without its volatile fields. */
 export function canonicalForm(root: object, { rename }: FormOptions = {}): CanonicalForm {
   return { text: new ObjectForms(root, rename).all() };
 }
 
 export class ObjectForms {
   readonly #rename: Rename | undefined;
-  /** Given while all objects are written. */
+  /** The number of each object. The map exists only while a whole state is written. */
   #numbers: Map<object, number> | undefined;
   #queue: object[] = [];
   #order = "";
@@ -73,7 +73,7 @@ export class ObjectForms {
     return text;
   }
 
-  /** `volatiles`: the volatile fields that count, with their values. */
+  /** `volatiles` lists the volatile fields that belong to the form, with their values. */
   describe(object: object, volatiles: readonly (readonly [name: string, value: unknown])[]): ObjectForm {
     this.#queue = [];
     this.#order = "";
@@ -82,7 +82,9 @@ export class ObjectForms {
     return { text, order: this.#order, children: this.#queue };
   }
 
-  /** The parts of an object, without their order, and without the numbers in MaceKen's own objects. */
+  /**
+   * Lists the entries of an object for a comparison that ignores their order, and the numbers in MaceKen's own objects.
+   */
   loosely(
     object: object,
     volatiles: readonly (readonly [name: string, value: unknown])[],
@@ -131,7 +133,8 @@ export class ObjectForms {
     }
     let number = this.#numbers.get(value);
     if (number === undefined) {
-      number = this.#queue.push(value) - 1;
+      number = this.#queue.length;
+      this.#queue.push(value);
       this.#numbers.set(value, number);
     }
     return `@${number}`;
@@ -146,7 +149,8 @@ export class ObjectForms {
     const isDictionary = prototype === Object.prototype || prototype === null;
     let text = record?.name ?? (prototype as { constructor?: { name?: string } } | null)?.constructor?.name ?? "null";
     if (Object.isFrozen(object)) text += " frozen";
-    // The heap's shape says that it has nothing but its elements, and the text below would be the same.
+    // This is a fast path: the heap's shape shows that the object has nothing but its elements, so the code below would
+    // give the same text.
     const shape = shapeIn(object);
     const isBare = shape !== undefined && idOf(object) > 0 && isFixed(shape);
     if (isBare && shape.kind === "denseArray") {
@@ -166,7 +170,7 @@ export class ObjectForms {
       text += ` ${this.#slot(object.buffer)} ${object.byteOffset} ${object.byteLength}`;
     for (const { info } of record?.withPrivates ?? []) {
       const { names } = info!.privates!;
-      info!.privates!.get(object).forEach((value, i) => (text += ` ${names[i]}:${this.#slot(value)}`));
+      for (const [i, value] of info!.privates!.get(object).entries()) text += ` ${names[i]}:${this.#slot(value)}`;
     }
     return text + this.#properties(object, record, isDictionary);
   }
@@ -248,17 +252,17 @@ export function keysOfView(view: ArrayBufferView): (string | symbol)[] {
   return Reflect.ownKeys(view).filter((key) => typeof key !== "string" || !/^\d+$/.test(key));
 }
 
-/** A key or an address must not look like the end of one part and the beginning of the next. */
+/** Quotes a key or an address, so that its characters cannot be mistaken for separators. */
 function quoted(text: string): string {
   return /[\s:"]/.test(text) ? JSON.stringify(text) : text;
 }
 
-/** It does no harm if a field of the program looks the same: it is only not compared. */
+/** A field of the program may match too. That is harmless, because the field is then merely not compared. */
 function isCallNumber(key: string | symbol, value: unknown): boolean {
   return (key === "call" || key === "request") && typeof value === "number";
 }
 
-/** The property that tells nothing about the object. */
+/** Names the property that the form omits because it does not distinguish one object from another. */
 function leftOut(object: object): string | undefined {
   if (object instanceof TimerState) return "id";
   if (object instanceof EffectState) return "key";

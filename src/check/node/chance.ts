@@ -11,10 +11,13 @@ import type { SearchNotes } from "../verdict/search-notes.ts";
 const almostOne = 1 - 2 ** -53;
 const usual = [0.25, 0.75];
 const ends = [0, almostOne];
-/** They give each result of `Math.floor(random() * n)` up to n = 7. */
+/** These numbers produce every result of `Math.floor(random() * n)` for n up to 7. */
 const spread = [0, 0.14, 0.28, 0.42, 0.56, 0.7, 0.84, almostOne];
 
-/** How many numbers one call gets at most, and from how many combinations on a turn gets fewer, or only one. */
+/**
+ * These limits keep the combinations of a turn few: one call gets a bounded set of numbers, and fewer or only one as
+ * the combinations multiply.
+ */
 const limits = {
   usual: { numbers: 10, combinations: 256 },
   close: { numbers: 100, combinations: 256 },
@@ -24,7 +27,7 @@ const limits = {
 interface Drawn {
   readonly chosen: number;
   readonly options: number;
-  /** Undefined for `choose`. */
+  /** The numbers that a call of `random` may return. A call of `choose` has none. */
   numbers: readonly number[] | undefined;
 }
 
@@ -35,7 +38,7 @@ export class Chance {
   #asked = 0;
   #combinations = 1;
 
-  /** `isClose`: more numbers are tried. */
+  /** With `isClose`, more numbers are tried for each call. */
   constructor(notes: SearchNotes, isClose: boolean) {
     this.#notes = notes;
     this.#isClose = isClose;
@@ -46,13 +49,13 @@ export class Chance {
     this.again();
   }
 
-  /** Starts again with the same combination. */
+  /** Rewinds, so that the turn can run again with the same combination. */
   again(): void {
     this.#asked = 0;
     this.#combinations = 1;
   }
 
-  /** `place`: the line that draws it. */
+  /** `place` is the line of the program that draws the number. */
   random(place: ProgramPlace | undefined): number {
     let numbers = place && coveringNumbers(place);
     const most = this.#isClose ? limits.close : limits.usual;
@@ -68,16 +71,19 @@ export class Chance {
     return numbers[this.#draw(numbers.length, numbers)]!;
   }
 
-  /** An integer from 0 up to, but not including, `options`. */
+  /** Returns an integer from 0 up to, but not including, `options`. */
   choose(options: number): number {
     return this.#draw(options, undefined);
   }
 
   #draw(options: number, numbers: readonly number[] | undefined): number {
-    return (this.#drawn[this.#asked++] ??= { chosen: 0, options, numbers }).chosen;
+    const at = this.#asked;
+    this.#asked++;
+    this.#drawn[at] ??= { chosen: 0, options, numbers };
+    return this.#drawn[at].chosen;
   }
 
-  /** What the turn has drawn; empty if nothing. */
+  /** Describes what the turn has drawn. The text is empty if it has drawn nothing. */
   get words(): string {
     let words = "";
     for (let at = 0; at < this.#asked; at++) {
@@ -92,7 +98,7 @@ export class Chance {
     return words;
   }
 
-  /** Goes on to the next combination; false when all were tried. */
+  /** Advances to the next combination. Returns false when all have been tried. */
   next(): boolean {
     this.#drawn.length = this.#asked;
     this.again();
@@ -106,7 +112,7 @@ export class Chance {
 }
 
 const draw = String.raw`(?:this\.turn|turn|Math)\.random\(\)`;
-/** The number is a whole operand of the comparison. */
+/** Matches a comparison in which the random number is a whole operand. */
 const compared = new RegExp(
   String.raw`(?:^|[(,?:]|[^=!<>]=|=>|&&|\|\||\breturn)\s*${draw}\s*[<>]=?\s(0?\.\d+(?=\s*[;),?&|]))?`,
 );
@@ -114,14 +120,17 @@ const scaled = new RegExp(String.raw`Math\.floor\((?:${draw} \* (\d+)|(\d+) \* $
 
 const byPlace = new WeakMap<ProgramPlace, readonly number[] | undefined>();
 
-/** Numbers among which is one for each thing that this line can make of a random number; undefined if that is not known. */
+/**
+ * Returns a number for each outcome that this line can derive from a random number, or undefined if the outcomes are
+ * not known.
+ */
 function coveringNumbers(place: ProgramPlace): readonly number[] | undefined {
   if (!byPlace.has(place)) byPlace.set(place, numbersFor(sourceOf(place)[place.line - 1] ?? ""));
   return byPlace.get(place);
 }
 
 function numbersFor(line: string): readonly number[] | undefined {
-  // At the beginning of a line, it may continue a sum.
+  // A call at the beginning of a line may continue a sum from the line before, so its use is not known.
   if (line.split(/\brandom\b/).length !== 2 || new RegExp(String.raw`^\s*${draw}`).test(line)) return undefined;
   const comparison = compared.exec(line);
   if (comparison !== null) {

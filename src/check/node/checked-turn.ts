@@ -1,6 +1,6 @@
 /**
- * What a handler gets in a search: `this.turn`, the clock and random numbers. Notes each use that the search does not cover,
- * with its line, as the table in gaps.ts says.
+ * Provides `this.turn`, the clock and random numbers to a handler during a search. Records each use that the search
+ * does not cover, with its line, according to the table in gaps.ts.
  */
 import { assert } from "../../base/assert.ts";
 import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
@@ -11,27 +11,30 @@ import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Chance } from "./chance.ts";
 import { nativeDefineProperty } from "../../heap/objects/own-properties.ts";
 
-/** So many uses in each handler are traced to their lines: a stack takes longer than many a handler. */
+/**
+ * Only this many uses in each handler are traced to their lines, because capturing a stack takes longer than most
+ * handlers.
+ */
 const looksInHandler = 50;
 
 type Method = (...args: unknown[]) => unknown;
 
 export class CheckedTurn implements TrappedTurn {
-  /** Node time of the turn that runs, and its handler. */
+  /** The node time of the running turn. The next field is its handler. */
   now = 0;
   handler = "";
   /** Whether the program has read the clock since this was set to false. */
   readsClock = false;
-  /** Lines that ask for an effect, by its name. */
+  /** The lines that request an effect, by the effect's name. */
   readonly effectPlaces = new Map<string, Set<string>>();
-  /** Lines that set a periodic timer, by its method. */
+  /** The lines that set a periodic timer, by the timer's method. */
   readonly timerPlaces = new Map<string, Set<string>>();
   readonly #notes: SearchNotes;
   readonly #chance: Chance;
   readonly #looks = new Map<string, number>();
   /** The timers whose `dueAt` is an accessor now, each with its value. */
   readonly #watchedTimers = new Map<TimerState, () => number>();
-  /** MaceKen's own code runs, whose libraries may look at the clock. */
+  /** Whether MaceKen's own code is running. Its libraries may read the clock, which is no gap. */
   #isInside = false;
 
   constructor(notes: SearchNotes, chance: Chance) {
@@ -48,12 +51,15 @@ export class CheckedTurn implements TrappedTurn {
     return this.#chance.random(programPlace());
   }
 
-  /** The next time of a schedule is found by a library, outside of `this.turn`. */
+  /**
+   * Tells the program's reads of the clock from those of the library that computes the next time of a schedule outside
+   * of `this.turn`.
+   */
   #isOfProgram(): boolean {
     return !/[/\\]croner[/\\]/.test(programPlace()?.file ?? "");
   }
 
-  /** The handler sends a message to a node that the world does not have. */
+  /** Records that the handler sends a message to a node that the world does not have. */
   sendsToAbsent(node: string): void {
     this.#notes.gap("absent", node, this.#place(`to ${node}`)?.name);
   }
@@ -93,7 +99,10 @@ export class CheckedTurn implements TrappedTurn {
     this.watchTimer(timer);
   }
 
-  /** Who reads when a timer is due reads the clock. The heap stores no accessors, so `releaseTimers` must come before a commit. */
+  /**
+   * Watches `dueAt`, because reading it is a way to read the clock. The heap stores no accessors, so `releaseTimers`
+   * must come before a commit.
+   */
   watchTimer(timer: TimerState): void {
     if (this.#watchedTimers.has(timer)) return;
     let { dueAt } = timer;
@@ -101,7 +110,10 @@ export class CheckedTurn implements TrappedTurn {
       if (isCalledByProgram(get)) this.#used("clock");
       return dueAt;
     };
-    nativeDefineProperty(timer, "dueAt", { get, set: (value: number) => (dueAt = value) });
+    const set = (value: number): void => {
+      dueAt = value;
+    };
+    nativeDefineProperty(timer, "dueAt", { get, set });
     this.#watchedTimers.set(timer, () => dueAt);
   }
 

@@ -1,6 +1,6 @@
 /**
- * Gives a number to each state of a client: how many calls it has made, and which answers it has got. A client makes
- * one call after the other, so it waits if it has fewer answers than calls.
+ * Interns the states of clients as numbers. A state says how many calls the client has made, and which answers it has
+ * got. A client makes one call after the other, so it waits if it has fewer answers than calls.
  */
 import { assert } from "../../base/assert.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -54,7 +54,7 @@ export class ClientStates {
     return this.#states[state]!.answers.map((outcome) => this.outcome(outcome));
   }
 
-  /** The state of a client that is as far as this one, but has got other answers. */
+  /** Returns the state of a client that has made the same number of calls, but has got other answers. */
   withAnswers(state: number, replace: (outcome: number) => number): number {
     const { made, answers } = this.#states[state]!;
     return this.#numberOf({ made, answers: answers.map(replace) });
@@ -69,14 +69,16 @@ export class ClientStates {
     if (known !== undefined) return known;
     const payload = readPayload(this.#payloads.payloadOf(number));
     assert(payload.kind === "outcome", "an answer is an outcome");
-    return (this.#outcomes[number] = payload.outcome);
+    this.#outcomes[number] = payload.outcome;
+    return payload.outcome;
   }
 
   #numberOf(state: ClientState): number {
     const key = keyOf(state);
     const known = this.#numbers.get(key);
     if (known !== undefined) return known;
-    const number = this.#states.push(state) - 1;
+    const number = this.#states.length;
+    this.#states.push(state);
     this.#numbers.set(key, number);
     return number;
   }

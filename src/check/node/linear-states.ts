@@ -20,9 +20,9 @@ import type { ClientCall, LinearizableProperty } from "../../sim/world/world-def
 
 interface LinearState {
   readonly explanations: readonly Explanation[];
-  /** Calls that may still happen although their clients wait no longer, as their node was lost. */
+  /** The calls whose node was lost. They may still take effect although their clients no longer wait. */
   readonly lost: ReadonlyMap<number, ModelCall>;
-  /** Why there is no explanation. */
+  /** The reason why no order of the calls explains the answers. */
   readonly what?: string;
 }
 
@@ -32,7 +32,7 @@ export class LinearStates {
   readonly #run: ModelRun;
   readonly #states: LinearState[] = [];
   readonly #numbers = new Map<string, number>();
-  /** Before the first answer. */
+  /** The state of the property before the first answer. */
   readonly first: number;
 
   constructor({ name, model }: LinearizableProperty) {
@@ -50,7 +50,7 @@ export class LinearStates {
     return this.#states[state]!.what;
   }
 
-  /** The state after the call `id` of those that wait was answered. */
+  /** Returns the state after the waiting call `id` has been answered. */
   answered(
     state: number,
     waiting: ReadonlyMap<number, ModelCall>,
@@ -84,7 +84,11 @@ export class LinearStates {
     const { explanations, lost, what = "" } = state;
     const key = `${explanations.map(explanationKey).sort().join("; ")} | ${[...lost.keys()].join(" ")} ${what}`;
     let number = this.#numbers.get(key);
-    if (number === undefined) this.#numbers.set(key, (number = this.#states.push(state) - 1));
+    if (number === undefined) {
+      number = this.#states.length;
+      this.#states.push(state);
+      this.#numbers.set(key, number);
+    }
     return number;
   }
 }

@@ -46,7 +46,7 @@ import { ProgramObjects } from "./program-objects.ts";
 import type { Refinements } from "../tables/refinements.ts";
 import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
 
-/** Node time at birth, ms. */
+/** The node time at birth, in milliseconds. */
 const standingTimeMs = 1_700_000_000_000;
 
 const writer = new Writer(64 * 1024);
@@ -59,23 +59,29 @@ export interface NodePorts {
   /** Whether the search swaps nodes or clients. */
   readonly isSymmetric: boolean;
   readonly app: AppDefinition;
-  /** Undefined for a node in one piece. */
+  /** The part of a sharded node, or undefined for a node in one piece. */
   readonly part: NodePart | undefined;
   readonly chance: Chance;
   readonly turn: CheckedTurn;
   readonly notes: SearchNotes;
   readonly refined: Refinements;
-  /** Numbers for the forms of objects, and the zones of timers: the same for all ways in which the node can be born. */
+  /**
+   * The numbers of the forms of objects. All births of the node share them, and the zones of timers too, so that their
+   * states can be compared.
+   */
   readonly forms: Map<string, number>;
   readonly orders: TimerOrders;
 }
 
 /** What a search keeps of a node beside its heap. */
 interface Beside {
-  /** New calls get numbers above this one: outcomes of abandoned calls with lower numbers may still be on their way. */
+  /**
+   * New calls get numbers above this one, because outcomes of abandoned calls with lower numbers may still be on their
+   * way.
+   */
   readonly floor: number;
   readonly timers: TimerOrder;
-  /** How many restarts have left a trace. */
+  /** How many restarts have changed the state. */
   readonly restarts: number;
   /** The keyed services that have not noticed the last restart yet. */
   readonly asleep: readonly string[];
@@ -85,17 +91,17 @@ interface Beside {
 export interface NodeMoment extends Beside {
   readonly node: LoadedNode;
   readonly images: readonly Image[];
-  /** The same for states that count as one. */
+  /** States that count as equal have the same key. */
   readonly key: string;
 }
 
 /** The result of a turn. */
 export interface RanTurn {
   readonly outputs: TurnOutputs;
-  /** What the handler threw; usually undefined. */
+  /** The error that the handler threw, if any. */
   readonly error: unknown;
   readonly to: NodeMoment;
-  /** The timer that was set first has fired, or was cancelled. */
+  /** Whether the timer that was set first has fired or was cancelled. */
   readonly endsOldestTimer: boolean;
 }
 
@@ -106,20 +112,20 @@ export class LoadedNode {
   readonly #ofProgram: ProgramObjects;
   #images: ObjectImages | undefined;
   #first: NodeMoment | undefined;
-  /** The state that is shown, or in which the running turn began. */
+  /** The extra data of the state that the objects are in, or in which the running turn began. */
   #beside: Beside;
   #hasVolatiles = false;
   /** The largest id in use among timers, messages of the node to itself, deferred requests and dead letters. */
   #lastId = 0;
   /** Numbers of the calls that may still be answered. */
   readonly #calls = new Set<number>();
-  /** Those of them whose answer something in the node waits for. */
+  /** The calls whose answer something in the node waits for. */
   #waiting: ReplyState[] = [];
-  /** Those of them that other nodes have to answer. */
+  /** The awaited calls that other nodes have to answer. */
   #elsewhere: number[] = [];
   /** The origin of the running request, if its number is free. */
   #unanswered: { call: number } | undefined;
-  /** The timers to which more than the node's table refers. */
+  /** The timers that an object other than the node's table refers to. */
   #heldTimers: TimerState[] = [];
   #timerIds: readonly number[] = none;
   #asleep: readonly string[] = none;
@@ -145,7 +151,9 @@ export class LoadedNode {
       watchMember: (facade, key) => turn.readMember(facade, key),
       awake: {
         has: (service) => this.#asleep.length === 0 || !this.#asleep.includes(nameOf(service)),
-        add: (service) => (this.#asleep = this.#asleep.filter((each) => each !== nameOf(service))),
+        add: (service) => {
+          this.#asleep = this.#asleep.filter((each) => each !== nameOf(service));
+        },
       },
       maxDeferred,
       maxSuspended,
@@ -191,7 +199,8 @@ export class LoadedNode {
   #begin(): NodeMoment {
     declareTables(this.#heap, this.state);
     this.#images = new ObjectImages(this.state, this.#ports.forms, this.#ports.refined.order === true, this.#ofProgram);
-    return (this.#first = this.#taken(-1, 0));
+    this.#first = this.#taken(-1, 0);
+    return this.#first;
   }
 
   get state(): NodeState {
@@ -206,7 +215,7 @@ export class LoadedNode {
     return this.#images!.work;
   }
 
-  /** Node time, ms. */
+  /** The node time in milliseconds. */
   get #now(): number {
     return (this.#ports.refined.time === true ? this.state.clock?.now : undefined) ?? standingTimeMs;
   }
@@ -216,8 +225,8 @@ export class LoadedNode {
   }
 
   /**
-   * Gives objects of the program back as they were after birth, so that another search can use them. Showing a state takes
-   * them again.
+   * Resets the program's objects to their state after birth, so that another search can use them. Showing a state
+   * claims them again.
    */
   release(): void {
     this.endTurn();
@@ -227,7 +236,7 @@ export class LoadedNode {
     this.#images!.leave();
   }
 
-  /** To be called when a turn may have been ended in the middle. */
+  /** Cleans up after a turn that may have been interrupted. */
   endTurn(): void {
     this.#ports.turn.releaseTimers();
     if (isTurnOpen() && this.#heap.isOpen) this.#heap.undo();
@@ -235,7 +244,7 @@ export class LoadedNode {
     this.#images!.leave();
   }
 
-  /** How far the clock can go on before a timer is due, ms. */
+  /** How many milliseconds the clock can advance before a timer is due. */
   get untilTimerMs(): number {
     let until = Infinity;
     for (const { dueAt } of this.state.timers.values()) until = Math.min(until, dueAt - this.#now - 1);
@@ -244,7 +253,7 @@ export class LoadedNode {
 
   /** Puts the node into a state for a turn. */
   open(moment: NodeMoment): void {
-    // Properties and guards may have filled caches.
+    // Properties and guards may have filled volatile caches, so the objects may differ from their images.
     this.#images!.show(moment.images, this.#hasVolatiles);
     this.#ofProgram.beforeTurn(moment.images);
     this.#beside = moment;
@@ -271,12 +280,13 @@ export class LoadedNode {
         this.#waiting.push(object);
         if (object.node !== "") this.#elsewhere.push(object.call);
       }
-      // Also one that has fired: the program may still cancel it.
+      // A timer that has fired keeps its id too, because the program may still cancel it.
       else if (object instanceof TimerState) this.#lastId = Math.max(this.#lastId, object.id);
       else if (isLocalOrigin(object)) calls.add(withoutFinalMark(object.call));
     }
     for (const message of state.local.values()) if ("call" in message) calls.add(withoutFinalMark(message.call));
-    // Also if nothing waits for it: its outcome must not answer another call.
+    // The number of an effect's call stays in use even if nothing waits for it, because its outcome must not answer
+    // another call.
     if (state.effects.size > 0) for (const { call } of state.effects.values()) calls.add(call);
     this.#timerIds = [...state.timers.keys()];
     for (const table of [state.local, state.deferred, state.dead])
@@ -323,14 +333,15 @@ export class LoadedNode {
     let call = first + length * Math.max(0, Math.ceil((this.#beside.floor + 1 - first) / length));
     while (this.#calls.has(call)) call += length;
     this.#calls.add(call);
-    // Otherwise its answer would go to the new call. Written as in `#setAgain`.
+    // The running request gives up its number, or its answer would go to the new call. As in `#setAgain`, the heap does
+    // not notice the write.
     if (this.#unanswered !== undefined && withoutFinalMark(this.#unanswered.call) === call) this.#unanswered.call = 0;
     return call;
   }
 
   /**
-   * Makes all calls to that node that wait for an answer fail with MK_PEER_LOST. Answers to its own earlier calls go
-   * nowhere from now on. Only inside a system turn.
+   * Fails all waiting calls to that peer with MK_PEER_LOST, and discards the answers to the peer's own earlier calls
+   * from now on. It may only be called inside a system turn.
    */
   losePeer(peer: string): void {
     touch(getOrCreateHistory(this.state, peer)).begun++;
@@ -339,8 +350,8 @@ export class LoadedNode {
 
   /**
    * Runs a turn, after `open`. In production, a turn whose handler throws may be tried again later. Here its input is
-   * parked at once (it becomes a dead letter, or only its caller gets the error), because a later try is the same as another
-   * order of turns. `laterMs`: how much time passes before it.
+   * parked at once (it becomes a dead letter, or only its caller gets the error), because a later try is the same as
+   * another order of turns. `laterMs` is the time that passes before the turn.
    */
   run(input: TurnInput, handler: string, isRetried: boolean, laterMs: number): RanTurn {
     const { state } = this;
@@ -365,11 +376,11 @@ export class LoadedNode {
     return this.#ran(result.outputs, error, fired, settled);
   }
 
-  /** The node's process ends and starts again, after `open`. */
+  /** Simulates a restart of the node's process. `open` must have been called. */
   restart(moment: NodeMoment): RanTurn {
     const { state } = this;
     this.#images!.leave();
-    // Without volatile fields, the key says as much.
+    // Without volatile fields, the state's key already shows whether the restart changes anything.
     const before = this.#hasVolatiles ? canonicalForm(state).text : undefined;
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
     const work = { bringUpToDate() {}, unset: new Map(), adoptIncarnation() {}, lost: [], resumed: [] };
@@ -411,7 +422,10 @@ export class LoadedNode {
     return { outputs, error, to: this.#taken(fired, settled, restarts), endsOldestTimer };
   }
 
-  /** The state after a turn. `fired`: the place of its timer. `settled`: the call whose outcome it has consumed. */
+  /**
+   * Captures the state after a turn. `fired` is the index of the turn's timer, and `settled` the call whose outcome it
+   * has consumed.
+   */
   #taken(fired: number, settled: number, moreRestarts = 0): NodeMoment {
     const key: number[] = [];
     const images = this.#images!.take(key);
@@ -425,7 +439,7 @@ export class LoadedNode {
       )
         floor = Math.max(floor, withoutFinalMark(call));
     const { nodes, isSymmetric } = this.#ports;
-    // It must not lie between the numbers of two nodes that are swapped.
+    // The floor is rounded up, because it must not separate the call numbers of two nodes that are swapped.
     if (isSymmetric) floor = Math.ceil(floor / nodes.length) * nodes.length;
     const { timers: table } = this.state;
     if (table.size > 0 || this.#timerIds.length > 0)
@@ -444,10 +458,12 @@ export class LoadedNode {
       see(object);
       return add.call(dirty, object, before, shape);
     };
-    return () => void Reflect.deleteProperty(dirty, "add");
+    return () => {
+      Reflect.deleteProperty(dirty, "add");
+    };
   }
 
-  /** Such as `auction.bids`. */
+  /** Returns the path to an object, such as `auction.bids`. */
   pathTo(object: object): string {
     return this.#heap.pathTo(this.state, (value) => value === object)?.path ?? "a message to the node itself";
   }
@@ -471,13 +487,16 @@ export class LoadedNode {
    */
   #passTime(timer: TimerState | undefined, laterMs: number): void {
     const clock: { now: number } | undefined = this.#ports.refined.time === true ? this.state.clock : undefined;
-    // Written as in `#setAgain`.
+    // As in `#setAgain`, the heap does not notice these writes.
     if (clock !== undefined) clock.now = Math.max(clock.now, timer?.dueAt ?? 0) + laterMs;
     if (timer !== undefined && timer.periodMs !== 0)
       this.#setAgain(timer, clock === undefined ? this.#now : timer.dueAt);
   }
 
-  /** Changes a timer as if it had been set last. Only outside of a turn, because the heap does not notice the change. */
+  /**
+   * Changes a timer as if it had been set last. The heap does not notice the change, so this must happen outside of a
+   * turn.
+   */
   #setAgain(timer: TimerState, dueAt: number): void {
     const { timers } = this.state;
     timer.dueAt = dueAt;
@@ -486,7 +505,7 @@ export class LoadedNode {
     Map.prototype.set.call(timers, timer.id, timer);
   }
 
-  /** A turn number that is not in the key of any pending effect: these keys contain the number of the turn. */
+  /** Returns a turn number that no pending effect has, because the key of an effect contains the number of its turn. */
   #freeTurnNumber(): number {
     let last = 1;
     for (const key of this.state.effects.keys()) last = Math.max(last, Number(key.split(".").at(-2)));
@@ -498,7 +517,10 @@ export function hasRestartHook(service: object): boolean {
   return methodOf(service, "restarted") !== undefined;
 }
 
-/** While a volatile field is made again, the stack has the first line of its class. */
+/**
+ * Finds the line that declares a volatile field. While the field is initialised again, the stack only shows the first
+ * line of its class.
+ */
 function placeOfField(name: string): string | undefined {
   const place = programPlace();
   return (
@@ -521,7 +543,7 @@ function isLocalOrigin(object: object): object is { readonly call: number } {
 
 let keyBytes = Buffer.allocUnsafe(1024);
 
-/** Seven bits to a character. */
+/** Encodes numbers as a short string, with seven bits in each character (a varint). */
 function keyOf(numbers: readonly number[]): string {
   if (keyBytes.length < numbers.length * 5) keyBytes = Buffer.allocUnsafe(numbers.length * 10);
   let length = 0;

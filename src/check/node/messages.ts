@@ -1,12 +1,12 @@
 /**
- * Gives numbers to messages and to the queues between nodes, so that equal ones have the same number. A queue is stored
- * as its first message and the number of the queue behind that; 0 is the empty queue. Ken's channels are consumed in
- * order (K4), so a queue is a complete description of a channel.
+ * Interns messages and the queues between nodes as numbers (hash consing), so that equal ones have the same number. A
+ * queue is stored as its first message and the number of the queue behind that; 0 is the empty queue. Ken's channels
+ * are consumed in order (K4), so a queue is a complete description of a channel.
  */
 import { assert } from "../../base/assert.ts";
 import { PairTable } from "../tables/pair-table.ts";
 
-/** Gives numbers to payloads, so that equal ones have the same. */
+/** Interns payloads, so that equal payloads have the same number. */
 export class PayloadTable {
   readonly #payloads: Uint8Array[] = [];
   readonly #numbers = new Map<string, number>();
@@ -14,7 +14,11 @@ export class PayloadTable {
   numberOf(payload: Uint8Array): number {
     const key = bytesKey(payload);
     let number = this.#numbers.get(key);
-    if (number === undefined) this.#numbers.set(key, (number = this.#payloads.push(payload) - 1));
+    if (number === undefined) {
+      number = this.#payloads.length;
+      this.#payloads.push(payload);
+      this.#numbers.set(key, number);
+    }
     return number;
   }
 
@@ -24,7 +28,7 @@ export class PayloadTable {
 }
 
 export class MessageTable extends PayloadTable {
-  /** By queue: its first message, and the queue behind that. */
+  /** The first message of each queue. The next field has the rest of each queue. */
   readonly #heads: number[] = [-1];
   readonly #tails: number[] = [0];
   readonly #queues = new PairTable();
@@ -56,14 +60,15 @@ export class MessageTable extends PayloadTable {
   #queue(head: number, tail: number): number {
     const known = this.#queues.get(head, tail);
     if (known >= 0) return known;
-    const queue = this.#heads.push(head) - 1;
+    const queue = this.#heads.length;
+    this.#heads.push(head);
     this.#tails.push(tail);
     this.#queues.set(head, tail, queue);
     return queue;
   }
 }
 
-/** Bytes as a string, one character a byte: equal bytes have equal keys. */
+/** Converts bytes to a string with one character for each byte, so that they can be the key of a Map. */
 export function bytesKey(bytes: Uint8Array): string {
   let key = "";
   for (let at = 0; at < bytes.length; at += 4096) key += String.fromCharCode(...bytes.subarray(at, at + 4096));

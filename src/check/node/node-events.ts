@@ -18,21 +18,25 @@ export type NodeEvent =
   /** The oldest message of the node to itself. */
   | { readonly kind: "local" }
   | { readonly kind: "deferred" }
-  /** A timer, by its place among all. `isLate`: long after it was due. */
+  /** A timer fires. `place` is its index among all timers, and `isLate` means that it fires long after it was due. */
   | { readonly kind: "timer"; readonly place: number; readonly isLate?: true }
   | { readonly kind: "restart" }
   | { readonly kind: "effect"; readonly place: number; readonly outcome: Outcome<unknown> }
-  /** A peer has restarted with other data: calls that wait for its answer fail. */
+  /** A peer has restarted with other data, so calls that wait for its answer fail. */
   | { readonly kind: "lost"; readonly peer: string };
 
-/** Gives numbers to events. Those with equal keys get the same number. */
+/** Interns events, so that events with equal keys have the same number. */
 export class EventTable {
   readonly all: NodeEvent[] = [];
   readonly #numbers = new Map<string, number>();
 
   numberOf(event: NodeEvent, key: string): number {
     let number = this.#numbers.get(key);
-    if (number === undefined) this.#numbers.set(key, (number = this.all.push(event) - 1));
+    if (number === undefined) {
+      number = this.all.length;
+      this.all.push(event);
+      this.#numbers.set(key, number);
+    }
     return number;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Gives a number to each state of one node. States with the same canonical form (canonical-form.ts), which also agree in
- * what a search keeps beside the heap, have the same number.
+ * Interns the states of one node as numbers. States have the same number if they have the same canonical form
+ * (canonical-form.ts), and agree in what a search keeps beside the heap.
  */
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -8,7 +8,10 @@ import type { LoadedNode, NodeMoment, NodePorts } from "./loaded-node.ts";
 
 export class NodeStates {
   readonly ports: NodePorts;
-  /** Set by `add`: the place of an object whose keys are in another order than in the state that it was taken for. */
+  /**
+   * `add` sets this to the index of an object whose keys are in another order than in the equal state that was already
+   * known, or to -1.
+   */
   reordered = -1;
   readonly #numbers = new Map<string, number>();
   readonly #moments: NodeMoment[] = [];
@@ -27,7 +30,8 @@ export class NodeStates {
     if (known === undefined) {
       this.reordered = -1;
       this.#numbers.set(key, this.#moments.length);
-      return this.#moments.push(moment) - 1;
+      this.#moments.push(moment);
+      return this.#moments.length - 1;
     }
     const first = this.#moments[known]!.images;
     this.reordered = images.findIndex(({ order }, at) => order !== first[at]!.order);
@@ -38,14 +42,17 @@ export class NodeStates {
     return this.#moments[state]!;
   }
 
-  /** The node in this state. It must only be read, and only until another state of the node is viewed or a turn runs. */
+  /**
+   * Returns the node in this state. The node may only be read, and only until another of its states is viewed or a turn
+   * runs.
+   */
   view(state: number): LoadedNode {
     const moment = this.#moments[state]!;
     moment.node.show(moment);
     return moment.node;
   }
 
-  /** For whoever needs two states at once. */
+  /** Copies a state, for callers that need two states at once. */
   copy(state: number): NodeState {
     return ownCopy(this.view(state).state);
   }

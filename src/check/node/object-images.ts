@@ -1,9 +1,9 @@
 /**
- * Keeps the states of a node, and puts its live objects into any of them. A state is a list of images, one for each object
- * that can be reached. States share the images of what they have in common, so going from one to another writes only the
- * objects that differ. Loading a snapshot for each turn took ten times as long as the turn.
+ * Keeps the states of a node with structural sharing, and puts its live objects into any of them. A state is a list of
+ * images, one for each reachable object. States share the images of what they have in common, so going from one to
+ * another writes only the objects that differ. Loading a snapshot for each turn took ten times as long as the turn.
  *
- * Every change can be taken back, because the heap refuses to freeze an object that persists.
+ * Every change can be undone, because the heap refuses to freeze an object that persists.
  */
 import { asRecovered } from "../../heap/classes/encoded-values.ts";
 import { noteUndo } from "../../heap/changes/barrier.ts";
@@ -25,9 +25,9 @@ export class Cell {
   readonly object: object;
   image: Image | undefined;
   first: Image | undefined;
-  /** Equal to that of the node while the object is in the state that is shown. */
+  /** The stamp equals the node's stamp while the object belongs to the current state. */
   stamp = 0;
-  /** Its place in that state. */
+  /** The index of the object in the current state. */
   place = 0;
 
   constructor(object: object) {
@@ -41,23 +41,26 @@ export interface Image {
   readonly shape: Shape | undefined;
   readonly way: Way;
   readonly content: readonly unknown[];
-  /** Only for `anyObject`: the attributes of its properties. */
+  /** The attributes of the object's properties. Only `anyObject` records them. */
   readonly descriptors: readonly PropertyDescriptor[] | undefined;
-  /** Equal for objects with the same canonical form, not counting their children. */
+  /** Objects have the same form if their canonical forms are equal apart from their children. */
   readonly form: number;
-  /** Its keys, if they are not in the order in which the form has them. */
+  /** The object's keys, if their order differs from that in the form. */
   readonly order: string;
   readonly children: readonly Cell[];
-  /** Those of them that are timers. */
+  /** The children that are timers. */
   readonly timers: readonly TimerState[];
-  /** Its volatile fields, and those of them that are not part of the image. */
+  /** The object's volatile fields. The next field has those that the image cannot hold. */
   readonly volatiles: readonly KeptVolatile[];
   readonly opaque: readonly KeptVolatile[];
 }
 
 export interface ImageWatch {
   made(image: Image): void;
-  /** A turn has stored an object that is known from another state, and was not in the state before the turn. */
+  /**
+   * Reports that a turn has stored an object which is known from another state, and was not in the state before the
+   * turn.
+   */
   returned(first: Image, now: Image): void;
 }
 
@@ -71,7 +74,7 @@ const none: readonly never[] = [];
 const isTimer = (object: object): object is TimerState => object instanceof TimerState;
 
 export class ObjectImages {
-  /** How many objects were looked at: a measure of work that is the same on every machine. */
+  /** The number of objects that were visited. This measure of work is the same on every machine. */
   work = 0;
   readonly #cells = new WeakMap<object, Cell>();
   readonly #root: Cell;
@@ -82,7 +85,7 @@ export class ObjectImages {
   #stamp = 1;
   #shown: readonly Image[] | undefined;
 
-  /** `numbers`: of the forms so far, for all nodes whose keys are compared. */
+  /** `numbers` has the numbers of the known forms. All nodes whose keys are compared must share it. */
   constructor(root: object, numbers: Map<string, number>, keepsOrder: boolean, watch?: ImageWatch) {
     this.#watch = watch;
     this.#root = this.#cellOf(root);
@@ -91,61 +94,76 @@ export class ObjectImages {
     this.#keepsOrder = keepsOrder;
   }
 
-  /** The state that the objects are in. Adds to `key` numbers that are the same for states with the same canonical form. */
+  /**
+   * Captures the current state of the objects. Appends numbers to `key` that are the same for states with the same
+   * canonical form.
+   */
   take(key: number[]): readonly Image[] {
-    const stamp = ++this.#stamp;
+    this.#stamp++;
+    const stamp = this.#stamp;
     const cells = [this.#root];
     const images: Image[] = [];
     let returned: readonly Cell[] = none;
     this.#root.stamp = stamp;
     for (let at = 0; at < cells.length; at++) {
       const cell = cells[at]!;
-      const image =
-        cell.image !== undefined && isUnchanged(cell.image) ? cell.image : (cell.image = this.#imageOf(cell));
+      if (cell.image === undefined || !isUnchanged(cell.image)) cell.image = this.#imageOf(cell);
+      const { image } = cell;
       images.push(image);
       key.push(image.form);
       for (const child of image.children) {
         if (child.stamp !== stamp) {
           if (child.stamp !== stamp - 1 && child.stamp !== 0) returned = [...returned, child];
           child.stamp = stamp;
-          child.place = cells.push(child) - 1;
+          child.place = cells.length;
+          cells.push(child);
         }
         key.push(child.place);
       }
     }
     for (const { first, image } of returned) this.#watch?.returned(first!, image!);
     this.work += images.length;
-    return (this.#shown = images);
+    this.#shown = images;
+    return images;
   }
 
-  /** `isDoubtful`: something may have changed the objects since they were last shown or taken. */
+  /**
+   * Puts the objects into a state. `isDoubtful` means that something may have changed them since they were last shown
+   * or taken.
+   */
   show(images: readonly Image[], isDoubtful = false): void {
     if (images === this.#shown && !isDoubtful) return;
-    const [before, stamp] = [isDoubtful || this.#shown === undefined ? -1 : this.#stamp, ++this.#stamp];
+    const before = isDoubtful || this.#shown === undefined ? -1 : this.#stamp;
+    this.#stamp++;
+    const stamp = this.#stamp;
     for (const image of images) {
       const { cell } = image;
       if (cell.image !== image || (cell.stamp !== before && !isUnchanged(image))) restore(image);
       cell.stamp = stamp;
     }
-    // Loops over collections find their places again.
+    // The collections were rewritten, so suspended loops over them must find their positions again.
     noteUndo();
     this.#shown = images;
   }
 
-  /** The objects are about to change. */
+  /** Notes that the objects are about to change. */
   leave(): void {
     this.#shown = undefined;
   }
 
   #cellOf(object: object): Cell {
     let cell = this.#cells.get(object);
-    if (cell === undefined) this.#cells.set(object, (cell = new Cell(object)));
+    if (cell === undefined) {
+      cell = new Cell(object);
+      this.#cells.set(object, cell);
+    }
     return cell;
   }
 
   #imageOf(cell: Cell): Image {
     const { object } = cell;
-    const [id, shape] = [idOf(object), shapeIn(object)];
+    const id = idOf(object);
+    const shape = shapeIn(object);
     const way = wayOf(object, id > 0 ? shape : undefined);
     const record = way === anyObject ? classOfInstance(object) : undefined;
     const volatiles = record === undefined || record.volatiles.size === 0 ? none : volatileFieldsOf(record);
@@ -159,7 +177,10 @@ export class ObjectImages {
     );
     const whole = this.#keepsOrder ? text + order : text;
     let form = this.#numbers.get(whole);
-    if (form === undefined) this.#numbers.set(whole, (form = this.#numbers.size));
+    if (form === undefined) {
+      form = this.#numbers.size;
+      this.#numbers.set(whole, form);
+    }
     const image: Image = {
       cell,
       id,
@@ -183,7 +204,7 @@ export class ObjectImages {
 
 function isUnchanged({ cell: { object }, shape, way, content }: Image): boolean {
   if (shapeIn(object) !== shape) return false;
-  // Most tables of a node are empty.
+  // This is a fast path, because most tables of a node are empty.
   if (way === plainMap && content.length === 0) return (object as Map<unknown, unknown>).size === 0;
   const now = way === plainArray ? (object as unknown[]) : way.read(object);
   if (now.length !== content.length) return false;
@@ -191,7 +212,7 @@ function isUnchanged({ cell: { object }, shape, way, content }: Image): boolean 
   return true;
 }
 
-/** For an object that is not in the state that is shown. */
+/** Restores an object that does not belong to the current state. */
 export function putBack(image: Image): void {
   if (!isUnchanged(image)) restore(image);
 }
@@ -200,7 +221,8 @@ function restore(image: Image): void {
   const { cell, id, shape, way } = image;
   const { object } = cell;
   const before = shapeIn(object);
-  // Without its mark, the barrier lets it be written. The quick ways do not pass the barrier.
+  // The write barrier allows writes to an object without its mark, so the mark is removed for a while. The fast paths
+  // bypass the barrier.
   const isMarkedAgain = way === anyObject || before !== shape || idOf(object) !== id;
   if (isMarkedAgain && before !== undefined) unmark(object);
   if (before !== shape && (way === plainArray || way === plainMap || way === plainSet)) makeBare(object, shape!);
@@ -210,7 +232,7 @@ function restore(image: Image): void {
   cell.image = image;
 }
 
-/** Takes away what an array, a Map or a Set has got beside its elements. */
+/** Removes the extra properties that an array, a Map or a Set has got beside its elements. */
 function makeBare(object: object, { kind }: Shape): void {
   const { prototype } = kind === "map" ? Map : kind === "set" ? Set : Array;
   if (Object.getPrototypeOf(object) !== prototype) nativeTrySetPrototypeOf(object, prototype);
@@ -252,8 +274,11 @@ const withPrivates: Way = {
   write(object, { content, shape }) {
     restoreUsual(object, content, shape!);
     let at = shape!.keys.length;
-    for (const { info } of shape!.record!.withPrivates)
-      info!.privates!.set(object, content.slice(at, (at += info!.privates!.names.length)));
+    for (const { info } of shape!.record!.withPrivates) {
+      const end = at + info!.privates!.names.length;
+      info!.privates!.set(object, content.slice(at, end));
+      at = end;
+    }
   },
 };
 
@@ -269,7 +294,9 @@ const plainArray: Way = {
 const plainMap: Way = {
   read(object) {
     const content: unknown[] = [];
-    Map.prototype.forEach.call(object, (value, key) => void content.push(key, value));
+    Map.prototype.forEach.call(object, (value, key) => {
+      content.push(key, value);
+    });
     return content;
   },
   write: (object, { content }) => writeMap(object, content, 0),
@@ -278,7 +305,9 @@ const plainMap: Way = {
 const plainSet: Way = {
   read(object) {
     const content: unknown[] = [];
-    Set.prototype.forEach.call(object, (value) => void content.push(value));
+    Set.prototype.forEach.call(object, (value) => {
+      content.push(value);
+    });
     return content;
   },
   write: (object, { content }) => writeSet(object, content, 0),
@@ -294,7 +323,7 @@ function writeSet(set: object, content: readonly unknown[], from: number): void 
   for (let at = from; at < content.length; at++) Set.prototype.add.call(set, content[at]);
 }
 
-/** The bytes of a view are in its buffer. */
+/** Lists the keys of an object. The elements of a view are omitted, because its buffer holds them. */
 function keysOf(object: object): (string | symbol)[] {
   if (ArrayBuffer.isView(object)) return keysOfView(object);
   const keys = Reflect.ownKeys(object);
@@ -303,7 +332,10 @@ function keysOf(object: object): (string | symbol)[] {
   return isTracked ? keys.filter((key) => !isTrackingMethod(Reflect.get(object, key))) : keys;
 }
 
-/** Its prototype, each property with its value, private fields, and last what a built-in has inside. */
+/**
+ * The general way records the prototype, each property with its value, the private fields, and last the internal
+ * content of a built-in object.
+ */
 const anyObject: Way = {
   read(object) {
     const content: unknown[] = [Object.getPrototypeOf(object)];
@@ -325,17 +357,20 @@ const anyObject: Way = {
     const keys = keysOf(object);
     let same = 0;
     while (same < descriptors.length && keys[same] === content[1 + 2 * same]) same++;
-    // Of a view, `Reflect.deleteProperty` would count as a write to its buffer.
+    // On a view, `Reflect.deleteProperty` would count as a write to its buffer.
     for (let at = keys.length - 1; at >= same; at--)
       if (ArrayBuffer.isView(object)) delete (object as unknown as Record<string | symbol, unknown>)[keys[at]!];
       else Reflect.deleteProperty(object, keys[at]!);
-    // The program may have frozen what is only in a volatile field.
+    // An object that only a volatile field refers to may have been frozen by the program.
     if (!Object.isFrozen(object))
       for (const [at, descriptor] of descriptors.entries())
         nativeDefineProperty(object, content[1 + 2 * at] as string, descriptor);
     let at = 1 + 2 * descriptors.length;
-    for (const { info } of classOfInstance(object)?.withPrivates ?? none)
-      info!.privates!.set(object, content.slice(at, (at += info!.privates!.names.length)));
+    for (const { info } of classOfInstance(object)?.withPrivates ?? none) {
+      const end = at + info!.privates!.names.length;
+      info!.privates!.set(object, content.slice(at, end));
+      at = end;
+    }
     for (const { name, access } of volatiles) {
       if (name.startsWith("#")) access?.set(object, content[at]);
       at++;

@@ -15,24 +15,24 @@ interface Constant {
   readonly first: Image;
   readonly nodes: Set<string>;
   isChanged: boolean;
-  /** Makes it a constant of the program again. */
+  /** Registers the object as a constant of the program again. */
   remember(): void;
 }
 
-/** By model. */
+/** The constants that each model has stored. */
 const constantsOf = new WeakMap<object, Map<object, Constant>>();
 
 export class ProgramObjects implements ImageWatch {
   readonly #heap: Heap;
   readonly #node: string;
   readonly #constants: Map<object, Constant>;
-  /** For each constant that this heap refers to, a function that makes it do so again. */
+  /** For each constant that this heap refers to, a function that restores the reference. */
   readonly #references = new Map<object, () => void>();
   /** The first images of objects that turns have taken from outside of the state more than once. */
   readonly #taken = new Set<Image>();
   #refused: object | undefined;
 
-  /** `model`: any object that the nodes of one model have in common. */
+  /** `model` is any object that all nodes of one model share. */
   constructor(heap: Heap, node: string, model: object) {
     this.#heap = heap;
     this.#node = node;
@@ -59,11 +59,11 @@ export class ProgramObjects implements ImageWatch {
   returned(first: Image, now: Image): void {
     if (this.#taken.has(first)) return;
     this.#taken.add(first);
-    // The turn that has stored it first has also changed it, so nobody knows what it was like before.
+    // The turn that first stored the object has also changed it, so its original content is not known.
     if (now.id > 0 && now.form !== first.form) this.#refused ??= first.cell.object;
   }
 
-  /** To be called before a turn, when the node is in the state with these images. */
+  /** Must be called before a turn, when the node is in the state with these images. */
   beforeTurn(images: readonly Image[]): void {
     for (const first of this.#taken) if (!images.some(({ cell }) => cell === first.cell)) putBack(first);
     for (const [object, refer] of this.#references) {
@@ -73,7 +73,7 @@ export class ProgramObjects implements ImageWatch {
     }
   }
 
-  /** To be called after a turn. Errors: MK_VALUE_NOT_PERSISTENT. */
+  /** Must be called after a turn. Errors: MK_VALUE_NOT_PERSISTENT. */
   afterTurn(pathTo: (object: object) => string): void {
     if (this.#refused === undefined) return;
     const path = pathTo(this.#refused);

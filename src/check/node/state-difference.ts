@@ -15,10 +15,10 @@ import { DeferredState, ReplyState, TimerState, type NodeState } from "../../tur
 import { whoWaitsFor } from "../../turn/running/who-waits.ts";
 import { canonicalForm } from "./canonical-form.ts";
 
-/** The most lines for one turn. Further changes are only counted. */
+/** The maximum number of lines for one turn. Further changes are only counted. */
 const mostLines = 40;
 const shownWidth = 80;
-/** In longer arrays, items are compared by their places alone. */
+/** The items of longer arrays are compared only by index. */
 const mostCompared = 100;
 
 export function stateDifference(before: NodeState, after: NodeState): string[] {
@@ -38,11 +38,15 @@ function compare(path: string, before: unknown, after: unknown, lines: string[],
     return;
   }
   let compared = seen.get(before);
-  if (compared === undefined) seen.set(before, (compared = new Set()));
+  if (compared === undefined) {
+    compared = new Set();
+    seen.set(before, compared);
+  }
   if (compared.has(after)) return;
   compared.add(after);
   if (Array.isArray(before) && Array.isArray(after) && compareLengths(path, before, after, lines)) return;
-  const [was, is] = [childrenByLabel(before), childrenByLabel(after)];
+  const was = childrenByLabel(before);
+  const is = childrenByLabel(after);
   for (const [label, value] of is) {
     const old = was.get(label);
     if (old === undefined && !was.has(label)) lines.push(`${path}${label}: ${leafText(value)}, new`);
@@ -51,7 +55,7 @@ function compare(path: string, before: unknown, after: unknown, lines: string[],
   for (const [label, value] of was) if (!is.has(label)) lines.push(`${path}${label}: gone, was ${leafText(value)}`);
 }
 
-/** If only items were removed from the middle of an array, or put there: says so, and returns true. */
+/** If items were only inserted into an array or only removed from it, reports that and returns true. */
 function compareLengths(path: string, before: unknown[], after: unknown[], lines: string[]): boolean {
   const [short, long] = before.length < after.length ? [before, after] : [after, before];
   const more = long.length - short.length;
@@ -71,7 +75,10 @@ function isSame(before: unknown, after: unknown): boolean {
     : leafText(before) === leafText(after);
 }
 
-/** What a service keeps to answer later, to cancel a timer and the like: its fields are MaceKen's own. */
+/**
+ * Describes one of MaceKen's own objects, such as a deferred answer or a timer, whose fields would mean nothing to the
+ * reader.
+ */
 function ownText(value: unknown): string | undefined {
   if (value instanceof DeferredState) {
     const { origin, settled } = value;
@@ -110,7 +117,7 @@ function leafText(value: unknown): string {
   return printView(view, "", shownWidth).replaceAll(/\s*\n\s*/g, " ");
 }
 
-/** What the node's tables hold, in words. */
+/** Describes the pending work in the node's tables. */
 function pendingOf(state: NodeState): string[] {
   const lines: string[] = [];
   for (const { service, method, periodMs, timetable } of state.timers.values())

@@ -8,9 +8,9 @@ import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { LoadedNode, type NodePorts, type NodeMoment } from "./loaded-node.ts";
 
 export interface StoredNode {
-  /** Made from the node's data directory. It is only read, not run. */
+  /** The kernel that was loaded from the node's data directory. It is only read and never run. */
   readonly kernel: Kernel;
-  /** Node time of its last turn, ms. */
+  /** The node time of the last stored turn, in milliseconds. */
   readonly nowMs: number;
 }
 
@@ -21,7 +21,8 @@ export interface StoredNode {
 export function loadStoredNode(ports: NodePorts, { kernel, nowMs }: StoredNode): NodeMoment {
   if (kernel.view.options.name !== ports.name)
     throw invalidWorld(`the data directory given for ${ports.name} belongs to ${kernel.view.options.name}`);
-  const [stored, declared] = [kernel.view.state.part?.count ?? 1, ports.part?.count ?? 1];
+  const stored = kernel.view.state.part?.count ?? 1;
+  const declared = ports.part?.count ?? 1;
   if (stored !== declared)
     throw invalidWorld(
       `the data of ${ports.name} were written with \`parts: ${stored}\`, but the world has ${declared}`,

@@ -1,28 +1,28 @@
 /**
- * Which timer of a node can fire next. A node fires its timers in the order in which they are due, and any time may pass
- * between two turns. So a search keeps no times, but bounds on their differences: a zone (Dill 1989).
+ * Decides which timers of a node can fire next. A node fires its timers in the order in which they are due, and any
+ * time may pass between two turns. So a search keeps no times, but a zone: a difference bound matrix (Dill 1989).
  *
  * A timer of a second beside one of a day would make 86,400 zones. So a timer that is far from due is not counted down,
- * unless the search is exact. That allows orders which cannot happen, and never hides one that can.
+ * unless the search is exact. This over-approximation allows orders which cannot happen, and never hides one that can.
  */
 import type { TimerState } from "../../turn/state/node-state.ts";
 import { nextTime } from "../../turn/state/timetable.ts";
 
-/** A timer is far from due if another one can fire more than so many times before it. */
+/** A timer is far from due if another timer can fire more than this many times before it. */
 const horizon = 10;
-/** Of more timers than these, only the order in which they were set is kept. */
+/** If a node has more timers than this, only the order in which they were set is kept. */
 const mostTimers = 24;
 /** Times are whole milliseconds. `x < c` is kept as `x <= c - strict`. */
 const strict = 0.5;
 
 /** A timer after a turn. */
 export interface TimerChange {
-  /** Its place before the turn; -1 if the turn has set it. */
+  /** The timer's index before the turn, or -1 if the turn has set it. */
   readonly from: number;
-  /** The least and the most time from one firing to the next; 0 if it fires once. */
+  /** The minimum time from one firing to the next, or 0 if the timer fires once. The next field is the maximum. */
   readonly least: number;
   readonly most: number;
-  /** If the turn has set it: when it is due, from now; undefined for a time of day. */
+  /** The delay of a timer that the turn has set. It is undefined for a time of day. */
   readonly delay: number | undefined;
   /** Of timers that are due together, the one with the lowest rank fires first. */
   readonly rank: number;
@@ -30,25 +30,25 @@ export interface TimerChange {
 
 interface Known {
   readonly rank: number;
-  /** The most time that it can be from due. */
+  /** The maximum time until the timer is due. */
   readonly span: number;
   readonly period: number;
-  /** Periodic timers that one turn has set keep in step: the place of the first of them. */
+  /** Periodic timers that one turn has set stay in phase. This is the index of the first of them. */
   readonly start: number;
 }
 
 export class TimerOrder {
-  /** Equal zones have the same. */
+  /** Equal zones have the same number. */
   readonly number: number;
   readonly timers: readonly Known[];
   /**
-   * Row i, column j: the most by which time i is later than time j. Time 0 is now, the others are when the timers are
-   * due. Empty if there are too many timers.
+   * The entry in row i and column j is the maximum by which time i is later than time j. Time 0 is now, and the others
+   * are the times at which the timers are due. The matrix is empty if there are too many timers.
    */
   readonly bounds: readonly number[];
-  /** The places of the timers that can fire next. */
+  /** The indexes of the timers that can fire next. */
   readonly due: readonly number[];
-  /** By what a turn has done to the timers. */
+  /** The memoized successors of this zone, by what a turn has done to the timers. */
   readonly next = new Map<string, TimerOrder>();
 
   constructor(number: number, timers: readonly Known[], bounds: readonly number[]) {
@@ -70,7 +70,7 @@ export class TimerOrder {
   }
 }
 
-/** The most by which a timer that fires first is due after the other. */
+/** Returns the maximum by which the timer that fires first may be due after the other one. */
 function tie(timers: readonly Known[], first: number, other: number): number {
   return timers[first]!.rank < timers[other]!.rank ? 0 : -strict;
 }
@@ -81,7 +81,7 @@ function sum(one: number, other: number): number {
 
 /** The zones of one node. */
 export class TimerOrders {
-  /** Whether a zone allows more than is possible. */
+  /** Whether any zone allows orders that cannot happen. */
   isLoose = false;
   readonly #isExact: boolean;
   readonly #all = new Map<string, TimerOrder>();
@@ -91,13 +91,16 @@ export class TimerOrders {
     this.#isExact = isExact;
   }
 
-  /** `fired`: the place of the timer whose turn it was; -1 for none. */
+  /** Returns the zone after a turn. `fired` is the index of the timer that started the turn, or -1. */
   after(before: TimerOrder, fired: number, changes: readonly TimerChange[]): TimerOrder {
     let key = `${fired}`;
     for (const { from, least, most, delay, rank } of changes)
       key += from < 0 ? ` ${delay} ${least} ${most} ${rank},` : ` ${from} ${rank},`;
     let after = before.next.get(key);
-    if (after === undefined) before.next.set(key, (after = this.#after(before, fired, changes)));
+    if (after === undefined) {
+      after = this.#after(before, fired, changes);
+      before.next.set(key, after);
+    }
     return after;
   }
 
@@ -113,11 +116,12 @@ export class TimerOrders {
     }));
     if (changes.length > mostTimers || before.bounds.length === 0)
       return this.#intern(timers, changes.length === 0 ? [0] : []);
-    // Now, the timers before the turn, and those after it.
+    // The matrix has a row for now, for each timer before the turn, and for each timer after it.
     const old = before.timers.length + 1;
     const size = old + changes.length;
     const all: number[] = Array.from({ length: size * size }, (_, at) => {
-      const [row, column] = [Math.floor(at / size), at % size];
+      const row = Math.floor(at / size);
+      const column = at % size;
       return row < old && column < old ? before.bounds[row * old + column]! : row === column ? 0 : Infinity;
     });
     const atMost = (time: number, other: number, by: number): void => {
@@ -138,8 +142,8 @@ export class TimerOrders {
       atMost(time, 0, from < 0 ? (delay ?? most) : most);
       atMost(0, time, from < 0 && delay !== undefined ? -delay : -strict);
       if (from < 0) continue;
-      // Periods that were missed are joined, so it is due at one of its own times: also one of each timer in step whose
-      // period divides its own.
+      // Missed periods are coalesced, so the timer is next due at one of its own times. That is also a time of each
+      // timer in phase with it whose period divides its own.
       atMost(from + 1, time, -least);
       const { start, period } = before.timers[from]!;
       for (const [other, each] of before.timers.entries())
@@ -170,12 +174,15 @@ export class TimerOrders {
   #intern(timers: readonly Known[], bounds: readonly number[]): TimerOrder {
     const key = `${timers.map(({ rank, span, period, start }) => `${rank} ${span} ${period} ${start}`).join()} ${bounds.join()}`;
     let order = this.#all.get(key);
-    if (order === undefined) this.#all.set(key, (order = new TimerOrder(this.#all.size, timers, bounds)));
+    if (order === undefined) {
+      order = new TimerOrder(this.#all.size, timers, bounds);
+      this.#all.set(key, order);
+    }
     return order;
   }
 }
 
-/** Makes each bound as tight as the others allow (Floyd and Warshall). */
+/** Makes each bound as tight as the others allow, by the Floyd-Warshall algorithm. */
 function close(bounds: number[], size: number): void {
   for (let via = 0; via < size; via++)
     for (let row = 0; row < size; row++) {
@@ -186,7 +193,7 @@ function close(bounds: number[], size: number): void {
     }
 }
 
-/** What a turn at `now` has made of the timers that had these ids. */
+/** Describes how a turn at the time `now` has changed the timers that had these ids. */
 export function timerChanges(before: readonly number[], timers: readonly TimerState[], now: number): TimerChange[] {
   const places = before.length > mostTimers ? new Map(before.map((id, at) => [id, at])) : undefined;
   return timers.map((timer) => {
@@ -199,7 +206,7 @@ export function timerChanges(before: readonly number[], timers: readonly TimerSt
   });
 }
 
-/** So many times of a schedule are compared. */
+/** This many consecutive times of a schedule are compared. */
 const samples = 32;
 const periodsOfSchedules = new Map<string, readonly [number, number]>();
 

@@ -1,6 +1,6 @@
 /**
- * Remembers what turns do, so that a search executes each turn once and then looks it up. That is possible because a
- * turn depends only on the state of its node, on its event and on chance (chance.ts).
+ * Memoizes turns, so that a search executes each turn once and then looks it up. That is possible because a turn
+ * depends only on the state of its node, on its event and on chance (chance.ts).
  */
 import { stackWithWaits } from "../../async/passages.ts";
 import { describeError, MaceKenError, messageOf, nameAndMessageOf, stackOf } from "../../base/error.ts";
@@ -32,16 +32,16 @@ import { shortName } from "../../heap/classes/class-record.ts";
 export interface TurnEffect {
   /** The node's next state. */
   readonly to: number;
-  /** Pairs (node, message), in the order in which they were sent. */
+  /** The sent messages as pairs (node, message), in the order in which they were sent. */
   readonly sent: readonly number[];
-  /** Pairs (request, outcome). */
+  /** The answers to clients as pairs (request, outcome). */
   readonly answered: readonly number[];
   /** The text of the error, if the handler threw one that is not a Rejection. */
   readonly failure: string | undefined;
-  /** What the turn got by chance, for people; empty if it did not ask. */
+  /** Describes what the turn drew by chance. The text is empty if it drew nothing. */
   readonly drawn: string;
   readonly readsClock: boolean;
-  /** The node's oldest timer has fired, or was cancelled. */
+  /** Whether the node's oldest timer has fired or was cancelled. */
   readonly endsOldestTimer: boolean;
 }
 
@@ -51,22 +51,25 @@ export interface TurnParts {
   readonly clients: ClientStates;
   readonly events: EventTable;
   readonly chance: Chance;
-  /** -1 for a node that the world does not have: messages to it wait for ever. */
+  /** Returns -1 for a node that the world does not have. Messages to such a node wait for ever. */
   nodeNumber(name: string): number;
   readonly outcomesOf: EffectOutcomes;
   /** Whether the world says how this effect ends. */
   isDeclared(effect: string): boolean;
-  /** How many restarts of one node may leave a trace. */
+  /** How many restarts of one node may change its state. */
   readonly mostRestarts: number;
 }
 
 const hourMs = 3_600_000;
-/** Where time passes, a turn that reads the clock is also tried this much later: at night, and after everything has expired. */
+/**
+ * In a search in which time passes, a turn that reads the clock is also tried this much later: at night, and after
+ * everything has expired.
+ */
 const laterMs = [5 * hourMs, (400 * 24 + 14) * hourMs];
 
-/** So many turns of each handler run twice, and after these one in `oneIn`. */
+/** To detect nondeterminism, the `first` turns of each handler run twice, and later one in `oneIn`. */
 const repeated = { first: 200, oneIn: 16 } as const;
-/** In so many turns that change the order of keys, the line is looked for. */
+/** The responsible line is searched for in only this many turns that change the order of keys. */
 const looksAtOrder = 20;
 
 const none: readonly never[] = [];
@@ -78,12 +81,12 @@ export class TurnTable {
   readonly #effects: (readonly TurnEffect[])[] = [];
   readonly #runs = new Map<string, number>();
   readonly #reorderings = new Map<string, number>();
-  /** Of the turn that runs, or ran last. */
+  /** The handler of the turn that is running or ran last. */
   #handler = "";
   #isRunning = false;
   executed = 0;
   lookedUp = 0;
-  /** Whether a turn of this part has been for one of its keys. */
+  /** Whether this part has run a turn for one of its keys. */
   hasKeys = false;
 
   constructor(states: NodeStates, parts: TurnParts) {
@@ -91,7 +94,7 @@ export class TurnTable {
     this.#parts = parts;
   }
 
-  /** The handler, if its turn was ended in the middle. */
+  /** The handler whose turn was interrupted, if any. */
   get running(): string | undefined {
     return this.#isRunning ? this.#handler : undefined;
   }
@@ -100,13 +103,14 @@ export class TurnTable {
     this.lookedUp++;
     let at = this.#table.get(state, event);
     if (at < 0) {
-      at = this.#effects.push(this.#runAll(state, this.#parts.events.all[event]!)) - 1;
+      this.#effects.push(this.#runAll(state, this.#parts.events.all[event]!));
+      at = this.#effects.length - 1;
       this.#table.set(state, event, at);
     }
     return this.#effects[at]!;
   }
 
-  /** Every turn so far. */
+  /** Yields every turn that has been executed. */
   *all(): Iterable<readonly [state: number, event: number, effects: readonly TurnEffect[]]> {
     for (const [state, event, at] of this.#table) yield [state, event, this.#effects[at]!];
   }
@@ -117,7 +121,7 @@ export class TurnTable {
     if (event.kind === "restart") return this.#restarts(state, effects);
     if (this.#states.ports.refined.time !== true || event.kind === "timer" || event.kind === "deferred") return effects;
     if (!effects.some(({ readsClock }) => readsClock)) return effects;
-    // Timers are not overdue meanwhile.
+    // The clock advances only so far that no timer becomes overdue.
     const { untilTimerMs } = this.#states.view(state);
     for (const ms of new Set(laterMs.map((each) => Math.min(each, untilTimerMs))))
       if (ms > 0) this.#runEach(state, event, ms, effects);
@@ -177,7 +181,10 @@ export class TurnTable {
     return `${this.#states.ports.name}: ${eventInWords(event, this.#states.view(state))}`;
   }
 
-  /** Errors get no stacks, which would take longer than the turn. A turn that fails runs again with them. */
+  /**
+   * Runs a turn without stack traces, which would take longer than the turn itself. A turn that fails runs again with
+   * them.
+   */
   #run(state: number, event: NodeEvent, laterMs: number): RanTurn {
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
@@ -204,11 +211,12 @@ export class TurnTable {
     turn.readsClock = false;
     node.open(moment);
     const input = inputOf(event, node);
-    const handler = (this.#handler = handlerOf(input, node.state));
+    const handler = handlerOf(input, node.state);
+    this.#handler = handler;
     notes.ran.add(handler);
     if (part !== undefined && !this.hasKeys) {
       const service = requestOf(input, node.state)?.service ?? "/";
-      // With a slash, it is the address to which a request is passed on.
+      // A name with a slash is the address to which a request is forwarded, not a key.
       this.hasKeys = !service.includes("/") && app.isKeyed(service) && app.partOf(service, part.count) === part.index;
     }
     this.#isRunning = true;
@@ -231,7 +239,10 @@ export class TurnTable {
     };
   }
 
-  /** The turn has led to a known state, but with keys in another order. Runs it again to find the line that puts them there. */
+  /**
+   * Records a gap for a turn that has led to a known state with keys in another order. The turn runs again to find the
+   * line that inserts them.
+   */
   #noteOrder(state: number, event: NodeEvent, laterMs: number): void {
     const looks = this.#reorderings.get(this.#handler) ?? 0;
     if (looks >= looksAtOrder) return;
@@ -239,28 +250,35 @@ export class TurnTable {
     const { reordered } = this.#states;
     const { node } = this.#states.moment(state);
     const places = new Map<object, string | undefined>();
-    const stop = node.watchWrites((object) => void places.set(object, programPlace()?.name));
+    const stop = node.watchWrites((object) => {
+      places.set(object, programPlace()?.name);
+    });
     const { images } = this.#run(state, event, laterMs).to;
     stop();
     let image: Image | undefined = images[reordered];
     if (image === undefined) return;
     const path = node.pathTo(image.cell.object);
-    // An object that the turn has made was written into the first that refers to it.
+    // The write of an object that the turn has created is attributed to the first object that refers to it.
     while (image !== undefined && places.get(image.cell.object) === undefined) {
       const { cell }: Image = image;
       image = images.slice(0, images.indexOf(image)).find(({ children }) => children.includes(cell));
     }
     const { notes } = this.#states.ports;
     const place = image === undefined ? undefined : places.get(image.cell.object);
-    // Another turn has put the keys there. Any line of this one is better than none.
+    // If another turn has inserted the keys, any line of this turn is more helpful than none.
     notes.gap("order", path, place ?? (notes.has("order") ? undefined : [...places.values()].find(Boolean)));
   }
 
-  /** Lines of the program at which the turn writes; if there are none, the first of its handler that uses the service. */
+  /**
+   * Returns the lines of the program at which the turn writes, or else the first line of its handler that uses the
+   * service.
+   */
   linesOf(state: number, event: number): string[] {
     const { node } = this.#states.moment(state);
     const places = new Set<string | undefined>();
-    const stop = node.watchWrites(() => void places.add(programPlace()?.name));
+    const stop = node.watchWrites(() => {
+      places.add(programPlace()?.name);
+    });
     this.#parts.chance.begin();
     this.#run(state, this.#parts.events.all[event]!, 0);
     stop();
@@ -283,7 +301,7 @@ export class TurnTable {
     return one.answered.join() === other.answered.join() ? "what it sent" : "what it answered";
   }
 
-  /** Messages and answers as numbers. */
+  /** Interns the messages and answers of a turn as numbers. */
   outputs(outputs: TurnOutputs): Pick<TurnEffect, "sent" | "answered"> {
     const { messages, clients } = this.#parts;
     return {
@@ -299,7 +317,7 @@ export class TurnTable {
   }
 }
 
-/** Notes that the `restarted()` of the node's services have not run as often as they can. */
+/** Records the gap that the `restarted()` hooks of the node's services have not run as often as they can. */
 export function noteRestartHooks(states: NodeStates, state: number): void {
   const { notes } = states.ports;
   for (const [, service] of allServices(states.view(state).state)) {

@@ -13,12 +13,12 @@ import { childrenOfObject } from "../../heap/heap.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 
-/** A value with more objects than these is opaque. */
+/** A value that contains more objects than this is opaque. */
 const mostObjects = 10_000;
 
 export interface KeptVolatile {
   readonly name: string;
-  /** Undefined if the compiler has given no way to read it. */
+  /** The accessors of the field, or undefined if the compiler has provided none. */
   readonly access: { get(object: object): unknown; set(object: object, value: unknown): void } | undefined;
   make(object: object): void;
 }

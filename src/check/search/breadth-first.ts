@@ -14,7 +14,7 @@ export interface StateViolation {
   readonly what: string;
   /** The number of the state among those visited. */
   readonly state: number;
-  /** Given if a step from that state is wrong: its action. */
+  /** The action of the offending step, if the violation is a step from that state. */
   readonly action?: number;
 }
 
@@ -37,7 +37,7 @@ export interface SearchFigures {
 export class BreadthFirst {
   readonly visited: VisitedStates;
   transitions = 0;
-  /** Actions from the initial states to the layer being expanded. */
+  /** The number of actions from the initial states to the layer that is being expanded. */
   depth = 0;
   violation: StateViolation | undefined;
   readonly #model: Model;
@@ -46,8 +46,8 @@ export class BreadthFirst {
   readonly #successors: Successors;
   readonly #graph: StateGraph | undefined;
   /**
-   * Undefined if every transition must be recorded, if the model does not say which actions commute, or if there is a
-   * constraint or a symmetry: then exploring only one order of two actions could miss states.
+   * Sleep sets are not used if every transition must be recorded, if the model does not say which actions commute, or
+   * if there is a constraint or a symmetry. Exploring only one order of two actions could then miss states.
    */
   readonly #sleep: SleepSets | undefined;
   #layer: Frontier;
@@ -56,7 +56,7 @@ export class BreadthFirst {
   readonly #state: Int32Array;
   readonly #found: Int32Array;
 
-  /** `graph`: where every transition is recorded, if liveness properties need that. */
+  /** `graph` records every transition, if liveness properties need that. */
   constructor(model: Model, rules: SearchRules, bounds: Partial<SearchBounds> = {}, graph?: StateGraph) {
     this.#graph = graph;
     this.#bounds = { maxStates: Infinity, maxDepth: Infinity, ...bounds };
@@ -87,7 +87,7 @@ export class BreadthFirst {
     return this.visited.paths.count - 1;
   }
 
-  /** States found and not expanded yet. */
+  /** The number of states that were found and not yet expanded. */
   get waiting(): number {
     return this.#layer.length + this.#next.length;
   }
@@ -101,8 +101,11 @@ export class BreadthFirst {
       if (this.#layer.length === 0) {
         if (this.#next.length === 0) return "complete";
         if (this.depth >= maxDepth) return "depth";
-        [this.#layer, this.#next] = [this.#next, this.#layer];
-        if (++this.depth >= maxDepth) return "depth";
+        const emptied = this.#layer;
+        this.#layer = this.#next;
+        this.#next = emptied;
+        this.depth++;
+        if (this.depth >= maxDepth) return "depth";
       }
       this.#expand();
     }
@@ -110,8 +113,8 @@ export class BreadthFirst {
   }
 
   /**
-   * The states on the path from an initial state to this one, each with the number of the action that leads to it, and `then` one more action. Only
-   * the actions are stored, so they are taken again.
+   * Returns the states on the path from an initial state to this one, each with the number of the action that leads to
+   * it. `then` is one more action to take at the end. Only the actions are stored, so they are taken again.
    */
   trace(number: number, then?: number): { readonly state: Int32Array; readonly action: number }[] {
     const actions: number[] = then === undefined ? [] : [then];
@@ -158,7 +161,7 @@ export class BreadthFirst {
     }
   }
 
-  /** The state that begins at `rows[from]` was reached. Its properties are checked only the first time. */
+  /** Handles the arrival at the state that begins at `rows[from]`. Its properties are checked only the first time. */
   #reach(
     rows: Int32Array,
     from: number,

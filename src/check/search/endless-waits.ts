@@ -1,7 +1,7 @@
 /**
- * A client can also wait for ever while something goes on: a retry that cannot succeed, or a heartbeat beside a deadlock. That
- * needs the graph of all states, which a search does not keep. So it is built afterwards, from the turns that are known, and
- * only if runs can go in circles at all.
+ * Detects livelocks: a client can wait for ever while something goes on, such as a retry that cannot succeed, or a
+ * heartbeat beside a deadlock. That needs the graph of all states, which a search does not keep. So the graph is built
+ * afterwards from the memoized turns, and only if runs can have cycles at all.
  */
 import { everythingEnds } from "../../sim/world/world-definition.ts";
 import { StateGraph } from "../tables/state-graph.ts";
@@ -11,20 +11,20 @@ import { BreadthFirst, type SearchEnd } from "./breadth-first.ts";
 import { backwards } from "./liveness.ts";
 import type { Found } from "./trace-walk.ts";
 
-/** The graph takes about 100 bytes a state. */
+/** The graph takes about 100 bytes a state, so it is not built for larger searches. */
 const mostStates = 300_000;
 
 interface Repeatable {
   readonly from: number;
   readonly to: number;
-  /** -1 for a turn that consumes no message. */
+  /** The message that the turn consumes, or -1 if it consumes none. */
   readonly consumes: number;
   readonly sent: readonly number[];
 }
 
 /**
- * False if no run can come back to a state. In a circle, each node comes back to its state, and each message that is consumed
- * is also sent.
+ * Returns false if no run can return to a state. In a cycle, each node returns to its state, and each message that is
+ * consumed is also sent.
  */
 export function mayGoInCircles(model: AppModel): boolean {
   let turns = model.nodes.map(({ turns }) =>
@@ -65,13 +65,17 @@ export class EndlessWaits {
   readonly #model: AppModel;
   readonly #graph = new StateGraph();
   readonly #search: BreadthFirst;
-  /** By client, the states in which it waits, unless a timer that was stopped or time that passes may end that. */
+  /**
+   * For each client, the states in which it waits, except those in which a stopped timer or the passing of time may end
+   * the wait.
+   */
   readonly #waits: readonly Set<number>[];
 
   constructor(model: AppModel, isExpanded: (state: Int32Array) => boolean) {
     this.#model = model;
     const { clients, layout } = model;
-    const waits = (this.#waits = clients.names.map(() => new Set<number>()));
+    const waits = clients.names.map(() => new Set<number>());
+    this.#waits = waits;
     const violation = (state: Int32Array, number = 0): undefined => {
       if (model.stopsTimerIn(state) || (model.notes.has("clock") && isExpanded(state) && model.readsClockIn(state)))
         return;
@@ -87,9 +91,10 @@ export class EndlessWaits {
     return end;
   }
 
-  /** The nearest state after which a client cannot get its answer, whatever happens. */
+  /** Finds the nearest state after which a client cannot get its answer, whatever happens. */
   found(): Found | undefined {
-    const [graph, { clients, layout }] = [this.#graph, this.#model];
+    const graph = this.#graph;
+    const { clients, layout } = this.#model;
     for (const [client, waits] of this.#waits.entries()) {
       if (waits.size === 0) continue;
       const canEnd = backwards(

@@ -1,7 +1,6 @@
 /**
- * The search of every state. breadth-first.ts finds the states; here the liveness properties are checked as
- * well, on the graph of all transitions so far (liveness.ts). Runs in slices, so that the caller can show progress and
- * stop it.
+ * The exhaustive search. breadth-first.ts finds the states, and this file also checks the liveness properties on the
+ * graph of all transitions so far (liveness.ts). It runs in slices, so that the caller can show progress and stop it.
  */
 import type { AppModel } from "../world/app-model.ts";
 import { BreadthFirst, type SearchBounds, type SearchEnd, type SearchFigures } from "./breadth-first.ts";
@@ -19,18 +18,18 @@ import { dependsOnCutRuns, type GraphProperty, livenessViolation, type LivenessV
 import { StateGraph } from "../tables/state-graph.ts";
 import { stepsAhead } from "../world/look-ahead.ts";
 
-/** The liveness properties are looked at for the first time when there are this many states. */
+/** The liveness properties are first checked when there are this many states. */
 const firstLook = 500;
 
-/** States to expand between two looks at the clock. */
+/** This many states are expanded between two checks of the time limit. */
 const sliceStates = 64;
 
 /** Notes in which states the predicates of liveness properties hold, and checks the properties on the graph. */
 class PathProperties {
-  /** Undefined if there are no liveness properties. */
+  /** The graph exists only if there are liveness properties. */
   readonly graph: StateGraph | undefined;
   readonly #properties: readonly LivenessProperty[];
-  /** By property and state, two bits: whether `holds` is true, and for `leadsTo` whether `from` is. */
+  /** Each property has two bits for each state: whether `holds` is true, and for `leadsTo` whether `from` is. */
   readonly #marks: Uint8Array[] = [];
   #count = 0;
 
@@ -39,7 +38,7 @@ class PathProperties {
     this.graph = this.#properties.length === 0 ? undefined : new StateGraph();
   }
 
-  /** To be called for each state, in the order of their numbers. */
+  /** Must be called for each state, in the order of their numbers. */
   look(state: { holds(predicate: Predicate): boolean }): void {
     if (this.graph === undefined) return;
     this.#properties.forEach((property, index) =>
@@ -51,10 +50,7 @@ class PathProperties {
     this.#count++;
   }
 
-  /**
-   * To be called in place of `look` for a state that a handler's error led to: it counts as if every property held
-   * there.
-   */
+  /** Replaces `look` for a state that a handler's error led to. Every property counts as holding in such a state. */
   skip(): void {
     this.#properties.forEach((_, index) => this.#mark(index, 1));
     this.#count++;
@@ -65,12 +61,13 @@ class PathProperties {
     if (marks === undefined || marks.length === this.#count) {
       const grown = new Uint8Array(Math.max(1024, this.#count * 2));
       if (marks !== undefined) grown.set(marks);
-      this.#marks[property] = marks = grown;
+      marks = grown;
+      this.#marks[property] = grown;
     }
     marks[this.#count] = mark;
   }
 
-  /** `states`: how many there are. The first `initial` of them are the initial ones. */
+  /** `states` is the number of states. The first `initial` of them are the initial states. */
   violation(
     states: number,
     initial: number,
@@ -117,7 +114,7 @@ export class EveryState {
   readonly rules: WorldRules;
   readonly #search: BreadthFirst;
   readonly #initial: number;
-  /** At this many states, the liveness properties are looked at next. */
+  /** The number of states at which the liveness properties are checked next. */
   #lookAt = firstLook;
   #broken: ReturnType<PathProperties["violation"]>;
 
@@ -131,8 +128,8 @@ export class EveryState {
   }
 
   /**
-   * What breaks a liveness property is found as soon as it is in the graph: a world may grow for ever. Each look takes
-   * as long as the graph is large, so the next one is at twice as many states.
+   * A liveness violation must be found as soon as it is in the graph, because a world may grow for ever. The cost of a
+   * check grows with the graph, so the next check comes at twice as many states.
    */
   run(): SearchEnd | undefined {
     const end = this.#search.run(sliceStates);

@@ -8,13 +8,13 @@ import { stateDifference } from "../node/state-difference.ts";
 import type { AppModel, FreeStep, StepFilter } from "../world/app-model.ts";
 
 const walkSteps = 400;
-/** A timer fires so often in a row to see whether what it starts piles up. */
+/** A timer is fired this many times in a row, to see whether the work that it starts piles up. */
 const pumpSteps = 40;
-/** The states of a walk that are weighed. */
+/** This many states of a walk are weighed. */
 const samples = 8;
 const mostNamed = 3;
 
-/** The periodic timers without which the world would end; none if it seems to end anyway. */
+/** Returns the periodic timers without which the world would end, or none if it seems to end anyway. */
 export function endlessTimers(
   model: AppModel,
   from: Int32Array,
@@ -32,7 +32,7 @@ export function endlessTimers(
     grows(walk(pumpSteps, { timers: (each) => each === name, onlyTimers: true }), pumpSteps, pendingOf),
   );
   if (!grows(all, walkSteps, weightOf)) return piling;
-  // Something else goes on for ever.
+  // If the world grows without periodic timers, stopping them would not help.
   if (grows(walk(walkSteps, { timers: () => false }), walkSteps, weightOf)) return piling;
   const alone = names.filter((name) =>
     grows(walk(walkSteps, { timers: (each) => each === name }), walkSteps, weightOf),
@@ -50,7 +50,7 @@ function walkFrom(
 ): FreeStep[] {
   const choose = seededChance(seed);
   const steps: FreeStep[] = [];
-  // A step that ends the walk is taken again a few times.
+  // A step that would end the walk is drawn again a few times.
   for (let ends = 0; steps.length < length && ends < 8; ) {
     const step = model.stepFreely(steps.at(-1)?.state ?? from, choose, filter);
     if (step === undefined) break;
@@ -71,7 +71,7 @@ function isGrowing(steps: readonly FreeStep[], weigh: (state: Int32Array) => num
   return weights.every((weight, at) => at < 2 || weight > weights[at - 2]!) && weights.at(-1)! - weights[0]! >= samples;
 }
 
-/** How many messages, effects and timers wait. */
+/** Counts the pending messages, effects and timers. */
 function pendingOf(model: AppModel, state: Int32Array): number {
   let count = 0;
   for (const { number, states } of model.nodes) {
@@ -83,11 +83,11 @@ function pendingOf(model: AppModel, state: Int32Array): number {
   return count;
 }
 
-/** Grows with the size of the state and with the numbers in it. */
+/** Returns a weight that grows with the size of the state and with the numbers in it. */
 function weightOf(model: AppModel, state: Int32Array): number {
   let weight = pendingOf(model, state);
   for (const { number, states } of model.nodes) {
-    // Timers that come and go would outweigh a counter.
+    // Timers are not weighed, because their coming and going would hide the growth of a counter.
     const { services, keyed, clock, dead } = states.view(state[number]!).state;
     const text = canonicalForm({ services, keyed, clock, dead }).text.replaceAll(/ dueAt:\d+|@\d+/g, "");
     weight += text.length;
@@ -97,33 +97,37 @@ function weightOf(model: AppModel, state: Int32Array): number {
 }
 
 export interface WorldGrowth {
-  /** Such as `shop/reports.count: 3 -> 7`. */
+  /** The fields that grow, such as `shop/reports.count: 3 -> 7`. */
   readonly grows: readonly string[];
-  /** Such as `shop: reports.write by its timer`. */
+  /** The turns that repeat, such as `shop: reports.write by its timer`. */
   readonly repeats: readonly string[];
 }
 
-/** What goes on for ever after this state; nothing if a walk from there ends. `leadsOn` is also false when time is up. */
+/**
+ * Describes what goes on for ever after this state. The lists are empty if a walk from there ends. `leadsOn` is also
+ * false when time is up.
+ */
 export function growthAfter(model: AppModel, from: Int32Array, leadsOn: (state: Int32Array) => boolean): WorldGrowth {
   const bounded = model.refined.bounded ?? [];
   const steps = walkFrom(model, from, walkSteps / 2, { timers: (name) => !bounded.includes(name) }, 1, leadsOn);
   if (steps.length < walkSteps / 4 || !isGrowing(steps, (state) => weightOf(model, state)))
     return { grows: [], repeats: [] };
   const half = steps.length >> 1;
-  const [early, late] = [steps[half]!.state, steps.at(-1)!.state];
+  const early = steps[half]!.state;
+  const late = steps.at(-1)!.state;
   const isMore = (line: string): boolean => {
     const [, before, after] = /: (-?[\d.]+) -> (-?[\d.]+)$/.exec(line) ?? [];
     return before === undefined ? line.endsWith(", new") : Number(after) > Number(before) + 1;
   };
   const grows = model.nodes.flatMap(({ name, number, states }) => {
     const lines = stateDifference(states.copy(early[number]!), states.copy(late[number]!)).filter(isMore);
-    // One line for each field.
+    // The report gets one line for each field.
     const byField = new Map(lines.toReversed().map((line) => [/^[^[(:]*/.exec(line)![0], `${name}/${line}`]));
     return [...byField.values()].reverse();
   });
   const turns = steps.slice(half).map((step, at) => model.inWords(steps[half + at - 1]!.state, step));
-  // A timer starts what follows.
-  const timers = turns.filter((words) => words.endsWith("by its timer"));
+  // If timers fire, only they are named, because they cause the other turns.
+  const timers = turns.filter((_, at) => model.events.all[steps[half + at]!.event]!.kind === "timer");
   const repeats = new Set(
     (timers.length > 0 ? timers : turns).map((words) =>
       words.replace(/\(.*\)| gets .* from/, (part) => (part.startsWith("(") ? "" : " gets an answer from")),

@@ -13,7 +13,7 @@ export interface GraphProperty {
   readonly kind: "eventually" | "eventuallyAlways" | "leadsTo";
   /** Whether the property's predicate holds in the state with this number. */
   holds(state: number): boolean;
-  /** Only for `leadsTo`: whether its first predicate holds, after which the second must come true. */
+  /** Whether the first predicate of a `leadsTo` property holds, after which the second must come true. */
   from?(state: number): boolean;
   /** Whether a run goes on from this state in a way that the graph does not have, and makes the predicate true. */
   isExcused?(state: number): boolean;
@@ -45,8 +45,7 @@ export function livenessViolation(
   property: GraphProperty,
 ): LivenessViolation | undefined {
   const bad = (state: number): boolean => !property.holds(state);
-  // `starts`: states from which on a path may violate the property. `isPart`: the states that the path may visit from
-  // there on.
+  // A violating path begins in one of `starts`, and then visits only states for which `isPart` is true.
   const starts: number[] = [];
   if (property.kind === "eventually") for (let state = 0; state < initial; state++) starts.push(state);
   else
@@ -148,8 +147,8 @@ function firstEnding(
 }
 
 /**
- * The sources that could act in each of these states, if a fair path can stay among them for ever: it has to take an
- * action of each of these sources. Undefined if there is no such path.
+ * Returns the sources that can act in all of these states, or undefined if no fair path can stay among the states for
+ * ever. A fair path has to take an action of each of these sources.
  */
 function fairSources(graph: StateGraph, component: readonly number[]): readonly number[] | undefined {
   if (component.length === 1 && !leadsToItself(graph, component[0]!)) return undefined;
@@ -244,12 +243,15 @@ function criticalAt(
   return at < 0 ? undefined : at;
 }
 
-/** All states from which a state can be reached for which `isGoal` is true, and those states themselves. */
+/** Returns the states for which `isGoal` is true, and all states from which one of them can be reached. */
 export function backwards(graph: StateGraph, states: number, isGoal: (state: number) => boolean): ReadonlySet<number> {
   const into: number[][] = [];
   for (let state = 0; state < states; state++)
-    for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++)
-      (into[graph.target(transition)] ??= []).push(state);
+    for (let transition = graph.begins(state); transition < graph.begins(state + 1); transition++) {
+      const target = graph.target(transition);
+      into[target] ??= [];
+      into[target].push(state);
+    }
   const found = new Set<number>();
   for (let state = 0; state < states; state++) if (isGoal(state)) found.add(state);
   // The loop also visits the states that it adds.

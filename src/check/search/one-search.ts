@@ -1,7 +1,7 @@
 /**
- * One search of a world, as closely as its refinements say. If it turns out that other refinements are needed, it starts again
- * with these: when periodic timers make the world endless, when a symmetry does not hold, and when a violation may only be due to
- * time that stands still.
+ * Runs one search of a world, at the precision that its refinements give. This is abstraction refinement: the search
+ * starts again with other refinements when periodic timers make the world endless, when a symmetry does not hold, and
+ * when a violation may only be due to time that stands still.
  */
 import { seededChance } from "../../sim/time/choices.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
@@ -17,13 +17,16 @@ import { type Found, walkAlike } from "./trace-walk.ts";
 import { Walks } from "./walks.ts";
 import type { WalkOptions } from "./random-walk.ts";
 
-/** After so many states, or so much work on the objects of nodes, it is first asked whether the world is endless. */
+/**
+ * After this many states, or this much work on the objects of nodes, the search first checks whether the world is
+ * endless.
+ */
 const firstLook = { states: 1_000, work: 50_000 } as const;
 
 export interface SearchOptions extends ModelOptions {
   readonly maxStates?: number | undefined;
   readonly maxDepth?: number | undefined;
-  /** The search ends after so much work on the objects of nodes. Periodic timers are not stopped then. */
+  /** The search ends after this much work on the objects of nodes. With this limit, periodic timers are not stopped. */
   readonly maxWork?: number | undefined;
   readonly closely?: boolean | undefined;
   readonly walk?: WalkOptions | undefined;
@@ -34,13 +37,13 @@ export interface SearchOutcome {
   readonly end: SearchEnd | "walked" | "stopped";
   readonly figures: SearchFigures;
   readonly found: Found | undefined;
-  /** Given if the search has not come to its end. */
+  /** What grows in the world, if the search has not come to its end. */
   readonly growth: WorldGrowth | undefined;
-  /** The handler in the middle of which the search was stopped. */
+  /** The handler that was running when the search was stopped. */
   readonly stoppedIn: string | undefined;
 }
 
-/** The caller releases the model. `tell` is called several times a second. */
+/** The caller must release the model. `tell` is called several times a second. */
 export async function searchWorld(
   definition: WorldDefinition,
   options: SearchOptions,
@@ -50,7 +53,7 @@ export async function searchWorld(
   let before: AppModel | undefined;
   for (let { refined = {} } = options; ; ) {
     const model = new AppModel(definition, { ...options, refined });
-    // The only gap that the next search would not note itself.
+    // This gap is carried over, because it is the only one that the next search would not record itself.
     if (before !== undefined) model.notes.take(before.notes, "symmetry");
     try {
       const result = await searchModel(model, options, watch, tell);
@@ -93,7 +96,8 @@ async function searchModel(
     if (maxWork !== undefined) return work > maxWork ? "states" : undefined;
     const share = Math.max(search.states / firstLook.states, work / firstLook.work);
     if (share < 4 ** looks) return undefined;
-    const endless = endlessTimers(model, search.last(), isExpanded, ++looks);
+    looks++;
+    const endless = endlessTimers(model, search.last(), isExpanded, looks);
     const bounded = [...(refined.bounded ?? []), ...endless];
     return endless.length === 0 ? undefined : { bounded: symmetry?.withPartners(bounded) ?? bounded };
   };
@@ -113,7 +117,9 @@ async function searchModel(
   let growth: WorldGrowth | undefined;
   if (found === undefined && end !== "complete" && end !== "walked" && maxWork === undefined) {
     growth = { grows: [], repeats: [] };
-    const explain = (): void => void (growth = growthAfter(model, search.last(), isExpanded));
+    const explain = (): void => {
+      growth = growthAfter(model, search.last(), isExpanded);
+    };
     if (end === "stopped") watch.briefly(explain);
     else explain();
     model.endTurns();
@@ -122,8 +128,8 @@ async function searchModel(
 }
 
 /**
- * The refinements with which the search has to start again, because what it has found may not be possible: a violation, or a
- * state that makes a `sometimes` property true. Undefined if it is.
+ * Checks whether a finding may be spurious. A finding is a violation, or a state that makes a `sometimes` property
+ * true. Returns the refinements with which the search has to start again, or undefined if the finding is real.
  */
 function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): Refinements | undefined {
   const { definition, refined } = model;
@@ -150,7 +156,8 @@ function doubtsAbout({ model, found }: SearchOutcome, options: SearchOptions): R
     const again = paths.map((steps, at) => walkAlike(exact, steps[0]!.action, actions[at]!));
     if (again.some((steps, at) => steps.length < paths[at]!.length)) return more;
     if (!readsAfterTimer) return undefined;
-    const [rules, steps] = [new WorldRules(exact), again[0]!];
+    const rules = new WorldRules(exact);
+    const steps = again[0]!;
     const { state } = steps.at(-1)!;
     const property = definition.properties.find(({ name }) => name === found.property);
     if (property !== undefined && isLiveness(property)) return more;

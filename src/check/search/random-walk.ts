@@ -10,22 +10,22 @@ import { Successors, type Choose, type Model, type SearchRules } from "../tables
  * @group Supporting types
  */
 export interface WalkOptions {
-  /** Of all walks together. */
+  /** The number of steps of all walks together. */
   readonly steps: number;
   /** The same seed gives the same walks. */
   readonly seed: number;
-  /** Of one walk. Default 1,000. */
+  /** The maximum number of steps in one walk. Default 1,000. */
   readonly maxSteps?: number | undefined;
   /** Whether the trace of a violation is made shorter. Default true. */
   readonly shrink?: boolean | undefined;
 }
 
-/** Is notified when each walk begins and ends. */
+/** A follower is notified when each walk begins and ends. */
 export interface WalkFollower {
   begun(): void;
   /**
-   * `isEnd`: the walk is over because nothing more can happen, and not because it is long enough. Returns true if the
-   * walk violates a property; it is then kept.
+   * `isEnd` means that the walk is over because nothing more can happen, and not because it is long enough. Returns
+   * true if the walk violates a property, in which case the walk is kept.
    */
   ended(isEnd: boolean): boolean;
 }
@@ -33,7 +33,7 @@ export interface WalkFollower {
 export class RandomWalk {
   steps = 0;
   walks = 0;
-  /** Steps of the longest walk. */
+  /** The number of steps in the longest walk. */
   longest = 0;
   /** What is wrong in the last state of the current walk, which ends there. */
   violation: string | undefined;
@@ -42,7 +42,7 @@ export class RandomWalk {
   readonly #maxSteps: number;
   readonly #choose: Choose;
   readonly #follower: WalkFollower | undefined;
-  /** The follower has found that the current walk violates a property. */
+  /** Whether the follower has found that the current walk violates a property. */
   #isKept = false;
   readonly #successors: Successors;
   /** The choices made in the current walk, with which it can be repeated. */
@@ -92,7 +92,8 @@ export class RandomWalk {
   }
 
   #step(): void {
-    const isLong = this.#taken++ >= this.#maxSteps;
+    const isLong = this.#taken >= this.#maxSteps;
+    this.#taken++;
     const judge = this.#rules.stepsFrom?.(this.#state);
     if (isLong || !takeByChance(this.#model, this.#state, this.#successors, this.#choose)) {
       this.#isOver = true;

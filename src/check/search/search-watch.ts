@@ -4,13 +4,13 @@ import { type Duration, optionMs } from "../../base/duration.ts";
 import { leaveTrapped } from "../../sim/time/turn-traps.ts";
 
 const sliceMs = 200;
-/** A slice that is not over so long after the time limit is ended from outside. */
+/** A slice that is still running this long after the time limit is interrupted. */
 const patienceMs = 300;
 
 export interface WatchOptions {
   readonly maxSeconds?: number | Extract<Duration, string> | undefined;
   readonly signal?: { readonly aborted: boolean } | undefined;
-  /** Ctrl-C stops the search, wherever it is. */
+  /** Whether Ctrl-C stops the search, even inside a handler. */
   readonly heedsInterrupt?: boolean | undefined;
 }
 
@@ -24,7 +24,7 @@ export class SearchWatch {
   constructor(options: WatchOptions) {
     this.#options = options;
     const { maxSeconds = Infinity } = options;
-    // A bare number is seconds, also as a text.
+    // A number without a unit means seconds, also when it is given as a string.
     const hasUnit = typeof maxSeconds === "string" && Number.isNaN(Number(maxSeconds));
     this.#maxSeconds = hasUnit ? optionMs("maxSeconds", maxSeconds) / 1000 : Number(maxSeconds ?? Infinity);
   }
@@ -43,8 +43,10 @@ export class SearchWatch {
     const leftMs = (): number => (this.#maxSeconds - this.seconds) * 1000;
     let slices = 0;
     const slice = (): void => {
-      // In here, because Node may lose a Ctrl-C that comes just before a slice, as the answer to this line would.
-      if (slices++ > 0) tell();
+      // Progress is reported inside the slice. A user may answer the report with Ctrl-C, and Node may lose a Ctrl-C
+      // that comes just before a slice.
+      if (slices > 0) tell();
+      slices++;
       const until = performance.now() + Math.min(sliceMs, leftMs());
       do end = step();
       while (end === undefined && performance.now() < until);
@@ -57,7 +59,7 @@ export class SearchWatch {
     }
   }
 
-  /** Runs something after the search was stopped, and gives it little time. */
+  /** Runs a function after the search was stopped, with a short time limit. */
   briefly(run: () => void): void {
     this.#guard(run, 0);
   }
@@ -65,7 +67,8 @@ export class SearchWatch {
   #guard(run: () => void, leftMs: number): void {
     const breakOnSigint = this.#options.heedsInterrupt === true;
     if (leftMs === Infinity && !breakOnSigint) return run();
-    const { script, context } = (this.#guarded ??= { script: new Script("run()"), context: createContext({}) });
+    this.#guarded ??= { script: new Script("run()"), context: createContext({}) };
+    const { script, context } = this.#guarded;
     context.run = run;
     const { prepareStackTrace, stackTraceLimit } = Error;
     const timeout = Math.min(2 ** 31 - 1, Math.ceil(Math.max(0, leftMs)) + patienceMs);
@@ -74,9 +77,9 @@ export class SearchWatch {
     } catch (error) {
       if (!String((error as { code?: unknown } | undefined)?.code).startsWith("ERR_SCRIPT_EXECUTION_")) throw error;
       this.#isEnded = true;
-      // No `finally` has run.
+      // The interruption has skipped all `finally` blocks, so their cleanup happens here.
       leaveTrapped();
-      // Not by Object.assign, which the turn that is still open would undo.
+      // Object.assign is avoided, because the turn that is still open would undo its writes.
       Error.prepareStackTrace = prepareStackTrace;
       Error.stackTraceLimit = stackTraceLimit;
     }

@@ -1,7 +1,7 @@
 /**
- * Makes a random walk that ends in a violation shorter. It leaves out steps, many at first and then single ones, as
- * long as the remaining steps lead to the same violation. A step is identified by its source, so it may do something
- * else once earlier steps are gone. The result is not always a shortest trace.
+ * Shrinks a random walk that ends in a violation, by delta debugging. It leaves out steps, many at first and then
+ * single ones, as long as the remaining steps lead to the same violation. A step is identified by its source, so it may
+ * do something else once earlier steps are gone. The result is not always a shortest trace.
  */
 import { Successors, type Model, type Source } from "../tables/model.ts";
 
@@ -20,7 +20,8 @@ interface Path {
 const mostSteps = 50_000;
 
 /**
- * `ends`: whether a step from one state to the next is the violation. `leadsOn`: whether anything may follow a state.
+ * `ends` says whether a step from one state to the next is the violation. `leadsOn` says whether anything may follow a
+ * state.
  */
 export function shorterWalk(
   model: Model,
@@ -32,7 +33,7 @@ export function shorterWalk(
   let steps = 0;
   const row = (at: number): Int32Array => successors.rows.subarray(at * model.width, (at + 1) * model.width);
 
-  /** The successor that `isMeant`, with its place among those of its source. */
+  /** Finds the successor for which `isMeant` is true, with its index among those of its source. */
   const next = (
     state: Int32Array,
     isMeant: (taken: Taken, at: number) => boolean,

@@ -9,20 +9,21 @@
 import { type Source, sourceBits } from "../tables/model.ts";
 
 /**
- * How many sources can sleep; any further ones are always awake. The bit after theirs says that the state was expanded.
+ * Only this many sources can sleep, and further ones are always awake. The next bit of a word says that the state was
+ * expanded.
  */
 const mostSources = 30;
 const expandedBit = 1 << 30;
 
 export class SleepSets {
-  /** The states that are to be expanded again: by number, the sources that were passed over the first time. */
+  /** For each state that is to be expanded again, the sources that were passed over the first time. */
   readonly again = new Map<number, number>();
   /** The sources that sleep in the successor for which `take` was called last. */
   asleepAfter = 0;
-  /** The word that `meet` has made. */
+  /** The result of the last call of `meet`. */
   word = 0;
   readonly #bits = new Map<Source, number>();
-  /** By process, the bits of its sources. */
+  /** The bits of the sources of each process. */
   readonly #ofProcess = new Map<number, number>();
   readonly #processOf: (source: Source) => number;
   /** The sources that sleep in the state being expanded. */
@@ -36,7 +37,7 @@ export class SleepSets {
     this.#processOf = processOf;
   }
 
-  /** To be called when the expansion of a state begins, with the state's word. Returns its new word. */
+  /** Must be called with a state's word when its expansion begins. Returns the new word. */
   expanding(word: number, number: number): number {
     this.#asleep = word & ~expandedBit;
     this.#only = this.again.get(number);
@@ -52,8 +53,7 @@ export class SleepSets {
   };
 
   /**
-   * To be called for each successor with the source of its action. Successors by one source must come one after the
-   * other.
+   * Must be called for each successor with the source of its action. The successors of one source must be consecutive.
    */
   take(flagged: Source): void {
     const source = flagged & sourceBits;
@@ -72,8 +72,8 @@ export class SleepSets {
   }
 
   /**
-   * To be called when `wakes` is true. Leaves the state's new word in `word`. Returns the sources that were passed over
-   * when the state was expanded, but have to be explored.
+   * Must be called when `wakes` is true. Leaves the state's new word in `word`. Returns the sources that were passed
+   * over when the state was expanded, but have to be explored.
    */
   meet(word: number, asleep: number): number {
     const woken = word & ~expandedBit & ~asleep;

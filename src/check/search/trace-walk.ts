@@ -16,8 +16,8 @@ export interface Found {
 }
 
 /**
- * Takes these actions and returns the steps. These are fewer than the actions if one does not exist, because the world
- * is not the same as when the actions were recorded.
+ * Takes these actions and returns the steps. There are fewer steps than actions if an action does not exist, because
+ * the world has changed since the actions were recorded.
  */
 export function walkActions(model: Model, actions: readonly number[]): StepTaken[] {
   const first = actions[0] ?? 0;

@@ -22,7 +22,7 @@ import { WorldRules } from "../world/world-rules.ts";
 import { type Found, walkThrough } from "./trace-walk.ts";
 import type { SearchFigures } from "./breadth-first.ts";
 
-/** Steps to walk between two looks at the clock. */
+/** This many steps are taken between two checks of the time limit. */
 const sliceSteps = 200;
 
 /**
@@ -40,7 +40,7 @@ interface Unmet {
 /** Follows one walk: which liveness properties have not come true, and since when it waits for them. */
 class WalkPaths {
   readonly #properties: readonly LivenessProperty[];
-  /** By property, the index of the state from which on the walk waits for it; -1 if it does not. */
+  /** For each property, the index of the state since which the walk has waited for it, or -1 if it does not wait. */
   readonly #since: number[];
   /** The number of states in the current walk so far. */
   #count = 0;
@@ -55,9 +55,10 @@ class WalkPaths {
     for (const [index, { kind }] of this.#properties.entries()) this.#since[index] = kind === "eventually" ? 0 : -1;
   }
 
-  /** To be called for each state of the walk, in order. */
+  /** Must be called for each state of the walk, in order. */
   look(state: { holds(predicate: Predicate): boolean }): void {
-    const at = this.#count++;
+    const at = this.#count;
+    this.#count++;
     for (const [index, property] of this.#properties.entries()) {
       const isWaiting = this.#since[index]! >= 0;
       // An `eventually` property that has come true once need not come true again.
@@ -71,7 +72,7 @@ class WalkPaths {
     }
   }
 
-  /** To be called in place of `look` for a state that a handler's error led to. */
+  /** Replaces `look` for a state that a handler's error led to. */
   skip(): void {
     this.#count++;
   }
@@ -163,7 +164,8 @@ export class Walks {
    * caller knows that it cannot from the last one.
    */
   #criticalAt(predicate: Predicate, states: readonly Int32Array[], since: number): number {
-    let [dead, from] = [states.length - 1, since];
+    let dead = states.length - 1;
+    let from = since;
     while (from < dead) {
       const middle = (from + dead) >>> 1;
       if (this.#canComeTrue(predicate, states[middle]!)) from = middle + 1;

@@ -8,19 +8,22 @@
 import { assert } from "../../base/assert.ts";
 
 const pieceLength = 1 << 12;
-/** At most this many entries are counted through to find one. */
+/** Finding an entry scans at most this many others. */
 const mark = 1 << 10;
-/** Actions with this number or a larger one are kept in a map of their own. */
+/** Action numbers from this one on do not fit into a byte, and are kept in a separate map. */
 const manyActions = 0xff;
 
 export class FoundPaths {
   count = 0;
-  /** For each state, a zero for each number from the parent before it up to its own parent, then a one. */
+  /**
+   * The gaps between parents in unary: each state has a zero for each step from the previous parent to its own, and
+   * then a one.
+   */
   readonly #bits: Uint32Array[] = [];
   #bitCount = 0;
   readonly #actions: Uint8Array[] = [];
   readonly #largeActions = new Map<number, number>();
-  /** For every `mark`th state, the position of its one. */
+  /** The position of the one bit of every `mark`th state. */
   readonly #marks: number[] = [];
   #lastParent = -1;
 
@@ -34,10 +37,12 @@ export class FoundPaths {
    */
   note(parent: number, action: number): number {
     assert(parent >= this.#lastParent, "states are expanded in the order of their numbers");
-    const number = this.count++;
+    const number = this.count;
+    this.count++;
     this.#bitCount += parent - this.#lastParent;
     this.#lastParent = parent;
-    const bit = this.#bitCount++;
+    const bit = this.#bitCount;
+    this.#bitCount++;
     const word = bit >>> 5;
     // A gap may be longer than a piece.
     while (this.#bits.length * pieceLength <= word) this.#bits.push(new Uint32Array(pieceLength));

@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
 import { mostPacked, pack, unpack } from "./packed-state.ts";
 
 const pieceLength = 1 << 16;
-/** Integers in front of each state: its number and the two halves of its fingerprint. */
+/** Each state is preceded by three integers: its number and the two halves of its fingerprint. */
 const headLength = 3;
 
 export class Frontier {
@@ -15,18 +15,18 @@ export class Frontier {
   low = 0;
   high = 0;
   readonly #width: number;
-  /** The most integers that a state takes here. */
+  /** The maximum number of integers that one entry takes. */
   readonly #most: number;
   /** The last integers of a piece may be unused. */
   readonly #pieces: Int32Array[] = [];
   readonly #spare: Int32Array[] = [];
   readonly #filled: number[] = [];
-  /** Where the oldest begins, in the first piece. */
+  /** The index in the first piece at which the oldest entry begins. */
   #first = 0;
-  /** Where the newest ends, in the last. */
+  /** The index in the last piece at which the newest entry ends. */
   #end = 0;
 
-  /** `width`: the number of integers in a state. */
+  /** `width` is the number of integers in a state. */
   constructor(width: number) {
     this.#width = width;
     this.#most = headLength + mostPacked(width);
@@ -68,7 +68,10 @@ export class Frontier {
     this.high = piece[at + 2]!;
     this.#first = unpack(piece, at + headLength, state);
     this.length--;
-    if (this.length === 0 && this.#pieces.length === 1) this.#first = this.#end = 0;
+    if (this.length === 0 && this.#pieces.length === 1) {
+      this.#first = 0;
+      this.#end = 0;
+    }
     return piece[at]!;
   }
 }

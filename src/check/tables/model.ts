@@ -10,13 +10,15 @@
  */
 export type Source = number;
 
-/** Bits above the number of a source. */
+/** These flags occupy the bits above the number of a source. */
 export const sourceFlag = {
   /** The action may happen but need not, such as a restart. */
   optional: 1 << 20,
   /** The action passes over what has waited longest at its source, so it does not make a run fair. */
   passing: 1 << 21,
-  /** Only in a graph, and no action: the source has something, but has to let another go first. */
+  /**
+   * This flag occurs only in a graph and marks no action: the source has work, but must let another source go first.
+   */
   blocked: 1 << 22,
 } as const;
 export const sourceBits = (1 << 20) - 1;
@@ -47,13 +49,16 @@ export interface Model {
   expandOne?(state: Int32Array, successors: Successors, choose: Choose): void;
 }
 
-/** For models in which some different states count as one. */
+/** A symmetry reduction, for models in which some different states count as one. */
 export interface ModelSymmetry {
   readonly low: number;
   readonly high: number;
-  /** Leaves in `low` and `high` the common fingerprint of the state that begins at `rows[from]`. */
+  /**
+   * Computes the fingerprint that the state at `rows[from]` shares with its equivalents, and leaves it in `low` and
+   * `high`.
+   */
   fingerprint(rows: Int32Array, from: number): void;
-  /** To be called with a state before the fingerprints of its successors are asked for. */
+  /** Must be called with a state before the fingerprints of its successors are requested. */
   expanding(state: Int32Array): void;
 }
 
@@ -66,24 +71,28 @@ export interface StepTaken {
 
 /** What a search checks in the states and steps of a model. */
 export interface SearchRules {
-  /** What is wrong in a state; undefined if nothing is. Called once for each state, in the order of their numbers. */
+  /**
+   * Describes what is wrong in a state, or returns undefined. It is called once for each state, in the order of their
+   * numbers.
+   */
   violation(state: Int32Array, number?: number): string | undefined;
-  /** With a symmetry: called after `violation` for a right state, whose fingerprint was computed last. */
+  /** With a symmetry, this is called after `violation` has accepted the state whose fingerprint was computed last. */
   judgeImages?(state: Int32Array, number: number): void;
   /** Returns false if nothing is to be explored from this state. */
   isExpanded(state: Int32Array): boolean;
   /**
-   * Given if some property compares each state with the next ones: called with a state that is expanded, returns a function that says what is
-   * wrong with a step from there. Both states are overwritten afterwards.
+   * This function exists if some property compares each state with its successors. It is called with a state that is
+   * being expanded, and returns a function that describes what is wrong with a step from there. Both states are
+   * overwritten afterwards.
    */
   readonly stepsFrom?: ((from: Int32Array) => (to: Int32Array) => string | undefined) | undefined;
-  /** Whether there is a constraint, because of which nothing is explored from some states. */
+  /** Whether a constraint keeps the search from expanding some states. */
   readonly isBounded?: boolean;
 }
 
 /**
- * A fingerprint has 64 bits, in two halves. It is the exclusive or of a hash of each (place, value), so that updating
- * it takes only as long as the change is large.
+ * A fingerprint has 64 bits, in two halves. It is the exclusive or of a hash of each (place, value), as in Zobrist
+ * hashing, so that the cost of an update depends only on the size of the change.
  */
 export function hashLow(place: number, value: number): number {
   let x = Math.imul(value ^ Math.imul(place + 1, 0x9e3779b1), 0x85ebca6b);
@@ -103,7 +112,7 @@ export function hashHigh(place: number, value: number): number {
 export class Successors {
   readonly width: number;
   count = 0;
-  /** Rows of `width` integers. */
+  /** Each successor is a row of `width` integers. */
   rows: Int32Array;
   low: Int32Array;
   high: Int32Array;
@@ -113,8 +122,8 @@ export class Successors {
    */
   actions: Int32Array;
   /**
-   * For fairness, pairs (successor, source): a source that this successor's action serves beside its own; or with -1, one that is
-   * blocked.
+   * Pairs (successor, source) for fairness. The successor's action serves that source beside its own. A successor of -1
+   * means that the source is blocked.
    */
   readonly fairness: number[] = [];
   /** The number of actions so far, including those that were passed over. */
@@ -135,7 +144,7 @@ export class Successors {
     this.actions = new Int32Array(rows);
   }
 
-  /** `isAwake`: returns false for a source whose actions need not be added. */
+  /** `isAwake` returns false for a source whose actions need not be added. */
   begin(state: Int32Array, low: number, high: number, isAwake?: (source: Source) => boolean): void {
     this.#actions = 0;
     if (this.fairness.length > 0) this.fairness.length = 0;
@@ -160,14 +169,16 @@ export class Successors {
   add(source: Source): void {
     const { width } = this;
     if (this.count === this.low.length) this.#grow();
-    const index = this.count++;
+    const index = this.count;
+    this.count++;
     this.#row = index * width;
     const { rows } = this;
     for (let i = 0; i < width; i++) rows[this.#row + i] = this.#state[i]!;
     this.low[index] = this.#low;
     this.high[index] = this.#high;
     this.sources[index] = source;
-    this.actions[index] = this.#actions++;
+    this.actions[index] = this.#actions;
+    this.#actions++;
   }
 
   /** A copy of the successor with this index. */

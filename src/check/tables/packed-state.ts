@@ -3,7 +3,7 @@
  * says whether it is not 0, and only those integers follow.
  */
 
-/** The most integers that a packed state takes, if it has `width` integers. */
+/** The maximum number of integers that a state of `width` integers takes when it is packed. */
 export function mostPacked(width: number): number {
   return width + ((width + 31) >>> 5);
 }

@@ -9,10 +9,10 @@ const fullestShare = 0.6;
 export class PairTable {
   #size = 0;
   #mask = 1023;
-  /** Triples (first + 1, second, value). */
+  /** Each slot is a triple (first + 1, second, value), so that 0 marks an empty slot. */
   #slots = new Int32Array(3 * 1024);
 
-  /** -1 when there is none. */
+  /** Returns -1 if the pair has no value. */
   get(first: number, second: number): number {
     const at = this.#find(first, second);
     return this.#slots[at] === 0 ? -1 : this.#slots[at + 2]!;

@@ -4,14 +4,14 @@
  */
 
 export class StateGraph {
-  /** By state, the index of its first transition. A state that was never expanded has none. */
+  /** The index of the first transition of each state. A state that was never expanded has no transitions. */
   readonly #begins: number[] = [];
   #targets = new Int32Array(1024);
   #sources = new Int32Array(1024);
   readonly #expanded: boolean[] = [];
   #count = 0;
 
-  /** The transitions that are added next are from this state. States must come in the order of their numbers. */
+  /** Begins the transitions of a state. States must come in the order of their numbers. */
   begin(state: number): void {
     while (this.#begins.length <= state) this.#begins.push(this.#count);
     this.#expanded[state] = true;
@@ -19,7 +19,8 @@ export class StateGraph {
 
   add(target: number, source: number): void {
     if (this.#count === this.#targets.length) {
-      const [targets, sources] = [this.#targets, this.#sources];
+      const targets = this.#targets;
+      const sources = this.#sources;
       this.#targets = new Int32Array(this.#count * 2);
       this.#sources = new Int32Array(this.#count * 2);
       this.#targets.set(targets);
@@ -29,7 +30,7 @@ export class StateGraph {
     this.#sources[this.#count++] = source;
   }
 
-  /** False for states from which the search did not go on: what comes after them is not known. */
+  /** Returns false for a state at which the search stopped, so that its successors are not known. */
   isExpanded(state: number): boolean {
     return this.#expanded[state] === true;
   }

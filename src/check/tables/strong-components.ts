@@ -13,10 +13,13 @@ export function* strongComponents(
   states: Iterable<number>,
   isPart: (state: number) => boolean,
 ): Iterable<readonly number[]> {
-  /** By state: 0 if it was not entered, -1 if its component is complete, or else its place on the stack plus 1. */
+  /**
+   * The entry of a state is 0 if it was not entered, -1 if its component is complete, and otherwise its index on the
+   * stack plus 1.
+   */
   let places = new Int32Array(1024);
   const stack: number[] = [];
-  /** Triples: a state, its next transition, and the lowest place that can be reached from it. */
+  /** The depth-first path as triples: a state, its next transition, and its lowlink. */
   const path: number[] = [];
   const enter = (state: number): void => {
     if (state >= places.length) {
@@ -34,7 +37,8 @@ export function* strongComponents(
       const top = path.length - 3;
       const state = path[top]!;
       if (path[top + 1]! < graph.begins(state + 1)) {
-        const target = graph.target(path[top + 1]!++);
+        const target = graph.target(path[top + 1]!);
+        path[top + 1]!++;
         const place = places[target] ?? 0;
         if (place > 0) path[top + 2] = Math.min(path[top + 2]!, place);
         else if (place === 0 && isPart(target)) enter(target);

@@ -1,9 +1,9 @@
 /**
- * The states that a search has seen, each as a fingerprint of 64 bits (Stern and Dill 1995), with how it was found. A
- * state takes 10 to 12 bytes, or 15 to 18 if its number or its sleep set is kept too.
+ * The states that a search has seen, each stored by hash compaction as a fingerprint of 64 bits (Stern and Dill 1995),
+ * with how it was found. A state takes 10 to 12 bytes, or 15 to 18 if its number or its sleep set is kept too.
  *
- * The first bits of a fingerprint select one of many hash tables. Each grows on its own and by little, so that only a
- * small part of the memory is copied at a time.
+ * The first bits of a fingerprint select one of many hash tables. Each grows on its own and in small steps, so that
+ * only a small part of the memory is copied at a time.
  */
 import { FoundPaths } from "./found-paths.ts";
 
@@ -13,17 +13,23 @@ const placeBits = 32 - shardBits;
 const firstCapacity = 16;
 const fullestShare = 0.85;
 const growth = 1.15;
-/** Additional slots at the end of a table, for fingerprints that are pushed behind their place. One stays empty. */
+/**
+ * A table has extra slots at its end for fingerprints that collisions push past their home slots. One of them always
+ * stays empty.
+ */
 const slack = 8;
 
 /**
- * One of the tables. Its fingerprints are sorted, and each is as near to its own place as that allows (Amble and Knuth
- * 1974).
+ * One of the tables, an ordered hash table: its fingerprints are sorted, and each is as near to its home slot as that
+ * allows (Amble and Knuth 1974).
  */
 class Shard {
   count = 0;
   capacity = firstCapacity;
-  /** (low, high) of each, and a third integer where one is kept. High is 0 in an empty slot. */
+  /**
+   * A slot has the low and the high half of a fingerprint, and optionally a third integer. The high half is 0 in an
+   * empty slot.
+   */
   slots: Int32Array;
 
   constructor(slotWidth: number) {
@@ -37,11 +43,14 @@ export class VisitedStates {
   readonly #slotWidth: number;
   readonly #keepsNumbers: boolean;
   readonly #shards: readonly Shard[];
-  /** Where the state is that was looked up last. Valid until another state is added. */
+  /** The position of the state that was looked up last. It is valid until another state is added. */
   #slots: Int32Array;
   #at = 0;
 
-  /** `keeps`: what is kept with each fingerprint, the state's number or a word (sleep-sets.ts). Default: neither. */
+  /**
+   * `keeps` says what is kept with each fingerprint: the state's number, its sleep set (sleep-sets.ts), or by default
+   * nothing.
+   */
   constructor(keeps?: "numbers" | "words") {
     this.#keepsNumbers = keeps === "numbers";
     this.#slotWidth = keeps === undefined ? 2 : 3;
@@ -72,7 +81,7 @@ export class VisitedStates {
     return number;
   }
 
-  /** The number of a state that is in the table. Only with `keeps: "numbers"`. */
+  /** Returns the number of a state that is in the table. This needs `keeps: "numbers"`. */
   numberOf(low: number, high: number): number {
     return this.wordOf(low, high);
   }
@@ -113,7 +122,7 @@ export class VisitedStates {
   }
 
   /**
-   * Inserts a fingerprint at the slot that `#find` has found. Those from there up to the next empty slot move on by
+   * Inserts a fingerprint at the slot that `#find` has found. The entries from there up to the next empty slot move by
    * one.
    */
   #insert(shard: Shard, low: number, high: number, third: number): void {
@@ -121,7 +130,8 @@ export class VisitedStates {
     const width = this.#slotWidth;
     let at = this.#at;
     for (;;) {
-      const [lowThere, highThere] = [slots[at]!, slots[at + 1]!];
+      const lowThere = slots[at]!;
+      const highThere = slots[at + 1]!;
       slots[at] = low;
       slots[at + 1] = high;
       if (width === 3) {
@@ -134,7 +144,8 @@ export class VisitedStates {
       low = lowThere;
       high = highThere;
     }
-    if (++shard.count > shard.capacity * fullestShare || at === slots.length) this.#grow(shard);
+    shard.count++;
+    if (shard.count > shard.capacity * fullestShare || at === slots.length) this.#grow(shard);
   }
 
   /** Copies a table into a larger one. Fingerprints are sorted, so both are walked from one end to the other. */

@@ -94,11 +94,11 @@ export interface Counterexample {
   readonly property: string;
   readonly what: string;
   readonly steps: readonly TraceStep[];
-  /** As in PropertyViolation. */
+  /** This field and the next ones mean the same as in PropertyViolation. */
   readonly circleFrom?: number;
   readonly criticalAt?: number;
   readonly closely?: true;
-  /** Absent in traces of version 0.2 and earlier. */
+  /** Traces of version 0.2 and earlier do not have this field. */
   readonly refined?: Refinements;
 }
 
@@ -107,9 +107,9 @@ export interface MessagePath {
   readonly to: string;
   readonly what: string;
   readonly sentAt: number;
-  /** Undefined if the message is still on its way at the end, or was lost. */
+  /** The step that consumes the message, or undefined if the message is still on its way at the end or was lost. */
   readonly consumedAt: number | undefined;
-  /** Lost in a crash of its sender or receiver. */
+  /** Whether the message was lost in a crash of its sender or receiver. */
   readonly isLost: boolean;
 }
 
@@ -159,10 +159,13 @@ export interface TraceFile extends Counterexample {
   readonly maceken: string;
   /** The path of the world's file, relative to the folder of the trace, with `/` between folders. */
   readonly world: string;
-  /** If the world was made of apps: their paths by node, like `world`, and the calls (generate/scenario.ts). */
+  /**
+   * For a generated model, the paths of the apps by node, relative like `world`. The next field has the calls
+   * (generate/scenario.ts).
+   */
   readonly apps?: Readonly<Record<string, string>>;
   readonly scenario?: string;
-  /** As in CheckOptions. */
+  /** This field and the next ones mean the same as in CheckOptions. */
   readonly persistence?: "none";
   readonly faults?: readonly ("lost disk" | "restored backup")[];
   readonly crashes?: number;
@@ -176,7 +179,7 @@ export function writeTrace({ steps, ...rest }: TraceFile): string {
   return `${head},\n  "steps": [\n${steps.map((step) => `    ${JSON.stringify(step)}`).join(",\n")}\n  ]\n}\n`;
 }
 
-/** Reads and checks the text of a file. `name`: the file's name in error messages. Errors: MK_TRACE_INVALID. */
+/** Reads and checks the text of a file. `name` is the file's name in error messages. Errors: MK_TRACE_INVALID. */
 export function readTrace(text: string, name: string): TraceFile {
   let value: unknown;
   try {

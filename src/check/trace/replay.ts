@@ -50,7 +50,7 @@ export class Explorer {
     return traceOf(this.#model, this.#taken);
   }
 
-  /** The turns that can come next after a step. */
+  /** Describes the turns that can come next after a step. */
   next(step: number): string[] {
     return withTraps(() => {
       const { state } = this.#taken[step]!;
@@ -112,7 +112,7 @@ function replayTrapped(definition: WorldDefinition, trace: TraceFile, from: Mode
   const isOld = trace.refined === undefined;
   const refined = trace.refined ?? (trace.closely === true ? ({ order: true, time: true } as const) : {});
   const model = new AppModel(definition, { persistence, faults, crashes, refined, from });
-  // Earlier versions have numbered the actions in another way.
+  // Earlier versions numbered the actions differently, so their steps are found by description.
   const taken = walkChoosing(model, steps[0]!.action, steps.length - 1, (possible, at) => {
     const { action, node, digest, what } = steps[at + 1]!;
     const isIt = (each: Action): boolean =>
@@ -178,7 +178,7 @@ function differenceOf(was: TraceStep, is: TraceStep): string | undefined {
   return undefined;
 }
 
-/** `bank.onAnswer told true by shop`: how traces of the first release say that an answer arrives. */
+/** Traces of the first release describe the arrival of an answer as in `bank.onAnswer told true by shop`. */
 const firstReleaseWords = /^(\S+) told ([^]*) by (\S+|an effect)$/;
 
 function isSameTurn(was: string, is: string): boolean {

@@ -20,14 +20,15 @@ const lanes = element("lanes");
 const details = element("details");
 const find = element("find") as HTMLInputElement;
 const rows = [...list.children] as HTMLElement[];
-/** The text of each row in lower case. Made when somebody searches for the first time. */
+/** The text of each row in lower case. The list is built at the first search. */
 let texts: readonly string[] | undefined;
 const hidden = new Set<string>();
 let needle = "";
 let causesOf = -1;
 let chosen = -1;
 /**
- * `visible`: the steps that are shown. `place`: by step, how far down it is. `x`: by shown node, how far to the right it is.
+ * `visible` has the steps that are shown, `place` the vertical position of each step, and `x` the horizontal position
+ * of each shown node.
  */
 let visible: number[] = [];
 let place: number[] = [];
@@ -37,7 +38,7 @@ let drawnFrom = 0;
 let drawnTo = 0;
 const hasClients = trace.clients.length > 0;
 
-/** By step, the messages that it sent and the one that it consumed. */
+/** The messages that each step sent. The next list has the message that each step consumed. */
 const sent: readonly number[][] = steps.map(() => []);
 const consumed: number[] = [];
 messages.forEach((message, index) => {
@@ -65,9 +66,10 @@ function past(step: number): ReadonlySet<number> {
     if (each.node !== "") lastOn.set(each.node, at);
     for (const { client } of each.answered) lastOf.set(client, at);
   });
-  // What is wrong at the end may lie in several nodes: it depends on the last change of each.
+  // The violation at the end may involve several nodes, so it depends on the last change of each.
   const changed = new Map<string, number>();
-  if (step === last) steps.forEach(({ node, changes }, at) => void (changes.length > 0 && changed.set(node, at)));
+  if (step === last)
+    for (const [at, { node, changes }] of steps.entries()) if (changes.length > 0) changed.set(node, at);
   const found = new Set([step, ...changed.values()]);
   for (const each of found) for (const cause of before[each]!) found.add(cause);
   return found;
@@ -99,7 +101,8 @@ function arrange(): void {
   drawLanes(width);
   diagram.setAttribute("width", String(total));
   diagram.setAttribute("height", String(visible.length * rowHeight));
-  drawnFrom = drawnTo = 0;
+  drawnFrom = 0;
+  drawnTo = 0;
   draw();
   element("none").hidden = visible.length > 0;
   element("all").hidden = shown.length === nodes.length;
@@ -230,7 +233,8 @@ function draw(): void {
   messages.forEach((message, index) => {
     const y1 = place[message.sentAt];
     const y2 = message.consumedAt === undefined ? undefined : place[message.consumedAt];
-    const [from, to] = [y1 ?? y2, y2 ?? (y1 === undefined ? undefined : y1 + rowHeight)];
+    const from = y1 ?? y2;
+    const to = y2 ?? (y1 === undefined ? undefined : y1 + rowHeight);
     if (from !== undefined && to !== undefined && from <= drawnTo && to >= drawnFrom)
       markup.push(messageMarkup(message, index));
   });
@@ -444,7 +448,8 @@ document.querySelector(".nodes")!.addEventListener("click", (event) => {
   if (button === null) return;
   if (button.id === "all") return showAll();
   const node = nodes[Number(button.dataset["node"])]!;
-  if (!hidden.delete(node)) hidden.add(node);
+  if (hidden.has(node)) hidden.delete(node);
+  else hidden.add(node);
   button.setAttribute("aria-pressed", String(!hidden.has(node)));
   arrange();
 });

@@ -9,7 +9,7 @@ export type ShownTrace = Pick<PropertyViolation, "circleFrom" | "criticalAt"> & 
   readonly steps: readonly TraceStep[];
 };
 
-/** The widest that a column gets: longer texts push the rest of their line to the right. */
+/** The maximum width of a column. Longer texts push the rest of their line to the right. */
 const widest = 60;
 
 /**
@@ -51,7 +51,7 @@ export function stepOutcome({ sent, answered }: TraceStep): string {
   return [...grouped(sent), ...answered.map(({ client, what }) => `client ${client} gets ${what}`)].join("; ");
 }
 
-/** Equal messages to several nodes are one item. */
+/** Groups equal messages to several nodes into one item. */
 function grouped(sent: readonly SentMessage[]): string[] {
   const groups = new Map<string, string[]>();
   for (const { from, to, what } of sent) {

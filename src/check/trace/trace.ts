@@ -13,7 +13,7 @@ import type { SentMessage, TraceStep } from "./counterexample.ts";
 import type { StepTaken } from "../tables/model.ts";
 
 export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep[] {
-  /** By channel, the steps that sent the messages that wait in it. */
+  /** For each channel, the steps that sent the messages that wait in it. */
   const senders = new Map<string, number[]>();
   const note = (from: string, step: number, sent: readonly SentMessage[]): void => {
     for (const { to } of sent) {

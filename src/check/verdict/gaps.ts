@@ -57,16 +57,16 @@ export interface CheckGap {
 export type Verdict = "holds" | "holds with gaps" | "incomplete" | "violated";
 
 interface GapRule {
-  /** `names`: the fields, timers, effects, nodes or properties that it is about. */
+  /** Describes the gap. `names` lists the fields, timers, effects, nodes or properties that it is about. */
   what(names: string): string;
   readonly remedy: string;
   /** With this gap, no verdict says "holds". */
   readonly isFatal?: true;
-  /** Which closer search looks into it: one that can cover it, or one that can only try more cases. */
+  /** Whether a closer search can cover the gap, or can only try more cases. */
   readonly closer?: "covers" | "samples";
 }
 
-/** In the order in which they are listed. */
+/** The rules are in the order in which the report lists the gaps. */
 const rules: Readonly<Record<GapKind, GapRule>> = {
   constraint: {
     what: (undecided) =>
@@ -151,7 +151,7 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
 
 export const gapKinds = Object.keys(rules) as readonly GapKind[];
 
-/** More names or places are only counted. */
+/** Names or places beyond this number are only counted. */
 const mostListed = 6;
 
 export function gapOf(kind: GapKind, names: Iterable<string>, places: Iterable<string>): CheckGap {
@@ -169,7 +169,10 @@ function isFatal({ kind }: CheckGap): boolean {
   return rules[kind].isFatal === true;
 }
 
-/** `isComplete`: the search has run out of states, and no cut has left a property about whole runs undecided. */
+/**
+ * `isComplete` means that the search has run out of states, and that no cut has left a property about whole runs
+ * undecided.
+ */
 export function verdictOf(isViolated: boolean, isComplete: boolean, gaps: readonly CheckGap[]): Verdict {
   if (isViolated) return "violated";
   if (!isComplete || gaps.some(isFatal)) return "incomplete";
@@ -179,8 +182,9 @@ export function verdictOf(isViolated: boolean, isComplete: boolean, gaps: readon
 // ---- what a program can use
 
 /**
- * "explored": the search runs it as a node does, in every way. "unseen": it changes nothing that a handler or a property can
- * see in one version of a program. A kind of gap: each use is named. "sometimes …": the search decides for each use.
+ * How a search covers a feature. "explored" means that it runs the feature as a node does, in every way. "unseen" means
+ * that the feature changes nothing that a handler or a property can see in one version of a program. A kind of gap
+ * means that each use is reported. "sometimes …" means that the search decides for each use.
  */
 export type Coverage = "explored" | "unseen" | GapKind | `sometimes ${GapKind}`;
 
@@ -206,7 +210,10 @@ export const turnCoverage: Readonly<Record<keyof Turn<Outside>, Coverage>> = {
   outside: "sometimes effect",
 };
 
-/** Nothing reads these rows: they make whoever adds a feature decide, and write the code that notes its gap. */
+/**
+ * Nothing reads these rows. They exist so that whoever adds a feature must decide on its coverage, and write the code
+ * that records its gap.
+ */
 export const otherCoverage: {
   readonly timer: Record<keyof Timer, Coverage>;
   readonly hook: Record<HookName, Coverage>;

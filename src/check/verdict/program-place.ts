@@ -4,17 +4,17 @@ import { fileURLToPath } from "node:url";
 import { buildUrl, packageUrl } from "../../base/package-place-node.ts";
 
 export interface ProgramPlace {
-  /** Such as `shop.ts:12`. */
+  /** The file and the line, such as `shop.ts:12`. */
   readonly name: string;
   readonly file: string;
   readonly line: number;
 }
 
-/** Enough to get from a use through MaceKen's own functions to the program. */
+/** This many stack frames are enough to get from a use through MaceKen's own functions to the program. */
 const frames = 14;
 
 const withoutScheme = (file: string): string => file.replace(/^file:\/\//, "").replaceAll("\\", "/");
-/** Source maps name the second. */
+/** MaceKen's own code is in the build folder, or in `src/` according to source maps. */
 const ownFolders = [buildUrl, packageUrl("src/")].map(({ href }) => withoutScheme(href));
 
 /** The services of `maceken/services` count as a program. */
@@ -26,7 +26,10 @@ function isOwn(file: string): boolean {
   );
 }
 
-/** By the position in the code that runs. Formatting a stack reads source maps, so it is done once for each. */
+/**
+ * The known places, by position in the running code. Formatting a stack reads source maps, so it is done once for each
+ * position.
+ */
 const known = new Map<string, ProgramPlace | undefined>();
 
 /** The innermost line of the program on the stack. */
@@ -88,7 +91,7 @@ export function placeOfUse(use: (trap: never) => unknown): string | undefined {
     const result = use(new Proxy({}, { get: stop, set: stop }) as never);
     if (result instanceof Promise) result.catch(() => {});
   } catch (error) {
-    // A private field is not asked of a proxy.
+    // Access to a private field bypasses the proxy and throws, so the error's stack has the line.
     if (error instanceof Error) place ??= placeOfError(error);
   }
   return place?.name;
@@ -96,7 +99,7 @@ export function placeOfUse(use: (trap: never) => unknown): string | undefined {
 
 const sources = new Map<string, readonly string[]>();
 
-/** The lines of the file; none if it cannot be read. */
+/** Returns the lines of the file, or none if it cannot be read. */
 export function sourceOf({ file }: ProgramPlace): readonly string[] {
   let lines = sources.get(file);
   if (lines !== undefined) return lines;

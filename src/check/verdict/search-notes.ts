@@ -14,10 +14,16 @@ export class SearchNotes {
   readonly reached = new Set<string>();
   readonly #gaps = new Map<GapKind, NotedGap>();
 
-  /** `name`: the field, timer, effect, node or property that it is about. `place`: a line of the program. */
+  /**
+   * Records a gap. `name` is the field, timer, effect, node or property that it is about, and `place` a line of the
+   * program.
+   */
   gap(kind: GapKind, name: string | undefined, place: string | undefined): void {
     let noted = this.#gaps.get(kind);
-    if (noted === undefined) this.#gaps.set(kind, (noted = { names: new Set(), places: new Set() }));
+    if (noted === undefined) {
+      noted = { names: new Set(), places: new Set() };
+      this.#gaps.set(kind, noted);
+    }
     if (name !== undefined) noted.names.add(name);
     if (place !== undefined) noted.places.add(place);
   }
@@ -32,7 +38,7 @@ export class SearchNotes {
     return (this.#gaps.get("constraint")?.names.size ?? 0) > 0;
   }
 
-  /** Takes in what another search of the same world has noted. `withGaps`: also what that one has left out. */
+  /** Merges the notes of another search of the same world. With `withGaps`, the gaps of that search are merged too. */
   add(other: SearchNotes, withGaps: boolean): void {
     for (const handler of other.ran) this.ran.add(handler);
     for (const property of other.reached) this.reached.add(property);

@@ -29,14 +29,14 @@ import { CheckedTurn } from "../node/checked-turn.ts";
 import { TimerOrders } from "../node/timer-order.ts";
 import { ModelLosses, type LossKind } from "./model-losses.ts";
 
-/** More initial states than this are refused. */
+/** A world with more initial states than this is refused. */
 const mostInitial = 100_000;
 
 /** How often a periodic timer that is bounded fires, and how many times as often while other timers wait for it. */
 const usualFirings = 2;
 const forcedFirings = 4;
 
-/** Integers that describe one event that may happen next, see `#whatMayHappen`. */
+/** The number of integers that describe one possible event, see `#whatMayHappen`. */
 const openWidth = 5;
 
 /** What decides, together with the world, which actions there are. `CheckOptions` explains each. */
@@ -53,15 +53,15 @@ export interface Action {
   readonly node: string;
   readonly words: string;
   readonly effect: TurnEffect;
-  /** The same for the same turn in a model with other refinements. */
+  /** The same turn has the same identity in a model with other refinements. */
   readonly identity: string;
-  /** What starts the turn; undefined for a fault. */
+  /** The event that starts the turn, or undefined for a fault. */
   readonly event?: NodeEvent;
   /** The sender, if the turn consumes a message. */
   readonly from?: string;
   /** The client, if the turn is its call. */
   readonly client?: string;
-  /** The node loses its state. The messages from it and to it that were not consumed are lost too. */
+  /** Whether the node loses its state, with the unconsumed messages from it and to it. */
   readonly isCrash?: true;
 }
 
@@ -96,7 +96,7 @@ export class AppModel implements Model {
   readonly stored: readonly string[];
   readonly symmetry: Symmetry | undefined;
   readonly refined: Refinements;
-  /** Those of the services that the nodes begin with, such as `bank.transfer`. */
+  /** The handlers of the services that the nodes begin with, such as `bank.transfer`. */
   readonly handlers: readonly string[];
   readonly events = new EventTable();
   /** For each `sometimes` property that was reached, a way to get the path there. */
@@ -107,19 +107,19 @@ export class AppModel implements Model {
   wasQuiet = false;
   readonly askingForQuiet = new Map<string, string | undefined>();
   readonly #turn: CheckedTurn;
-  /** By the name of a timer that is bounded, the place that counts its firings. */
+  /** The place that counts the firings of each bounded timer, by its name. */
   readonly #bounded: ReadonlyMap<string, number>;
   readonly #firings: number;
   /** Whether the last call of `#whatMayHappen` has left out a timer. */
   #hasStopped = false;
   readonly #free: Successors;
-  /** By sender and message. */
+  /** The event of each message, by sender and message. */
   readonly #messageEvents: number[][];
-  /** By node, the event that tells its peers that it has lost its data. */
+  /** For each node, the event that tells its peers that it has lost its data. */
   readonly lostEvents: readonly number[];
   /** The errors that handlers have thrown, by number. */
   readonly #failures: string[] = [""];
-  /** By node. */
+  /** The ways in which each node can be born. */
   readonly births: readonly (readonly Birth[])[];
   readonly #initial: readonly Int32Array[];
   readonly #losses: ModelLosses;
@@ -159,8 +159,8 @@ export class AppModel implements Model {
     this.#losses = new ModelLosses(this, persistence === "none" || faults.includes("lost disk"), crashes);
 
     // Names are not exchanged if there are liveness properties: these need the source of each action, which depends on
-    // the names of nodes, and are checked on the graph of all states. Nor if properties look at steps or histories.
-    // Nor with parts: the name of a key decides where it is.
+    // the names of nodes, and are checked on the graph of all states. The same holds for properties of steps or
+    // histories, and for parts, where the name of a key decides which part has it.
     const isExchanged =
       symmetric.length > 0 &&
       names.length === definition.nodes.size &&
@@ -170,12 +170,14 @@ export class AppModel implements Model {
     const swaps = isExchanged ? swapsOf(definition) : [];
     const isSymmetric = swaps.length > 0;
 
-    const notes = (this.notes = new SearchNotes());
+    const notes = new SearchNotes();
+    this.notes = notes;
     for (const { node, part } of this.members.values())
       if (hasBackup && part !== undefined) notes.gap("backup", node, undefined);
     this.messages = new MessageTable();
     const chance = new Chance(notes, refined.chance === true);
-    const turn = (this.#turn = new CheckedTurn(notes, chance));
+    const turn = new CheckedTurn(notes, chance);
+    this.#turn = turn;
     const parts: TurnParts = {
       messages: this.messages,
       clients: new ClientStates(),
@@ -238,7 +240,7 @@ export class AppModel implements Model {
     return state;
   }
 
-  /** By node, its birth in the initial state with this number. */
+  /** The birth of each node in the initial state with this number. */
   #birthsAt(index: number): Birth[] {
     let rest = index;
     return this.births.map((births) => {
@@ -289,7 +291,7 @@ export class AppModel implements Model {
       for (const [peer, event] of this.lostEvents.entries()) if (peer !== number) see(number, event);
   }
 
-  /** One step by chance, beyond the bounds on timers; undefined if there is none. */
+  /** Takes one random step, ignoring the bounds on timers. Returns undefined if there is none. */
   stepFreely(from: Int32Array, choose: Choose, { timers, onlyTimers, mayBeLate }: StepFilter): FreeStep | undefined {
     const state = from.slice().fill(0, this.layout.firings, this.layout.losses);
     const open: number[] = [];
@@ -322,7 +324,7 @@ export class AppModel implements Model {
   /**
    * Fills `open` with the events that may happen next, except faults, always in the same order. Each has five integers: node,
    * event, source, the place in the state of the queue whose head it consumes or of the client that calls, and the place that
-   * counts its firings (-1 for no place). Returns how many integers there are. `blocked`: as `fairness` in `Successors`.
+   * counts its firings (-1 for no place). Returns how many integers there are. `blocked` is filled like `Successors.fairness`.
    */
   #whatMayHappen(state: Int32Array, open: number[], blocked?: number[]): number {
     const { nodes, messages, clients, layout } = this;
@@ -334,7 +336,9 @@ export class AppModel implements Model {
       open[count++] = place;
       open[count++] = counter;
     };
-    const block = (source: number): void => void blocked?.push(-1, (source & sourceBits) | sourceFlag.blocked);
+    const block = (source: number): void => {
+      blocked?.push(-1, (source & sourceBits) | sourceFlag.blocked);
+    };
     this.#hasStopped = false;
     for (const node of nodes) {
       const { number } = node;
@@ -400,10 +404,12 @@ export class AppModel implements Model {
   }
 
   messageEvent(from: number, message: number): number {
-    return (this.#messageEvents[from]![message] ??= this.events.numberOf(
+    const known = this.#messageEvents[from]!;
+    known[message] ??= this.events.numberOf(
       { kind: "message", from: this.nodes[from]!.name, payload: this.messages.payloadOf(message) },
       `m ${from} ${message}`,
-    ));
+    );
+    return known[message];
   }
 
   /** Adds the state to which the event at `open[at]` leads with this effect. */
@@ -429,7 +435,7 @@ export class AppModel implements Model {
     if (effect.failure !== undefined) successors.set(layout.failure, this.#failureNumber(effect.failure));
   }
 
-  /** Adds messages to the queues of the newest successor. `sent`: pairs (node, message). */
+  /** Adds messages to the queues of the newest successor. `sent` has pairs (node, message). */
   send(from: number, sent: readonly number[], successors: Successors): void {
     for (let i = 0; i < sent.length; i += 2) {
       if (sent[i]! < 0) continue;
@@ -440,18 +446,18 @@ export class AppModel implements Model {
   }
 
   #failureNumber(failure: string): number {
-    const at = this.#failures.indexOf(failure);
-    return at < 0 ? this.#failures.push(failure) - 1 : at;
+    if (!this.#failures.includes(failure)) this.#failures.push(failure);
+    return this.#failures.indexOf(failure);
   }
 
-  /** Numbers of sources: for each node first its own tables, then the channels into it; after all nodes the clients. */
+  /** Numbers the sources. Each node has first its own tables and then the channels into it, and the clients come last. */
   #sourceOf(node: number, index: number): number {
     return node * (ownSourceCount + this.nodes.length) + index;
   }
 
   /**
    * The node whose turns consume from this source: a turn takes only from its own node's queues and tables, and only
-   * adds to those of others. -1 for clients, which may call any node.
+   * adds to those of others. Returns -1 for clients, which may call any node.
    */
   processOf(source: number): number {
     const node = Math.floor((source & sourceBits) / (ownSourceCount + this.nodes.length));
@@ -488,7 +494,7 @@ export class AppModel implements Model {
     return isQuiet;
   }
 
-  /** To be called after a complete search. */
+  /** Records the gaps that only a complete search can know. */
   noteRest(): void {
     if (!this.wasQuiet) for (const [name, place] of this.askingForQuiet) this.notes.gap("quiet", name, place);
     for (const [node, { parts }] of this.definition.nodes) {
@@ -497,7 +503,7 @@ export class AppModel implements Model {
     }
   }
 
-  /** If the world is quiet and somebody still waits for an answer: who. */
+  /** Describes who still waits for an answer, if the world is quiet and somebody does. */
   waiting(state: Int32Array): string | undefined {
     if (this.definition.mayWaitForever || !this.isQuiet(state)) return undefined;
     const waiting = this.clients.names.flatMap((name, client) => {
@@ -524,7 +530,7 @@ export class AppModel implements Model {
     });
   }
 
-  // ---- for people
+  // ---- for the report
 
   /** How often turns were executed, how often their effects were asked for, and how many states single nodes have. */
   turnCounts(): Record<"turnsExecuted" | "turnsLookedUp" | "nodeStates", number> {
@@ -535,14 +541,14 @@ export class AppModel implements Model {
     };
   }
 
-  /** How many objects of nodes were looked at. */
+  /** The number of objects of nodes that were visited. */
   get work(): number {
     let work = 0;
     for (const { loaded } of this.nodes) for (const node of loaded) work += node.work;
     return work;
   }
 
-  /** To be called when the search may have been ended from outside. Returns the handler that was running. */
+  /** Cleans up after a search that may have been interrupted. Returns the handler that was running. */
   endTurns(): string | undefined {
     for (const { loaded } of this.nodes) for (const node of loaded) node.endTurn();
     return this.nodes.flatMap(({ name, turns }) =>
@@ -550,7 +556,7 @@ export class AppModel implements Model {
     )[0];
   }
 
-  /** To be called before another model of the world is made: their nodes may share objects of the program. */
+  /** Must be called before another model of the world is made, because their nodes may share objects of the program. */
   release(): void {
     for (const { loaded } of this.nodes) for (const node of loaded) node.release();
   }
@@ -602,7 +608,7 @@ export class AppModel implements Model {
   }
 }
 
-/** Where those events begin in `open` for which `isWanted` is true. */
+/** Returns the indexes in `open` of the events for which `isWanted` is true. */
 function placesWhere(count: number, isWanted: (at: number) => boolean): number[] {
   const places: number[] = [];
   for (let at = 0; at < count; at += openWidth) if (isWanted(at)) places.push(at);

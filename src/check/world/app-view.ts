@@ -10,16 +10,16 @@ import type { AppModel } from "./app-model.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { programPlace } from "../verdict/program-place.ts";
 
-/** What a predicate has read: only services, also the answers that clients got, or anything. */
+/** The levels of what a predicate has read: only services, also the answers that clients got, or anything. */
 export const looked = { services: 0, answers: 1, all: 2 } as const;
 export type Looked = (typeof looked)[keyof typeof looked];
 
 export class AppView implements WorldView {
-  /** The most that was read since this was last set to `services`. */
+  /** The highest level that was read since this field was last set to `services`. */
   looked: Looked = looked.services;
-  /** The property that reads, for a verdict that has to name it. */
+  /** The name of the property that is reading, for a verdict that has to name it. */
   reader = "";
-  /** Makes `isQuiet` false. */
+  /** While this flag is set, `isQuiet` is false. */
   isRestless = false;
   /** The places of a state that predicates have ever read, unless they had found the world quiet. */
   readonly read = new Set<number>();
@@ -29,7 +29,7 @@ export class AppView implements WorldView {
   readonly #members: readonly string[];
   readonly #model: AppModel;
   readonly #names: WorldNames;
-  /** By channel and message. Each view is made once, frozen, and returned again. */
+  /** The views of messages, by channel and message. Each view is made once, frozen, and reused. */
   readonly #messages: MessageView[][] = [];
   #state: Int32Array;
 
@@ -101,14 +101,17 @@ export class AppView implements WorldView {
   }
 
   #message(from: number, to: number, message: number): MessageView {
-    const known = (this.#messages[from * this.#members.length + to] ??= []);
-    return (known[message] ??= frozen(
+    const channel = from * this.#members.length + to;
+    this.#messages[channel] ??= [];
+    const known = this.#messages[channel];
+    known[message] ??= frozen(
       messageView(
         this.#model.members.get(this.#members[from]!)!,
         this.#members[to]!,
         this.#model.messages.payloadOf(message),
       ),
-    ));
+    );
+    return known[message];
   }
 
   answers(client: string): readonly Outcome<unknown>[] {
@@ -123,7 +126,8 @@ export class AppView implements WorldView {
     this.looked = looked.all;
     const { askingForQuiet } = this.#model;
     if (this.reader !== "" && !askingForQuiet.has(this.reader)) askingForQuiet.set(this.reader, programPlace()?.name);
-    return (this.#hasSaidQuiet = !this.isRestless && this.#model.isQuiet(this.#state));
+    this.#hasSaidQuiet = !this.isRestless && this.#model.isQuiet(this.#state);
+    return this.#hasSaidQuiet;
   }
 }
 

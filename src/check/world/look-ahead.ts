@@ -1,7 +1,7 @@
 /**
- * What periodic timers would still do. They do not keep a world from being quiet, and a search may stop them after a few
- * firings. So before such a state is held against a program, random walks from there give them their chance: a timer that
- * sweeps every minute may be all that is needed.
+ * Looks ahead at what periodic timers would still do. They do not keep a world from being quiet, and a search may stop
+ * them after a few firings. So before such a state counts as a violation, random walks from there let the timers fire:
+ * a timer that sweeps every minute may be all that is needed.
  */
 import { seededChance } from "../../sim/time/choices.ts";
 import type { AppModel } from "./app-model.ts";
@@ -9,7 +9,7 @@ import type { AppModel } from "./app-model.ts";
 const walks = 3;
 export const stepsAhead = 500;
 
-/** "unknown": turns on the way read the clock, which stands still in this search. */
+/** The outlook is "unknown" if turns on the way read the clock, which stands still in this search. */
 export type Outlook = "comes true" | "never" | "unknown";
 
 export function lookAhead(model: AppModel, from: Int32Array, isTrue: (state: Int32Array) => boolean): Outlook {

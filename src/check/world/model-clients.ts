@@ -31,7 +31,7 @@ export class ModelClients {
   readonly #layout: StateLayout;
   readonly #parts: TurnParts;
   readonly #notes: SearchNotes;
-  /** By client and its state: the call that it makes next or waits for, null for none. */
+  /** For each client and each of its states, the call that it makes next or waits for, or null. */
   readonly #calls: (NumberedCall | null)[][];
 
   constructor(definition: WorldDefinition, layout: StateLayout, parts: TurnParts, notes: SearchNotes) {
@@ -53,12 +53,12 @@ export class ModelClients {
     for (const [property, { first }] of this.linear.entries()) state[this.#layout.linear(property)] = first;
   }
 
-  /** The call that a client in the state `at` can make now; null if it waits or has no more calls. */
+  /** Returns the call that a client in the state `at` can make now, or null if it waits or has no more calls. */
   next(client: number, at: number): NumberedCall | null {
     return this.states.isWaiting(at) ? null : this.#callOf(client, at);
   }
 
-  /** The call whose answer a client in the state `at` waits for; null if there is none. */
+  /** Returns the call whose answer a client in the state `at` waits for, or null. */
   awaited(client: number, at: number): NumberedCall | null {
     return this.states.isWaiting(at) ? this.#callOf(client, at) : null;
   }
@@ -74,18 +74,24 @@ export class ModelClients {
     const name = this.names[client]!;
     const answers = this.states.answersOf(at);
     const call = this.#definition.nextCall(name, answers);
-    if (call === undefined) return (this.#calls[client]![at] = null);
+    if (call === undefined) {
+      this.#calls[client]![at] = null;
+      return null;
+    }
     const what = `${call.node}/${call.service}.${call.method}`;
     // A backup may hold a request that its client has given up. So the number says which of the client's calls it is.
     const request = 1 + client + (this.#layout.hasBackup ? answers.length * this.names.length : 0);
     const key = `c ${request} ${what} ${bytesKey(bytesOf([call.user, ...call.args], what))}`;
     const event = this.#parts.events.numberOf({ kind: "call", client: name, request, call }, key);
-    // Another part would only pass the call on, and its client does nothing until it has the answer.
+    // The call goes straight to the part that owns the service. Another part would only forward it, and the client does
+    // nothing until it has the answer.
     const node = this.#parts.nodeNumber(memberWith(this.#definition.nodes, call.node, call.service));
-    return (this.#calls[client]![at] = { call, node, event, request });
+    const numbered = { call, node, event, request };
+    this.#calls[client]![at] = numbered;
+    return numbered;
   }
 
-  /** In the newest successor, a client gets this outcome. */
+  /** Gives a client this outcome in the newest successor. */
   answer(request: number, outcome: number, successors: Successors): void {
     const client = this.clientOf(request);
     const place = this.#layout.client(client);
@@ -95,7 +101,7 @@ export class ModelClients {
     successors.set(place, this.states.answer(successors.at(place), outcome));
   }
 
-  /** In the newest successor, the calls fail that wait for this node. */
+  /** Fails the calls that wait for this node in the newest successor. */
   lose(node: number, successors: Successors): void {
     for (const client of this.names.keys()) {
       const call = this.awaited(client, successors.at(this.#layout.client(client)));

@@ -4,15 +4,15 @@ import type { ModelClients } from "./model-clients.ts";
 import type { Birth, ModelNode } from "./model-node.ts";
 import type { StateLayout } from "./state-layout.ts";
 
-/** A node starts again as a new one, or with the state of a backup. */
+/** After a loss, a node starts again as a new node or with the state of a backup. */
 export type LossKind = "lost disk" | "restored backup";
 
 /** A fault after which a node goes on with other data, or a backup that makes one possible. */
 export interface Loss {
   readonly node: ModelNode;
-  /** Undefined if a backup is taken. */
+  /** How the node starts again, or undefined if the action only takes a backup. */
   readonly birth: Birth | undefined;
-  /** What the state then has at the place of the backup. */
+  /** The value that the state's backup slot has afterwards. */
   readonly backup: number;
   readonly words: string;
 }
@@ -30,7 +30,7 @@ interface LosingModel {
 export class ModelLosses {
   readonly #model: LosingModel;
   readonly #losesDisks: boolean;
-  /** For all nodes together. */
+  /** The maximum number of losses of all nodes together. */
   readonly #most: number;
 
   constructor(model: LosingModel, losesDisks: boolean, most: number) {
@@ -43,7 +43,7 @@ export class ModelLosses {
     return state[this.#model.layout.losses]! < this.#most;
   }
 
-  /** What may be lost next. */
+  /** Yields the losses that can happen next. */
   *in(state: Int32Array): Iterable<Loss> {
     const { nodes, layout, births } = this.#model;
     if (!this.mayHappen(state)) return;
@@ -69,8 +69,8 @@ export class ModelLosses {
   }
 
   /**
-   * The node starts with other data: its state is lost, with the messages from it and to it. Its peers notice that, and
-   * calls that wait for its answer fail.
+   * Restarts the node with other data. Its state is lost, with the messages from it and to it. Its peers notice that,
+   * and calls that wait for its answer fail.
    */
   apply({ node, birth, backup }: Loss, state: Int32Array, successors: Successors): void {
     const model = this.#model;
@@ -89,7 +89,7 @@ export class ModelLosses {
     model.clients.lose(node.number, successors);
   }
 
-  /** The state of a node after the calls have failed that waited for this peer. */
+  /** Returns the state of a node after its calls to this peer have failed. */
   #afterLosing(node: ModelNode, state: number, peer: ModelNode): number {
     return node.turns.get(state, this.#model.lostEvents[peer.number]!)[0]!.to;
   }

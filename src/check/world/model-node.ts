@@ -14,7 +14,7 @@ import { valuesInWords } from "../../sim/world/value-words.ts";
 /** One of the ways in which a node can begin. There are several if it draws something by chance when it is born. */
 export interface Birth {
   readonly state: number;
-  /** Pairs (node, message). */
+  /** The messages that the birth sends, as pairs (node, message). */
   readonly sent: readonly number[];
   readonly drawn: string;
 }
@@ -28,21 +28,23 @@ export interface OwnEvent {
   readonly event: number;
   /** One of `ownSource`, with flags. */
   readonly source: number;
-  /** Given for a periodic timer: its name, such as `shop/reports.write`. */
+  /** The name of a periodic timer, such as `shop/reports.write`. Other events have none. */
   readonly periodic: string | undefined;
 }
 
 /** What may happen next in one state of a node. */
 export interface Agenda {
   readonly events: readonly OwnEvent[];
-  /** A deferred message whose guard holds goes before everything else, as in the kernel (K4). */
+  /**
+   * Whether the guard of a deferred message holds. Such a message goes before everything else, as in the kernel (K4).
+   */
   readonly isUrgent: boolean;
-  /** The sources that have to wait for it. */
+  /** The sources that have to wait for the deferred message. */
   readonly blocked: readonly number[];
-  /** Nothing is left but periodic timers. */
+  /** Whether nothing is left but periodic timers. */
   readonly isIdle: boolean;
   readonly hasPeriodic: boolean;
-  /** A timer that fires once cannot before a periodic one has. */
+  /** Whether a one-shot timer cannot fire until a periodic timer has fired. */
   readonly waitsForPeriodic: boolean;
 }
 
@@ -51,9 +53,9 @@ export class ModelNode {
   readonly number: number;
   readonly states: NodeStates;
   readonly turns: TurnTable;
-  /** Nodes that have ever sent it anything, in order: the queues from other nodes are empty. */
+  /** The nodes that have ever sent this node a message, in order. The queues from all other nodes are empty. */
   readonly senders: number[] = [];
-  /** One for each way in which it can be born. */
+  /** The live objects of the node, once for each way in which it can be born. */
   readonly loaded: LoadedNode[] = [];
   readonly #parts: TurnParts;
   readonly #agendas: (Agenda | undefined)[] = [];
@@ -66,7 +68,7 @@ export class ModelNode {
     this.#parts = parts;
   }
 
-  /** `from`: the nodes that start with stored data. */
+  /** `from` has the nodes that start with stored data. */
   births(from: ReadonlyMap<string, StoredNode>): Birth[] {
     const { states, turns } = this;
     const { chance, messages } = this.#parts;
@@ -93,15 +95,17 @@ export class ModelNode {
 
   agenda(state: number): Agenda {
     while (this.#agendas.length <= state) this.#agendas.push(undefined);
-    return (this.#agendas[state] ??= this.#agendaOf(state));
+    this.#agendas[state] ??= this.#agendaOf(state);
+    return this.#agendas[state];
   }
 
   #agendaOf(number: number): Agenda {
     const node = this.states.view(number);
     const { state } = node;
     const events: OwnEvent[] = [];
-    const add = (event: NodeEvent, key: string, source: number, periodic?: string): void =>
-      void events.push({ event: this.#parts.events.numberOf(event, key), source, periodic });
+    const add = (event: NodeEvent, key: string, source: number, periodic?: string): void => {
+      events.push({ event: this.#parts.events.numberOf(event, key), source, periodic });
+    };
     if (state.local.size > 0) add({ kind: "local" }, "local", ownSource.local);
     const timers = [...state.timers.values()];
     const { due } = this.states.moment(number).timers;
@@ -137,7 +141,7 @@ export class ModelNode {
     };
   }
 
-  /** The names of its periodic timers in this state. */
+  /** The names of the node's periodic timers in this state. */
   periodicIn(number: number): string[] {
     const { state } = this.states.view(number);
     return [...state.timers.values()]
@@ -149,14 +153,17 @@ export class ModelNode {
     return `${this.name}/${handlerOf({ kind: "timer", id }, state)}`;
   }
 
-  /** The world lets an effect only succeed. That is a gap if it can fail, and a handler would learn it. */
+  /**
+   * Handles an effect that the world only lets succeed. That is a gap if the effect can fail and a handler would
+   * notice.
+   */
   #noteSuccess(state: number, { name, args, call }: Pick<EffectState, "name" | "args" | "call">): void {
     const { app, notes, turn } = this.states.ports;
     const isAwaited = this.states
       .moment(state)
       .images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call);
     if (!isAwaited || (policyOf(app.effects[name]).tries === Infinity && this.#parts.isDeclared(name))) return;
-    // The world may let it fail with other arguments.
+    // The gap names the arguments, because the world may let the effect fail with other ones.
     notes.gap("effect", this.#parts.isDeclared(name) ? `${name}(${valuesInWords(args)})` : name, undefined);
     for (const place of turn.effectPlaces.get(name) ?? []) notes.gap("effect", undefined, place);
   }

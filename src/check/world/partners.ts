@@ -1,4 +1,7 @@
-/** What one swap makes of each part of a world's state. symmetry-proof.ts fills the tables, and the rest follows from them. */
+/**
+ * The image of each component of a world's state under one swap. symmetry-proof.ts fills the tables, and all other
+ * images are derived from them.
+ */
 import { assert } from "../../base/assert.ts";
 import type { AppModel } from "./app-model.ts";
 import { wordsSwapped } from "./likeness.ts";
@@ -6,13 +9,16 @@ import type { Swap } from "./swaps.ts";
 
 export class Partners {
   readonly swap: Swap;
-  /** By place in a state, where its value goes; -1 for the count of a timer whose partner is not counted. */
+  /**
+   * For each place in a state, the place to which the swap moves its value. It is -1 for the count of a timer whose
+   * partner is not counted.
+   */
   readonly places: readonly number[];
-  /** By node and state. */
+  /** The partner of each state of each node. */
   readonly states: readonly number[][];
   readonly messages: number[] = [];
   readonly outcomes: number[] = [];
-  /** By the event of a client's call. */
+  /** The partner of each event that is a client's call. */
   readonly calls: number[] = [];
   readonly #model: AppModel;
   readonly #queues: number[] = [0];
@@ -48,18 +54,20 @@ export class Partners {
     const { messages } = this.#model;
     partner = 0;
     for (const message of messages.inQueue(queue)) partner = messages.append(partner, known(this.messages[message]));
-    return (this.#queues[queue] = partner);
+    this.#queues[queue] = partner;
+    return partner;
   }
 
   ofClient(state: number): number {
-    // The error for a node that has lost its data comes from no turn, and names nobody.
-    return (this.#clients[state] ??= this.#model.clients.states.withAnswers(
-      state,
-      (outcome) => (this.outcomes[outcome] ??= outcome),
-    ));
+    // The error for a node that has lost its data comes from no turn and names nobody, so it is its own partner.
+    this.#clients[state] ??= this.#model.clients.states.withAnswers(state, (outcome) => {
+      this.outcomes[outcome] ??= outcome;
+      return this.outcomes[outcome];
+    });
+    return this.#clients[state];
   }
 
-  /** For an event that comes from outside of its node. */
+  /** Returns the partner of an event that comes from outside of its node. */
   ofEvent(number: number): number {
     const model = this.#model;
     const event = model.events.all[number]!;

@@ -16,9 +16,9 @@ const said = { nothing: 0, true: 1, otherwise: 2 } as const;
 class Remembered {
   readonly #places: readonly number[];
   readonly #predicates: number;
-  /** By entry, the values at these places, each + 1. */
+  /** The key of each entry: the values at these places, each plus 1. */
   readonly #keys: Int32Array;
-  /** By entry and predicate, the result. */
+  /** The result of each predicate in each entry. */
   readonly said: Uint8Array;
 
   constructor(places: readonly number[], predicates: number) {
@@ -53,11 +53,11 @@ export class PredicateMemory {
   readonly #predicates = new Map<Predicate, number>();
   readonly #services: Remembered;
   readonly #answers: Remembered;
-  /** By predicate, whether it has ever read the answers of clients: then its results are kept in `#answers`. */
+  /** Whether each predicate has ever read the answers of clients. If it has, its results are kept in `#answers`. */
   readonly #looksAtAnswers: boolean[];
   #state: Int32Array = new Int32Array(0);
   #servicesEntry = 0;
-  /** -1 until a predicate needs it for this state. */
+  /** The entry of the current state in `#answers`, or -1 until a predicate needs it. */
   #answersEntry = -1;
 
   constructor(view: AppView, predicates: readonly Predicate[]) {

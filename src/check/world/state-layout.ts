@@ -6,13 +6,16 @@
 export class StateLayout {
   readonly width: number;
   readonly hasBackup: boolean;
-  /** The one backup that there can be at a time: 0 for none, or 1 + node + state * nodes. Only with `hasBackup`. */
+  /**
+   * The place of the one backup that can exist at a time. It holds 0 for none, or 1 + node + state * nodes, and exists
+   * only with `hasBackup`.
+   */
   readonly backup: number;
   /** The first of the places that count how often each bounded timer has fired. */
   readonly firings: number;
-  /** How often a node has lost its data. */
+  /** The place that counts how often nodes have lost their data. */
   readonly losses: number;
-  /** The number of the error that a handler has thrown; 0 for none. */
+  /** The place that holds the number of the error that a handler has thrown, or 0. */
   readonly failure: number;
   readonly #nodes: number;
   readonly #clients: number;

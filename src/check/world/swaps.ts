@@ -5,17 +5,17 @@
 import type { ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 
-/** So many calls of a client that is a program are looked at. */
+/** Only this many calls of a client that is a generator are examined. */
 const mostCalls = 16;
 
-/** Exchanges two nodes with their clients, or two clients. Done twice, it changes nothing. */
+/** A swap exchanges two nodes with their clients, or two clients. It is its own inverse. */
 export interface Swap {
-  /** By number, the partner; for most, themselves. */
+  /** The partner of each node, by number. Most nodes are their own partners. */
   readonly nodes: readonly number[];
   readonly clients: readonly number[];
-  /** The partners of the names that it changes. */
+  /** The partner of each name that the swap changes. */
   readonly names: ReadonlyMap<string, string>;
-  /** Such as "p1 and p2". */
+  /** A description for the report, such as "p1 and p2". */
   readonly words: string;
 }
 
@@ -23,7 +23,8 @@ type Pair = readonly [string, string];
 
 /** Errors: MK_WORLD_INVALID when a list of calls goes to one member of a group, and others have no such client. */
 export function swapsOf(definition: WorldDefinition): Swap[] {
-  const [nodes, clients] = [[...definition.nodes.keys()], [...definition.clients.keys()]];
+  const nodes = [...definition.nodes.keys()];
+  const clients = [...definition.clients.keys()];
   const calls = new Map(clients.map((client) => [client, likelyCalls(definition, client)]));
   const groups = definition.symmetric.map((group) => [...new Set(group)]);
   const ofNodes = groups.filter((group) => group.every((name) => nodes.includes(name)));
@@ -60,7 +61,8 @@ export function swapsOf(definition: WorldDefinition): Swap[] {
         .filter((client) => homeIn(group, client) === node)
         .sort((a, b) => methodsOf(a).localeCompare(methodsOf(b), "en"));
     for (const pair of neighbours(group)) {
-      const [ours, theirs] = [callersOf(pair[0]), callersOf(pair[1])];
+      const ours = callersOf(pair[0]);
+      const theirs = callersOf(pair[1]);
       if (ours.length === theirs.length) {
         swaps.push(
           swap(
@@ -102,7 +104,10 @@ function ownNodes(lists: readonly (readonly ClientCall[])[]): string[] {
   return [];
 }
 
-/** For a program: those that it makes if each call succeeds without a value. */
+/**
+ * Guesses the calls of a client. For a generator, these are the calls that it makes if each call succeeds without a
+ * value.
+ */
 function likelyCalls(definition: WorldDefinition, client: string): readonly ClientCall[] {
   if (!definition.programs.has(client)) return definition.clients.get(client)!;
   const calls: ClientCall[] = [];
@@ -116,7 +121,7 @@ function likelyCalls(definition: WorldDefinition, client: string): readonly Clie
       calls.push(call);
     }
   } catch {
-    // It needs a real answer to go on.
+    // The generator needs a real answer to go on, so the calls so far must do.
   }
   return calls;
 }

@@ -13,7 +13,7 @@ import { PairTable } from "../tables/pair-table.ts";
 import type { TurnEffect } from "../node/turn-table.ts";
 import { placeOfError, sourceOf } from "../verdict/program-place.ts";
 import type { AppModel } from "./app-model.ts";
-import { type Compared, Likeness } from "./likeness.ts";
+import { type Compared, Likeness, matchQuality } from "./likeness.ts";
 import type { OwnEvent } from "./model-node.ts";
 import { Partners } from "./partners.ts";
 import type { Swap } from "./swaps.ts";
@@ -23,7 +23,10 @@ type Move = Pick<TurnEffect, "to" | "sent" | "answered" | "failure" | "drawn">;
 
 type Turn = readonly [node: number, state: number, event: number];
 
-/** Two things that have to be partners. `there` and `back` have the partners of their kinds. */
+/**
+ * A link joins two things that have to be partners. `there` and `back` are the tables of partners for the two
+ * directions.
+ */
 interface Link {
   readonly one: number;
   readonly other: number;
@@ -33,20 +36,24 @@ interface Link {
   things(): readonly [Compared, Compared];
 }
 
-/** "ambiguous": no partner was found, which need not be the program's fault. */
+/** "ambiguous" means that no partner was found, which need not be the program's fault. */
 type Match = "matched" | "unlike" | "ambiguous";
 
 export class SymmetryProof {
-  /** One for each swap. */
+  /** The tables of partners, one for each swap. */
   readonly partners: readonly Partners[];
   /**
-   * Given when the proof has failed. "broken": the symmetry does not hold. "order": that may be due to states that were taken for
-   * one though their keys are in different orders. "unproven": it may hold, but cannot be used.
+   * Why the proof has failed, if it has. "broken" means that the symmetry does not hold. "order" means that the cause
+   * may be states that counted as equal although their keys are in different orders. "unproven" means that the symmetry
+   * may hold, but cannot be used.
    */
   failure: "broken" | "order" | "unproven" | undefined;
   readonly #model: AppModel;
   readonly #likeness: Likeness;
-  /** What is proven: by node, pairs (state, event); pairs (node, state); pairs (client, state). */
+  /**
+   * These tables record what is proven: pairs (state, event) for each node, pairs (node, state), and pairs (client,
+   * state).
+   */
   readonly #turns: readonly PairTable[];
   readonly #agendas = new PairTable();
   readonly #clients = new PairTable();
@@ -77,7 +84,9 @@ export class SymmetryProof {
     }
   }
 
-  /** To be called before a state of the world is expanded. Afterwards, all parts of its successors have partners. */
+  /**
+   * Must be called before a state of the world is expanded. Afterwards, all components of its successors have partners.
+   */
   prove(state: Int32Array): void {
     const model = this.#model;
     for (let client = 0; client < model.clients.names.length; client++)
@@ -89,7 +98,7 @@ export class SymmetryProof {
     });
   }
 
-  /** `places`: lines of the program. */
+  /** Records that the proof has failed. `places` are the responsible lines of the program. */
   refute(why: string, places: readonly (string | undefined)[]): void {
     if (this.failure !== undefined) return;
     const { notes, refined, definition } = this.#model;
@@ -118,15 +127,18 @@ export class SymmetryProof {
     const { clients } = this.#model;
     for (const partners of this.partners) {
       const { swap, calls } = partners;
-      const [partner, partnerState] = [swap.clients[client]!, partners.ofClient(state)];
-      const [ours, theirs] = [clients.next(client, state), clients.next(partner, partnerState)];
+      const partner = swap.clients[client]!;
+      const partnerState = partners.ofClient(state);
+      const ours = clients.next(client, state);
+      const theirs = clients.next(partner, partnerState);
       let match: Match = ours === null && theirs === null ? "matched" : "unlike";
       if (ours !== null && theirs !== null && swap.nodes[ours.node] === theirs.node) {
         const things = (): [Compared, Compared] => [asValue(ours.call), asValue(theirs.call)];
         match = this.#join(swap, [[{ one: ours.event, other: theirs.event, there: calls, back: calls, things }]]);
       }
       if (match !== "matched") {
-        const [name, other] = [clients.names[client], clients.names[partner]];
+        const name = clients.names[client];
+        const other = clients.names[partner];
         const call = `call ${clients.states.madeBy(state) + 1} of client ${name}`;
         const how = name === other ? "tells them apart" : `is not like that of ${other}`;
         return this.#fail(match, `${swap.words} cannot be swapped, because ${call} ${how}`);
@@ -135,7 +147,7 @@ export class SymmetryProof {
     }
   }
 
-  /** The same kinds of things must be able to happen in a state and in its partner. */
+  /** Proves that the same kinds of events can happen in a state and in its partner. */
   #proveAgenda(node: number, state: number): void {
     if (!this.#isNew(this.#agendas, node, state)) return;
     const { nodes } = this.#model;
@@ -145,7 +157,8 @@ export class SymmetryProof {
       return `${[...kinds].sort()} ${isUrgent} ${isIdle} ${waitsForPeriodic}`;
     };
     for (const partners of this.partners) {
-      const [partner, partnerState] = [partners.swap.nodes[node]!, partners.states[node]![state]!];
+      const partner = partners.swap.nodes[node]!;
+      const partnerState = partners.states[node]![state]!;
       if (summary(node, state, partners) !== summary(partner, partnerState)) {
         const what = `the timers, effects or guards of ${nodes[node]!.name}`;
         return this.refute(`${what} are different when ${partners.swap.words} are swapped`, []);
@@ -154,7 +167,10 @@ export class SymmetryProof {
     }
   }
 
-  /** Events of one kind can all happen, or none. `partners`: the kind after their swap is wanted. */
+  /**
+   * Classifies an event, so that the events of one kind are either all possible or all impossible. With `partners`,
+   * returns the kind after their swap.
+   */
   #kindOf({ event, periodic }: OwnEvent, partners?: Partners): string {
     const counter = this.#model.counterOf(periodic);
     return `${this.#model.events.all[event]!.kind} ${counter < 0 ? "" : (partners?.places[counter] ?? counter)}`;
@@ -167,8 +183,9 @@ export class SymmetryProof {
     const { name, turns, states } = nodes[node]!;
     const moves = turns.get(state, event);
     for (const partners of this.partners) {
-      const [partner, partnerState] = [partners.swap.nodes[node]!, partners.states[node]![state]!];
-      // Timers and effects are known by their places, which may differ in the partner.
+      const partner = partners.swap.nodes[node]!;
+      const partnerState = partners.states[node]![state]!;
+      // Timers and effects are identified by their indexes, which may differ in the partner.
       const own = nodes[node]!.agenda(state).events.find((each) => each.event === event);
       const events =
         own === undefined
@@ -204,7 +221,10 @@ export class SymmetryProof {
     return isSampled ? "ambiguous" : match;
   }
 
-  /** Makes partners in the way that looks best, and of equal ones in the first. */
+  /**
+   * Chooses the closest way to pair up the results, or the first of equally close ones, and records its links as
+   * partners.
+   */
   #join(swap: Swap, ways: readonly (readonly Link[])[]): Match {
     const likeness = this.#likeness;
     const isFree = ({ one, other, there, back }: Link): boolean =>
@@ -217,7 +237,10 @@ export class SymmetryProof {
     if (free.length === 0) {
       // Equal states may have their keys in different orders, and equal values different bytes.
       const isInnocent = (link: Link): boolean =>
-        isFree(link) || link.isState !== true || this.#model.refined.order === true || closeness(link) === 2;
+        isFree(link) ||
+        link.isState !== true ||
+        this.#model.refined.order === true ||
+        closeness(link) === matchQuality.exact;
       return alike.some((links) => links.every(isInnocent)) ? "ambiguous" : "unlike";
     }
     const scores = free.length === 1 ? [0] : free.map((links) => links.reduce((sum, link) => sum + closeness(link), 0));
@@ -229,7 +252,10 @@ export class SymmetryProof {
     return "matched";
   }
 
-  /** Undefined unless the other move sends to the swapped nodes and answers the swapped clients. */
+  /**
+   * Returns the links between two moves, or undefined unless the other move sends to the swapped nodes and answers the
+   * swapped clients.
+   */
   #linksOf(partners: Partners, node: number, move: Move, other: Move): Link[] | undefined {
     const { swap, states } = partners;
     const { nodes, messages, clients } = this.#model;
@@ -294,7 +320,7 @@ function paired(
   return pairs;
 }
 
-/** `declaration` was made where `world` was called. */
+/** Finds the line that declares the symmetry. `declaration` is an error that was created where `world` was called. */
 function lineOfSymmetric(declaration: Error | undefined): string | undefined {
   const place = declaration && placeOfError(declaration);
   if (place === undefined) return undefined;

@@ -1,8 +1,8 @@
 /**
- * For worlds with interchangeable nodes or clients: states that differ only by an exchange of them count as one (Ip and Dill
- * 1996). The *images* of a state are those that any number of swaps make of it, and its fingerprint is the smallest of theirs.
- * The states themselves are kept and explored as they are. Images are states that can be reached (symmetry-proof.ts), so
- * properties are judged in each of them and need not be symmetric.
+ * Symmetry reduction for worlds with interchangeable nodes or clients: states that differ only by an exchange of them
+ * count as one (Ip and Dill 1996). The *images* of a state are those that any number of swaps make of it, and its
+ * fingerprint is the smallest of theirs. The states themselves are kept and explored as they are. Images are reachable
+ * states (symmetry-proof.ts), so properties are judged in each of them and need not be symmetric.
  */
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { fingerprint, hashHigh, hashLow, type ModelSymmetry } from "../tables/model.ts";
@@ -13,15 +13,15 @@ import { wordsSwapped } from "./likeness.ts";
 import type { Swap } from "./swaps.ts";
 import { SymmetryProof } from "./symmetry-proof.ts";
 
-/** The number of orders of six members. */
+/** The limit is the number of permutations of six members. */
 const mostExchanges = 720;
 const mostPassed = 100_000;
 
-/** Any number of swaps, one after the other. */
+/** An exchange is a permutation that is composed of swaps. */
 interface Exchange {
-  /** By place in a state, where its value goes. */
+  /** For each place in a state, the place to which the exchange moves its value. */
   readonly places: readonly number[];
-  /** By swap, the exchange that makes it last. */
+  /** For each swap, the exchange that results from applying it after this one. */
   readonly next: number[];
 }
 
@@ -30,11 +30,11 @@ export class Symmetry implements ModelSymmetry {
   low = 0;
   high = 0;
   readonly #model: AppModel;
-  /** The first changes nothing. */
+  /** The first exchange is the identity. */
   readonly #exchanges: Exchange[];
   /**
-   * By place and value, the number of a row. For each exchange, a row has the value that it makes of it; then the two halves of
-   * what that changes in a fingerprint, compared with 0.
+   * The number of the row for each pair (place, value). A row has the image of the value under each exchange. The two
+   * halves of the change that each image makes to a fingerprint, compared with a value of 0, follow.
    */
   readonly #rowNumbers = new PairTable();
   readonly #rows: Int32Array[] = [];
@@ -42,10 +42,13 @@ export class Symmetry implements ModelSymmetry {
   /** The state that is being expanded, at first -1 in each place, and the fingerprints of its images. */
   readonly #expanded: Int32Array;
   readonly #expandedPrints: Int32Array;
-  /** Those of the state whose fingerprint was computed last. */
+  /** The fingerprints of the images of the state whose fingerprint was computed last. */
   readonly #prints: Int32Array;
   readonly #image: Int32Array;
-  /** For `everyImage`: the places that have been read with all their partners, and the values there that have passed. */
+  /**
+   * A cache for `everyImage`: the places that have been read with all their partners, and the values there that have
+   * passed the test.
+   */
   #read = { count: 0, places: [] as readonly number[] };
   readonly #passed = new Set<string>();
 
@@ -54,7 +57,8 @@ export class Symmetry implements ModelSymmetry {
     this.#model = model;
     this.proof = new SymmetryProof(model, swaps);
     this.#image = new Int32Array(model.width);
-    const all = (this.#exchanges = [{ places: [...this.#image.keys()], next: [] as number[] }]);
+    const all: Exchange[] = [{ places: [...this.#image.keys()], next: [] }];
+    this.#exchanges = all;
     const keyOf = (places: readonly number[]): string =>
       `${places.slice(0, model.nodes.length)} ${places.slice(model.layout.client(0), model.layout.linear(0))}`;
     const numbers = new Map([[keyOf(all[0]!.places), 0]]);
@@ -62,7 +66,10 @@ export class Symmetry implements ModelSymmetry {
       for (const partners of this.proof.partners) {
         const after = places.map((place) => partners.places[place]!);
         const key = keyOf(after);
-        if (!numbers.has(key)) numbers.set(key, all.push({ places: after, next: [] }) - 1);
+        if (!numbers.has(key)) {
+          numbers.set(key, all.length);
+          all.push({ places: after, next: [] });
+        }
         next.push(numbers.get(key)!);
         if (all.length > mostExchanges)
           throw invalidWorld(`the members of \`symmetric\` can be swapped in more than ${mostExchanges} ways`, {
@@ -75,13 +82,13 @@ export class Symmetry implements ModelSymmetry {
     this.#prints = new Int32Array(2 * all.length);
   }
 
-  /** Given when the proof has failed: how the search has to start again. */
+  /** The refinements with which the search has to start again, if the proof has failed. */
   get instead(): Refinements | undefined {
     const { failure } = this.proof;
     return failure === undefined ? undefined : failure === "order" ? { order: true } : { asymmetric: true };
   }
 
-  /** These timers, and those that take their places in images. */
+  /** Returns these timers and their partners in all images. */
   withPartners(timers: readonly string[]): string[] {
     const all = new Set(timers);
     for (const timer of all) for (const { swap } of this.proof.partners) all.add(wordsSwapped(swap)(timer));
@@ -111,7 +118,7 @@ export class Symmetry implements ModelSymmetry {
     this.high = prints[least + 1]!;
   }
 
-  /** Makes the fingerprints of the expanded state's images those of another state's. */
+  /** Updates the fingerprints of the expanded state's images to those of another state's images. */
   #addChanges(prints: Int32Array, rows: Int32Array, from: number): void {
     const expanded = this.#expanded;
     const count = this.#exchanges.length;
@@ -131,7 +138,8 @@ export class Symmetry implements ModelSymmetry {
   everyImage(state: Int32Array, test: (image: Int32Array) => boolean, read: ReadonlySet<number> | undefined): boolean {
     if (this.proof.failure !== undefined || (read !== undefined && this.#passed.has(this.#keyOf(state, read))))
       return true;
-    const [prints, image] = [this.#prints, this.#image];
+    const prints = this.#prints;
+    const image = this.#image;
     const filled = [...state.keys()].filter((place) => state[place] !== 0 || place < this.#model.nodes.length);
     const rows = filled.map((place) => this.#rowOf(place, state[place]!));
     const seen = new Map([[prints[0]!, prints[1]!]]);
@@ -161,7 +169,7 @@ export class Symmetry implements ModelSymmetry {
   }
 
   #rowOf(place: number, value: number): Int32Array {
-    // Each exchange leaves it 0.
+    // An empty queue or a zero counter stays 0 under every exchange.
     if (value === 0 && place >= this.#model.nodes.length) return this.#nothing;
     const known = this.#rowNumbers.get(place, value);
     if (known >= 0) return this.#rows[known]!;
@@ -177,12 +185,13 @@ export class Symmetry implements ModelSymmetry {
       row[count + 2 * exchange + 1] = hashHigh(at, its) ^ hashHigh(at, 0);
       for (let swap = 0; swap < next.length; swap++) {
         const partner = partners[swap]!.ofValue(at, its);
-        // Otherwise the state would have more images than there are exchanges.
+        // All ways to reach an exchange must agree, or the state would have more images than there are exchanges.
         if (row[next[swap]!]! >= 0 && row[next[swap]!] !== partner) this.proof.failure ??= "unproven";
         else row[next[swap]!] = partner;
       }
     }
-    this.#rowNumbers.set(place, value, this.#rows.push(row) - 1);
+    this.#rowNumbers.set(place, value, this.#rows.length);
+    this.#rows.push(row);
     return row;
   }
 }

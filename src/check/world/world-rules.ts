@@ -21,10 +21,10 @@ import { lookAhead, stepsAhead } from "./look-ahead.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { placeOfUse } from "../verdict/program-place.ts";
 
-/** Is notified of each state, in order, to check liveness properties. */
+/** A watcher is notified of each state, in order, to check liveness properties. */
 export interface PathWatch {
   look(state: { holds(predicate: Predicate): boolean }): void;
-  /** Called in place of `look` for a state that a handler's error led to. */
+  /** Replaces `look` for a state that a handler's error led to. */
   skip(): void;
 }
 
@@ -50,7 +50,7 @@ export class WorldRules implements SearchRules {
    */
   stuck: { readonly state: number; readonly what: string } | undefined;
 
-  /** `paths`: is notified of every state, to check liveness properties. */
+  /** `paths` is notified of every state, to check liveness properties. */
   constructor(model: AppModel, paths?: PathWatch) {
     const { properties, constraint } = model.definition;
     this.#model = model;
@@ -104,14 +104,17 @@ export class WorldRules implements SearchRules {
     return this.#broke(everythingEnds, what);
   }
 
-  /** The search has no path to an image, so it has to do without the symmetry if one is wrong or is cut off alone. */
+  /**
+   * Checks the images of a state. The search has no path to an image, so it has to do without the symmetry if an image
+   * violates a property or is cut off when the state is not.
+   */
   judgeImages(state: Int32Array, number: number): void {
     const { symmetry, definition } = this.#model;
     if (symmetry === undefined || this.broken !== "") return;
     const isExpanded = this.isExpanded(state);
     const isAlike = (image: Int32Array): boolean =>
       this.violation(image, number) === undefined && this.isExpanded(image) === isExpanded;
-    // That the images of a state that is not quiet are not quiet either is proven when it is expanded.
+    // If a state is not quiet, its images are not quiet either. That is proven when the state is expanded.
     const read = isExpanded && !this.#model.isQuiet(state) ? this.#view.read : undefined;
     if (symmetry.everyImage(state, isAlike, read)) return;
     const what = this.broken === "" ? "the constraint" : `the property ${JSON.stringify(this.broken)}`;
@@ -167,7 +170,7 @@ export class WorldRules implements SearchRules {
     };
   }
 
-  /** The search ends at the first violation, but may look at a few more states before. */
+  /** Remembers only the first broken property, because the search may examine a few more states before it ends. */
   #broke(property: string, what: string): string {
     if (this.broken === "") this.broken = property;
     return what;
