@@ -5,7 +5,7 @@
  */
 import { type ClientCall, everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import { leavesOf, promiseFact } from "./facts.ts";
-import { type LeftOut, type Operation, type Operations, refusedArguments } from "./operations.ts";
+import { type LeftOut, type ModelOperation, type Operations, refusedArguments } from "./operations.ts";
 import { type Reached, type Runs, runsFrom } from "./runs.ts";
 import type { Finding, Scenario } from "./scenario.ts";
 import { SeedStates } from "./seed-states.ts";
@@ -34,7 +34,7 @@ export class PairSearch {
   /** The names of the pairs of which only some runs were explored. */
   readonly #cutPairs = new Set<string>();
   /** The operations that have succeeded at least once. */
-  readonly #succeeded = new Set<Operation>();
+  readonly #succeeded = new Set<ModelOperation>();
   #typicalScore = -1;
 
   constructor(bench: Workbench, operations: Operations, effectsFail: boolean) {
@@ -258,7 +258,7 @@ export class PairSearch {
     ];
   }
 
-  #whyNeverSucceeded({ name }: Operation): string {
+  #whyNeverSucceeded({ name }: ModelOperation): string {
     if (this.#calls.has(name)) return "every call that was tried was refused";
     if (this.seedCount === 0) return "the nodes never come to rest, so no call was made";
     return "no values were found that its schemas accept";

@@ -20,7 +20,7 @@ export interface GivenApp {
   readonly app: AppDefinition;
 }
 
-export interface Operation {
+export interface ModelOperation {
   /** A name such as `bank/bank.transfer`, or `carts/*.add` for a keyed service. */
   readonly name: string;
   readonly target: CallTarget;
@@ -47,7 +47,7 @@ const maxCalls = 24;
 const maxResults = 4;
 
 export class Operations {
-  readonly all: Operation[] = [];
+  readonly all: ModelOperation[] = [];
   /** The successful results of each effect, by its name. */
   readonly results = new Map<string, readonly unknown[]>();
   /** The methods that services call on each other. The search adds those that it observes. */
@@ -86,7 +86,7 @@ export class Operations {
     return Array.from(this.#missingValues, ([what, why]) => ({ what, why }));
   }
 
-  isInternal({ method }: Operation): boolean {
+  isInternal({ method }: ModelOperation): boolean {
     return this.internalMethods.has(method);
   }
 
@@ -167,7 +167,7 @@ function untypedParameters(type: ServiceClass, method: string): Parameter[] {
 }
 
 /** The calls of an operation that are worth trying with these hints, the most promising first. */
-export function callsToTry(operation: Operation, ofState: Omit<Hints, "literals">): ClientCall[] {
+export function callsToTry(operation: ModelOperation, ofState: Omit<Hints, "literals">): ClientCall[] {
   const { target, method, parameters, literals, users } = operation;
   const hints = { ...ofState, literals };
   const lists = [servicesToCall(target, hints), ...parameters.map((each) => valuesOfParameter(each, hints))];
@@ -178,7 +178,7 @@ export function callsToTry(operation: Operation, ofState: Omit<Hints, "literals"
 }
 
 /** The arguments of an operation whose schemas refuse every value that can be generated without a state. */
-export function refusedArguments(operation: Operation): LeftOut[] {
+export function refusedArguments(operation: ModelOperation): LeftOut[] {
   const hints = { ...noHints, literals: operation.literals };
   return operation.parameters.flatMap((parameter, at) =>
     valuesOfParameter(parameter, hints).length > 0
@@ -187,7 +187,7 @@ export function refusedArguments(operation: Operation): LeftOut[] {
   );
 }
 
-function formatArgument({ name, parameters }: Pick<Operation, "name" | "parameters">, at: number): string {
+function formatArgument({ name, parameters }: Pick<ModelOperation, "name" | "parameters">, at: number): string {
   const parameter = parameters[at]!.name;
   return `argument ${at + 1}${parameter === "" ? "" : ` (${parameter})`} of ${name}`;
 }

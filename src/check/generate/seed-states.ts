@@ -9,7 +9,7 @@
  */
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { leavesOf } from "./facts.ts";
-import type { Operation, Operations } from "./operations.ts";
+import type { ModelOperation, Operations } from "./operations.ts";
 import { runsFrom } from "./runs.ts";
 import { keyOfCall } from "./targets.ts";
 import type { SeedState, Trial, Trials } from "./trials.ts";
@@ -49,7 +49,7 @@ export class SeedStates {
     const ordinary: SeedState[] = [];
     const visited = new Set<string>();
     const behaviours = new Set<string>();
-    const toRepeat = new Map<Operation, { readonly seed: SeedState; readonly trial: Trial }>();
+    const toRepeat = new Map<ModelOperation, { readonly seed: SeedState; readonly trial: Trial }>();
 
     while (visited.size < maxSeeds) {
       const mayBeOrdinary = preferred.length === 0 && visited.size < maxOrdinarySeeds;

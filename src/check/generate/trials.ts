@@ -6,7 +6,7 @@
 import type { Outcome } from "../../base/rejection.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { differingColumns, keysSuffix, leavesOf, StateFacts } from "./facts.ts";
-import { callsToTry, type Operation, type Operations } from "./operations.ts";
+import { callsToTry, type ModelOperation, type Operations } from "./operations.ts";
 import { type Reached, type Runs, runsFrom } from "./runs.ts";
 import { answerKind, formatClientCall, isRefusal } from "./serializability.ts";
 import { isPlain } from "./shapes.ts";
@@ -25,7 +25,7 @@ export interface SeedState {
 
 /** A call, and what it does by itself in a seed state. */
 export interface Trial {
-  readonly operation: Operation;
+  readonly operation: ModelOperation;
   readonly call: ClientCall;
   /** The equivalence class: the operation, the kind of answer, the number of turns, and the columns that change. */
   readonly behaviour: string;
@@ -68,7 +68,7 @@ export class Trials {
   }
 
   /** The calls of one operation that are worth making in a seed state. */
-  of(operation: Operation, seed: SeedState): readonly Trial[] {
+  of(operation: ModelOperation, seed: SeedState): readonly Trial[] {
     const key = `${operation.name} ${seed.state.join()}`;
     const cached = this.#cache.get(key);
     if (cached !== undefined) return cached;
@@ -90,7 +90,7 @@ export class Trials {
   }
 
   /** All calls of an operation that are tried in a state, with values from that state. */
-  candidates(operation: Operation, { state, seen }: Pick<SeedState, "state" | "seen">): ClientCall[] {
+  candidates(operation: ModelOperation, { state, seen }: Pick<SeedState, "state" | "seen">): ClientCall[] {
     const keys: SeenValue[] = [];
     const listItems: SeenValue[] = [];
     for (const [where, values] of this.facts.of(state))
@@ -133,7 +133,7 @@ export class Trials {
   }
 
   /** Makes one call by itself. Returns undefined, and records why, if the call cannot be used. */
-  run(operation: Operation, call: ClientCall, seed: SeedState): Trial | undefined {
+  run(operation: ModelOperation, call: ClientCall, seed: SeedState): Trial | undefined {
     const bench = this.#bench;
     const runs = runsOfCall(runsFrom(bench, bench.withCall(seed.state, setupClient, call), "one at a time"));
     const [failed] = runs.failed;
@@ -149,7 +149,7 @@ export class Trials {
     return this.#classify(operation, call, seed.state, runs);
   }
 
-  markUnusable({ name, target }: Operation, call: ClientCall, problem: string): void {
+  markUnusable({ name, target }: ModelOperation, call: ClientCall, problem: string): void {
     const withoutNode = formatClientCall(call).slice(`${target.node}/`.length);
     this.unusable.set(name, `${withoutNode} ${problem}`);
   }
@@ -164,7 +164,7 @@ export class Trials {
     return undefined;
   }
 
-  #classify(operation: Operation, call: ClientCall, before: Int32Array, { settled, stuck: [stuck] }: Runs): Trial {
+  #classify(operation: ModelOperation, call: ClientCall, before: Int32Array, { settled, stuck: [stuck] }: Runs): Trial {
     const bench = this.#bench;
     const answerAt = ({ state }: Reached): Outcome<unknown> => bench.answer(state, setupClient)!;
     const end = settled.find((each) => !isRefusal(answerAt(each))) ?? settled[0];
@@ -203,7 +203,7 @@ function runsOfCall({ settled, stuck, failed, isCut }: Runs): Runs {
 }
 
 /** An exception is the program's fault if schemas have accepted all arguments, and no effect has had a generated outcome. */
-function isProgramToBlame({ parameters }: Operation, path: readonly Move[]): boolean {
+function isProgramToBlame({ parameters }: ModelOperation, path: readonly Move[]): boolean {
   return parameters.every(({ schema }) => schema !== undefined) && path.every(({ kind }) => kind !== "effect");
 }
 
@@ -248,7 +248,7 @@ function inputsOf({ call: { service, args, user } }: Trial): unknown[] {
 }
 
 /** The call with its first two strings exchanged, if they are of one kind. The key of a keyed service counts as the first. */
-function mirrorOf({ target }: Operation, call: ClientCall): ClientCall | undefined {
+function mirrorOf({ target }: ModelOperation, call: ClientCall): ClientCall | undefined {
   const [one, other] = [keyOfCall(target, call)?.value, ...call.args].filter((each) => typeof each === "string");
   if (one === undefined || other === undefined || one === other) return undefined;
   if ([inventedPeople, inventedThings].some((kind) => kind.includes(one) !== kind.includes(other))) return undefined;
