@@ -121,7 +121,8 @@ function pathsOf(program: Program, mostStates: number): Map<string, readonly Pat
 
 const laneOf: Readonly<Record<string, string>> = { call: "external", timer: "timers", effect: "effects" };
 
-function stepOf(model: AppModel, state: Int32Array, { node, kind, from, client, words, identity }: Action): PathStep {
+function stepOf(model: AppModel, state: Int32Array, { node, event, from, client, words, identity }: Action): PathStep {
+  const kind = event?.kind;
   const { states, number } = model.nodes.find(({ name }) => name === node)!;
   const place = Number(identity.split(" ")[1]);
   const ids = [...states.view(state[number]!).state.timers.keys()];
