@@ -183,7 +183,7 @@ test("the search names each argument that it could not make", async () => {
     file(title: string, stamp: never) {}
   }`);
   const desk = app({ version: 1 }).service("desk", () => new Desk());
-  const { leftOut, missingValues } = await findRaces([{ name: "office", file, app: desk }], {});
+  const { leftOut, missingValues } = await findRaces([{ name: "office", file, app: desk as never }], {});
   assert.deepEqual(
     leftOut.map(({ what }) => what),
     ["office/desk.sort", "office/desk.file"],
